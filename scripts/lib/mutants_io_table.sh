@@ -443,18 +443,18 @@ mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.
   topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
-mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (reply.too_late &&/d' \
+mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (late_replies < max_late_acquires /d' \
   faults_test NodeAcquireRules.LateAcquireIsResentOnce
 mutant 'the cutoff of a request allows for the error of the server clock' resp/server_clock.hpp 's/sample_->round_trip + //' \
   faults_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
-mutant 'a request tries at most three connections' backend/redis/execute.ipp 's/++connections_tried_ < /connections_tried_++ < /' \
+mutant 'a request tries at most three connections' backend/redis/execute.ipp 's/connections_tried_ < /connections_tried_ <= /' \
   faults_test Retry.RenewalTriesThreeConnectionsAtMost
 mutant 'a request in doubt is resent only if it is idempotent' backend/redis/execute.ipp \
   '/if (in_doubt && !command_.idempotent)/d' \
   faults_test Retry.AcquireAndBreakInDoubtAreNotResent
 mutant 'a refused retry leaves the first attempt in doubt' backend/redis/execute.ipp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
   faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
-mutant 'a request is resent after NOSCRIPT' backend/redis/execute.ipp 's/++noscript_replies_ <= 2/false/' \
+mutant 'a request is resent after NOSCRIPT' backend/redis/execute.ipp 's/noscript_replies_ <= 2/false/' \
   faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/execute.ipp '/out.by_text = noscript/d' \
   faults_test ForgottenScript.SecondNoscriptIsAnsweredWithTheText
@@ -468,7 +468,7 @@ mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis
 mutant '"not held" is final only after the cutoff' backend/withdrawal_queue.ipp 's/|| sent >= refused_after ||/|| true ||/' \
   faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
 mutant 'a withdrawal of several requests is repeated until their cutoff' backend/withdrawal_queue.ipp \
-  's/(is_unbounded && released/(released/' \
+  's/(is_unbounded && found_lease)/found_lease/' \
   command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
 
 # --- Waiting ---
@@ -491,7 +491,7 @@ mutant 'the channel of a waiter that is still queued is not reused' backend/redi
   faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d' \
   queue_test QueueLeave.UnusedSubscriptionIsClosed
-mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.channel_, false)/d' \
+mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.channel_, ChannelReuse::forbidden)/d' \
   queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 mutant 'only its own token proves a plain acquire' backend/redis/replies.ipp 's/response.reply.text != token/token.empty()/' \
   guards_test Unfenced.FencedAndUnfencedCallersExcludeEachOtherAndHandOver/server
@@ -555,7 +555,7 @@ mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
 mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_replicas_last/d' \
   dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
-mutant 'a call tries each address of a name once' backend/redis/execute.ipp 's/++replicas_tried_ < /replicas_tried_ < /' \
+mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
   dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
 
 # --- Overload and sick connections ---
@@ -596,7 +596,7 @@ mutant "a quorum's release is repeated after an unanswered renewal" backend/quor
 mutant 'a renewal counts once enough replicas have it' backend/redis/redis_backend.ipp \
   's/if (config_.acks && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
-mutant 'a redirection after the grant is a transient error' backend/redis/ack_group.ipp 's/if (word == "MOVED".*/if (false)/' \
+mutant 'a redirection after the grant is a transient error' backend/redis/ack_group.ipp 's/if (word == "MOVED".*/if (false) {/' \
   faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
 mutant 'a grant whose WAIT fails is too_few_acks' backend/redis/redis_queue.ipp '/if (!error->is_final() /d' \
   faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
@@ -646,7 +646,7 @@ mutant 'a quarantined server grants nothing' backend/quorum/quorum_acquire.ipp '
 # --- Sentinels ---
 mutant 'the sentinel with the highest epoch is trusted' route/sentinel/primary_tracker.ipp 's/ranges::max_element/ranges::min_element/' \
   sentinel_test SentinelFaults.HigherEpochWinsRegardlessOfReplyOrder
-mutant 'the first sentinel that replies is not trusted at once' route/sentinel/sentinels.ipp 's/now >= settle_at_/true/' \
+mutant 'the first sentinel that replies is not trusted at once' route/sentinel/sentinels.ipp 's/now >= discovery_ends_/true/' \
   sentinel_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
 mutant 'a replica is not taken for the primary' route/sentinel/sentinel_query.ipp 's/role.items\[0\].text != "master"/false/' \
   sentinel_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
@@ -655,7 +655,7 @@ mutant 'calls to a primary that was replaced are abandoned' route/sentinel/senti
 
 # --- Clusters ---
 mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ipp \
-  's/out.asking = execution.asking/execution.asking/' \
+  '/out.asking = execution.asking;/d' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration

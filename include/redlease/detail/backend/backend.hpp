@@ -1,4 +1,7 @@
 #pragma once
+// Backend is the interface through which leases are acquired, renewed and released, wherever they are stored. The
+// layers `lease` and `background` call it. Each backend belongs to one Loop, and is used only under that loop's lock,
+// by whichever thread drives the loop.
 #include <map>
 #include <optional>
 #include <string>
@@ -11,53 +14,60 @@
 
 namespace redlease::inline v0::detail {
 
-// Puts the call and its key before the error's text: `acquire "invoices": …`.
+// Puts the name of the call and its key in front of the error's text, as in `acquire "invoices": …`.
 Error named(std::string_view verb, std::string_view key, Error);
 
-// The error of a call whose limits were reached before it sent anything.
+// Returns the error of a call that ended before it sent anything, because its deadline had passed or, if `stopped` is
+// true, because a stop was requested.
 Error not_sent(std::string_view server, bool stopped);
 
-// Stands for one of a backend's servers, as long as the backend exists.
+// Identifies one of a backend's servers, for as long as the backend exists.
 using ServerId = const void*;
 
-// One algorithm for leases, on one loop: RedisBackend, QuorumBackend or MemoryBackend. The arguments of an operation
-// must outlive its task. Every backend keeps these rules:
+// The implementations are RedisBackend, QuorumBackend and MemoryBackend. The arguments of an operation must outlive its
+// task. Every backend keeps these rules:
 //
 // - An acquire is idempotent: the same token gets the same lease and the same fence again.
 // - A renewal and a release compare the token and act in one atomic step.
-// - Neither shortens the time that a key has left, and a renewal never creates a lease.
+// - A repeated acquire or a renewal never shortens the time that a key has left, and a renewal never creates a lease.
 // - Each grant of a name has a higher fence than the one before.
 class Backend {
  public:
-  // `server`: for messages.
+  // `server` is the name that error messages use for the backend's servers.
   Backend(Loop& loop, std::string_view server) : loop_(loop), server_(server) {}
   virtual ~Backend() = default;
 
   Loop& loop() const noexcept { return loop_; }
   const std::string& server() const noexcept { return server_; }
 
-  // Sends one request for the waiter's lease. The server drops the waiter's queue entry, if the mode makes one, unless
-  // another request comes within `lifetime`.
+  // Sends one request for the waiter's lease. If the lease is busy, the QueueMode says whether the waiter joins the
+  // queue. The server drops it from the queue again unless it sends another request within `lifetime`.
   virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) = 0;
   virtual Task<Renewal> renew(const RenewRequest&, const Cancellation&) = 0;
   virtual Task<Released> release(const ReleaseRequest&, const Cancellation&) = 0;
-  // Whether the key's server has just left a release unanswered. A destructor then leaves its own to the background, so
-  // that a program with many leases ends in time.
+  // Returns whether a release at the key's server has just failed slowly, and the server has not replied since. A
+  // lease's destructor then leaves its release to the background. Otherwise a program with many leases would wait for
+  // one timeout after another when it ends.
   bool is_silent(std::string_view key);
-  // A release that began at this time, with this timeout, has left the lease on its server.
+  // Records for is_silent() that a release has failed. The release began at `begun`, and was allowed `timeout`.
   void on_release_failed(std::string_view key, Deadline begun, Millis timeout);
 
-  // The further steps of a wait. A waiter that tries only once takes none of them, except for leave().
+  // Returns whether the server keeps a queue of waiters. A quorum does not.
   virtual bool has_queue() const noexcept { return true; }
-  // Gives the waiter a mailbox if that needs no request. Returns whether the waiter is subscribed from the start.
+  // Gives the waiter a Mailbox if that is possible without a request. Returns true if the waiter can now be notified,
+  // and so need not call subscribe().
   virtual bool attach(Waiter&) = 0;
-  // When the waiter may send its first request. Deadline::max(): call this again after a wake-up.
+  // Returns when the waiter may send its first request. Deadline::max() means that other waiters of this process come
+  // first, and that the waiter should call this again when it is woken.
   virtual Deadline turn_of(const Waiter&) { return Deadline::min(); }
+  // Subscribes the waiter to the notifications about its turn.
   virtual Task<Subscribed> subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
-  // Leaves the queue, and releases the lease if it was granted meanwhile. No other step may follow.
+  // Takes the waiter out of the queue, and releases the lease if it was granted meanwhile. The waiter must send no
+  // request afterwards.
   Task<Released> leave(Waiter&, const Cancellation&);
 
-  // Client and fenced.hpp document these. `only`: the fence of the one grant that is to end.
+  // These implement the public functions of the same names, which client.hpp and fenced.hpp document. If `only` is set,
+  // break_lease() ends only the grant that has this fence.
   virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) = 0;
   virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                          const Cancellation&) = 0;
@@ -65,18 +75,19 @@ class Backend {
                                           const Cancellation&) = 0;
   virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) = 0;
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
-  // The error is unknown_outcome if the record may have changed.
+  // Reads or replaces the record of a job's last run. It fails with unknown_outcome if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
 
-  // Why the backend cannot grant this kind of share, or keep records of runs. Empty: it can.
+  // These return why the backend cannot grant this kind of share, or cannot keep the records of jobs. They return an
+  // empty text if it can.
   virtual std::string_view refusal_of(Share::Kind) const noexcept { return {}; }
   virtual std::string_view refusal_of_records() const noexcept { return {}; }
 
-  // The server that decides about this key now. A quorum counts as one.
+  // Returns the server that is responsible for this key now. A whole quorum counts as one server.
   virtual ServerId server_of(std::string_view /*key*/) { return nullptr; }
 
  private:
-  // Whether the key's server has sent any reply since then.
+  // Returns whether the key's server has sent any reply since the given time.
   virtual bool has_replied_since(std::string_view /*key*/, Deadline) { return false; }
 
   struct Silence {
@@ -84,7 +95,7 @@ class Backend {
   };
   Loop& loop_;
   const std::string server_;
-  std::map<ServerId, Silence> silent_servers_;  // whose latest release has failed slowly
+  std::map<ServerId, Silence> silent_servers_;  // the servers at which a release has just failed slowly
 };
 
 }  // namespace redlease::inline v0::detail

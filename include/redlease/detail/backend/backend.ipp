@@ -11,6 +11,7 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
+// A release that fails faster than this has hardly delayed its caller, so its server does not count as silent.
 constexpr Millis slow_failure{20};
 
 }  // namespace
@@ -26,19 +27,21 @@ Error not_sent(std::string_view server, bool stopped) {
 }
 
 bool Backend::is_silent(std::string_view key) {
-  const auto silent = silent_servers_.empty() ? silent_servers_.end() : silent_servers_.find(server_of(key));
+  if (silent_servers_.empty()) return false;
+  const auto silent = silent_servers_.find(server_of(key));
   if (silent == silent_servers_.end()) return false;
   if (loop_.now() < silent->second.until && !has_replied_since(key, silent->second.since)) return true;
   silent_servers_.erase(silent);
   return false;
 }
 
-// A server that refuses connections delays each release too, by the reconnect backoff.
+// Any slow failure counts, not only a timeout: a server that refuses connections also delays each release, which has to
+// wait for the reconnect backoff.
 void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
   if (loop_.now() < begun + std::min(timeout, slow_failure)) return;
   const Deadline until = loop_.cached_now() + timeout;
-  // The other silent servers stay silent for as long. Otherwise, with two nodes of a cluster down, the wait for each of
-  // them would outlast the silence of the other, and destructors would go on waiting for both in turns.
+  // Extend the time for which the other servers count as silent. If two nodes of a cluster are down, the entry of one
+  // would otherwise expire while a destructor waits for the other, and destructors would wait for both in turns.
   for (auto& [server, silence] : silent_servers_) {
     if (silence.until > begun) silence.until = std::max(silence.until, until);
   }

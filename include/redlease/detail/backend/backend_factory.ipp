@@ -1,3 +1,4 @@
+// This file implements make_backend_factory() from engine.hpp, which chooses a Client's backends by its URL.
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -23,7 +24,8 @@ BackendFactory memory_factory(std::string_view url, const NodeConfig& config) {
   const std::string name(url.substr(memory_scheme.size()));
   if (name.starts_with('/') || name.find('?') != name.npos)
     throw std::invalid_argument("redlease: memory: takes a bare name (memory:jobs) or none, and no options");
-  // Holding the table from the start keeps the leases of a name when its other Clients end.
+  // The Client takes hold of the table now, and not at its first call. Otherwise the leases in `memory:NAME` would be
+  // forgotten if all other Clients of that URL were destroyed before then.
   const auto table = std::make_shared<PerProcess<std::shared_ptr<MemoryTable>>>(
       [name, clock = config.clock] { return new std::shared_ptr(table_called(name, *clock)); });
   (void)table->get();
@@ -46,7 +48,8 @@ BackendFactory quorum_factory(const std::vector<ServerConfig>& servers, Millis q
   return {name, add_backends};
 }
 
-// One server, the primary that sentinels name, or a cluster. Both loops share what is known about the servers.
+// Makes the factory for a single server, for Sentinel or for a cluster. The Client's two loops share the slot map, or
+// what the sentinels have reported.
 BackendFactory redis_factory(const ServerConfig& server, const NodeConfig& config) {
   const auto add_backends = [server, config](Engine& engine) {
     const auto topology = server.cluster.empty() ? nullptr : std::make_shared<ClusterTopology>(server);
@@ -77,7 +80,9 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
                           .acks = {options.acks, options.on_disk}};
   if (url.starts_with(memory_scheme)) return memory_factory(url, config);
 
-  const ReplyReader probe;  // throws here if another hiredis is linked, and not when a task connects
+  // Constructing a ReplyReader throws if an incompatible hiredis is linked. That should happen here, in the Client's
+  // constructor, and not later in a task that connects.
+  const ReplyReader probe;
   const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
   std::vector<ServerConfig> servers = is_quorum(url) ? parse_quorum(url) : std::vector{parse_server(url)};
   for (ServerConfig& server : servers) {
@@ -85,7 +90,8 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
     server.checks_eviction = true;
     server.credential_cache = credentials;
     for (ServerConfig& sentinel : server.sentinels) {
-      // Sentinels have users of their own, and most have none: they would refuse the primary's login.
+      // Sentinels have their own users, and most need no login at all, so they would refuse the primary's. A sentinel
+      // therefore uses the credentials provider only if the URL gives it a user but no password.
       if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;
     }
   }

@@ -1,5 +1,7 @@
 #pragma once
-// What the tool needs besides a Client, as blocking calls. Each runs the library's own tasks on a private Loop.
+// The command-line tool needs a few things that Client does not offer, such as sending any command to a server for
+// `doctor`. This file provides them as blocking calls. Each runs the library's coroutines on a private Loop, which the
+// calling thread drives.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -15,15 +17,17 @@
 
 namespace redlease::inline v0::detail {
 
-// A connection for any commands, to one server or to the primary that its sentinels name. Not thread-safe.
+// A connection that can send any command, to a single server or to the primary that sentinels name. It is not
+// thread-safe.
 class REDLEASE_EXPORT BlockingConnection {
  public:
-  enum class ReplySize : std::uint8_t { normal, large };  // see ReplyReader::raise_cancellation()
+  // With `large`, the connection accepts much larger replies than a ReplyReader normally does.
+  enum class ReplySize : std::uint8_t { normal, large };
 
   explicit BlockingConnection(const ServerConfig&, ReplySize = ReplySize::normal);
   ~BlockingConnection();
 
-  // Connects, unless it is open. Returns the name of the server that was reached.
+  // Connects, unless the connection is open already. Returns the name of the server that was reached.
   Result<std::string> open(const Cancellation&);
   bool is_open() const noexcept;
   void close() noexcept;
@@ -36,10 +40,11 @@ class REDLEASE_EXPORT BlockingConnection {
   const std::unique_ptr<State> state_;
 };
 
-// One endpoint for each address of the host, at least one. Errors: resolve_failed, timed_out, cancelled.
+// Resolves the server's host name, and returns a ServerConfig for each of its addresses, at least one. It can fail with
+// resolve_failed, timed_out or cancelled.
 REDLEASE_EXPORT Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig&, const Cancellation&);
 
-// The nodes that have slots. An error if one of them has no address.
+// Returns the nodes of the cluster that own slots. It fails if the cluster lists no address for one of them.
 REDLEASE_EXPORT Result<std::vector<ServerConfig>> cluster_primaries(const ServerConfig& seeds, const Cancellation&);
 
 }  // namespace redlease::inline v0::detail

@@ -1,4 +1,6 @@
 #pragma once
+// An Engine holds the event loops and the backends of a Client, and a BackendFactory creates those backends. The
+// Client's Core owns both. Any thread may use a backend while it holds the lock of that backend's loop.
 #include <functional>
 #include <memory>
 #include <string>
@@ -27,14 +29,14 @@ struct Engine {
   std::unique_ptr<Backend> calls, renewals;
 };
 
-// Where a Client's leases are.
+// Creates the backends for a Client's URL. The Client keeps it, because a forked child needs new backends.
 struct BackendFactory {
-  std::string server;                         // for messages
-  std::function<void(Engine&)> add_backends;  // is called once in each process
+  std::string server;                         // the name of the servers in error messages
+  std::function<void(Engine&)> add_backends;  // creates both backends; it is called once in each process
 };
 
-// Returns the store that a URL names. The options are valid. Throws std::invalid_argument for a URL that is not, and
-// for options that do not fit it. For a URL with TLS, it blocks while the certificates are loaded.
+// Returns the factory for a URL. The caller must have validated the options. Throws std::invalid_argument if the URL is
+// invalid, or if the options do not fit it. For a URL with TLS, it blocks while the certificates are loaded.
 BackendFactory make_backend_factory(std::string_view url, const ClientOptions&);
 
 }  // namespace redlease::inline v0::detail

@@ -1,4 +1,4 @@
-// The sources in backend/quorum/.
+// This file includes all source files of backend/quorum/, so that they are compiled together.
 #include "redlease/detail/backend/quorum/fan_out.ipp"
 #include "redlease/detail/backend/quorum/fenced_round.ipp"
 #include "redlease/detail/backend/quorum/local_queues.ipp"

@@ -1,6 +1,9 @@
 #pragma once
-// The record of a job's last run, as backends see it: a text beside the lease, with compare-and-swap. While the run
-// may hold its lease, the text's second word is the lease's token. An empty text stands for no record.
+// run_once keeps a record of a job's last run beside the job's lease. This file has the request and the reply with
+// which it reads and replaces that record through Backend::swap_record. They are plain data, for any thread.
+//
+// To a backend, the record is a text that is changed by compare-and-swap, and an empty text means that there is no
+// record. A backend looks only at the second word, which is the run's owner token while the run may hold its lease.
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -11,18 +14,19 @@ namespace redlease::inline v0::detail {
 
 using ServerTime = std::chrono::sys_time<Millis>;
 
-// Replaces `expected` by `desired`. If both are empty, it only reads. It may be repeated.
+// Replaces the record by `desired` if it equals `expected`. If both are empty, the request only reads the record. It is
+// safe to send the request twice.
 struct RecordRequest {
-  std::string_view key;  // of the lease
+  std::string_view key;  // the key of the job's lease
   std::string_view expected{}, desired{};
-  Millis retention{};
-  std::string_view token{};  // if given, it must hold the lease
+  Millis retention{};        // how long the server keeps the new record
+  std::string_view token{};  // if not empty, the record is replaced only while this owner token holds the lease
 };
 
-// The state after the request.
+// The record as it is after the request, and the server's time.
 struct RecordReply {
   std::string text;
-  bool held{false};  // by the record's token
+  bool held{false};  // whether the owner token in the record still holds the lease
   ServerTime now{};
 };
 

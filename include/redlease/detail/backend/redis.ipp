@@ -1,4 +1,4 @@
-// The sources in backend/redis/.
+// This file includes all source files of backend/redis/, so that they are compiled together.
 #include "redlease/detail/backend/redis/ack_group.ipp"
 #include "redlease/detail/backend/redis/cluster_router.ipp"
 #include "redlease/detail/backend/redis/commands.ipp"

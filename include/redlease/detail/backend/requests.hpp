@@ -1,5 +1,7 @@
 #pragma once
-// What a Backend is asked, and what it answers. Views live as long as the call, and keys include the Client's prefix.
+// These are the requests that a Backend takes, and the results that it returns. They are plain data, which the layers
+// `lease` and `background` fill in on any thread. A string_view in a request must stay valid until the call ends, and
+// each key includes the Client's prefix.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,29 +19,37 @@ namespace redlease::inline v0::detail {
 struct AcquireRequest {
   std::string_view key, token;
   Millis ttl{};                         // LeaseOptions::ttl, or min_hold if that is longer
-  std::optional<FencingToken> floor{};  // the granted fence is higher
-  std::string_view holder{};            // "host:pid", without spaces
+  std::optional<FencingToken> floor{};  // if set, the granted fence must be higher than this
+  std::string_view holder{};            // who asks for the lease, as "host:pid" without spaces
   std::string_view label{};
-  Millis op_timeout{1'000};  // for the requests that serve the wait, such as a subscription
-  bool fenced{true};         // false: the grant needs no fence, and may have none
+  Millis op_timeout{1'000};  // the timeout of a waiter's auxiliary requests, such as a test of its subscription
+  bool fenced{true};         // false if the caller needs no fencing token, so that the grant may lack one
 };
 
 struct Granted {
-  FencingToken fence{};     // 0: see AcquireRequest::fenced
-  Deadline counted_from{};  // read before the first byte of the request left; the holder's ttl begins here
+  FencingToken fence{};     // can be 0 if the request asked for no fencing token
+  Deadline counted_from{};  // the holder counts its ttl from this time, which was read before the request left
   bool partial{false};      // some servers of a quorum lack the lease, which an early renewal repairs
-  std::uint32_t slot{0};    // of a semaphore's single permit
+  std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
 };
 
-// The requests of one token that have got no reply, and that a withdrawal must undo.
+// Describes the acquire requests of one owner token that were sent but got no reply. The server may have executed them
+// or may still do so. A withdrawal of the token uses this to make sure that it takes effect after them.
 struct InDoubtRequests {
-  // From this time on the server refuses those that it has not executed yet. Until then a withdrawal may overtake them,
-  // so it is repeated afterwards. Deadline::min(): none can still be executed. Deadline::max(): the time is unknown.
+  // From this time on, the server refuses any of the requests that it has not executed yet. A withdrawal that is sent
+  // earlier may overtake them, so it is repeated afterwards. The value is Deadline::min() if no request can still be
+  // executed, and Deadline::max() if the time is unknown.
   Deadline refused_after{Deadline::min()};
-  std::uint64_t connection{0};                // of the latest requests; 0: none
-  Deadline unordered_until{Deadline::min()};  // the refused_after of those on other connections
-  std::string queue_entry{};                  // a waiter's, which a withdrawal removes too
-  bool withdrawn{false};                      // a withdrawal may be on its way, so the token is spent
+  // The ID of the connection that carried the latest request in doubt, or 0 if there is none.
+  std::uint64_t connection{0};
+  // Like refused_after, but only for the requests that went over earlier connections. A reply on `connection` proves
+  // nothing about those.
+  Deadline unordered_until{Deadline::min()};
+  // The waiter's entry in the server's queue, if it has one. A withdrawal removes this entry too.
+  std::string queue_entry{};
+  // Whether a withdrawal may have been sent. The token must then not be used again, since the withdrawal could arrive
+  // late and end the new lease.
+  bool withdrawn{false};
 };
 
 // The whole request was sent and no reply came, so the lease may have been granted.
@@ -52,29 +62,31 @@ using Acquisition = std::variant<Granted, Busy, InDoubt, Error>;
 
 struct Renewal {
   RenewOutcome outcome{RenewOutcome::unavailable};
-  std::optional<LossCause> cause{};     // if lost: gone or taken
-  std::optional<FencingToken> fence{};  // see RenewRequest::adopt
-  Deadline counted_from{};              // if renewed: see Granted
-  Error error{};                        // if unknown or unavailable
-  bool partial{false};                  // if renewed: see Granted
+  std::optional<LossCause> cause{};     // if the lease is lost, whether its key is gone or taken
+  std::optional<FencingToken> fence{};  // the lease's fence, if RenewRequest::adopt asked for it
+  Deadline counted_from{};              // if the lease was renewed, the time from which its new ttl counts
+  Error error{};                        // the reason, if the outcome is unknown or unavailable
+  bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
 };
 
 struct RenewRequest {
   std::string_view key, token;
   Millis ttl{};
-  // Also returns the fence of the grant, or a new one if the server has forgotten it. Unlike a plain renewal, this does
-  // not extend a lease that was released before its min_hold.
+  // If true, the renewal also returns the lease's fence, or a new one if the server has forgotten it. Unlike a plain
+  // renewal, it does not extend a key that remains only because its lease was released before its min_hold.
   bool adopt{false};
-  // A request that was sent within the limits waits for its reply until then.
+  // Once the request has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
-  // If set, a quorum passes its result here first, and goes on until the slower servers have replied.
+  // If this is set, a quorum calls it as soon as a majority has renewed the lease, and then waits for its slower
+  // servers. It calls it once more if that is how it first learns that a server lacks the lease.
   FunctionRef<void(const Renewal&)> on_majority{};
-  // The time since the grant, now and at the latest confirmed renewal. A server's backend decides from these when to
-  // extend the helper key meta. They stay 0 for a lease without a fence, which has no meta.
+  // The age of the lease now, and its age at the latest confirmed renewal. RedisBackend decides from these when to
+  // extend the helper key `meta`, which stores the fence. Both stay 0 for a lease without a fence.
   LeaseClock::duration held_for{};
   LeaseClock::duration confirmed_after{};
 
-  // Sets those two. `deadline` is the lease's current one, and so shows when the latest confirmed renewal was sent.
+  // Sets held_for and confirmed_after. `deadline` is the lease's current deadline, so the latest confirmed renewal was
+  // sent about one ttl before it.
   void set_age(FencingToken fence, Deadline acquired, Deadline deadline, Deadline now) noexcept {
     if (fence == FencingToken{}) return;
     held_for = time_left(now, acquired);
@@ -84,32 +96,36 @@ struct RenewRequest {
 
 enum class ReleaseKind : std::uint8_t {
   release,
-  hand_over,  // others probably wait for the lease, so a little more work to tell them sooner pays off
-  withdraw,   // takes back a lease or a queue entry that nobody wants any more
+  hand_over,  // a release for which others probably wait, so it does a little more work to notify them sooner
+  withdraw,   // removes a lease or a queue entry that its caller no longer wants
 };
 
 struct ReleaseRequest {
   std::string_view key, token;
   ReleaseKind kind{};
-  // The key is freed no sooner than this after the grant. Until then it keeps its token, which is of no further use.
-  // With 0 the key is freed at once, unless the lease was released like this before.
+  // The key is freed no sooner than this long after the grant. Until then it remains, with its owner token revoked. A
+  // value of 0 frees the key at once, unless an earlier release has already left it to wait for its min_hold.
   std::optional<Millis> min_hold{};
+  // The entry to remove from the server's queue, if the token has one.
   std::string_view queue_entry{};
-  InDoubtRequests* in_doubt_requests{nullptr};  // the requests to go behind; the reply updates it
-  // A request that was sent waits for its reply until then, unless its connection is replaced. So a server that has
-  // stalled is not sent the request again.
+  // The token's unanswered requests, if any. The release is sent on their connection, so that the server executes it
+  // after them. The backend updates this object with what the reply proves.
+  InDoubtRequests* in_doubt_requests{nullptr};
+  // Once the request has been sent, it waits for its reply until this time, or until its connection is replaced. This
+  // avoids sending the same request again and again to a server that has stalled.
   Deadline late_until{Deadline::min()};
-  // What the holder knows of an exclusive lease that it has acquired itself. The server then need not look it up.
-  std::optional<FencingToken> fence{};  // of Granted
+  // The fence and the age of an exclusive lease, if the holder has acquired it itself. Passing them saves the server
+  // from looking them up.
+  std::optional<FencingToken> fence{};
   Millis held_for{};
 };
 
 struct Released {
   ReleaseOutcome outcome{ReleaseOutcome::unavailable};
-  std::optional<LossCause> cause{};  // if not_held: gone or taken
-  Error error{};                     // if unknown or unavailable
+  std::optional<LossCause> cause{};  // if the outcome is not_held, whether the key is gone or taken
+  Error error{};                     // the reason, if the outcome is unknown or unavailable
   bool notify_failed{false};         // the lease is released, but the next waiter could not be told
-  std::uint64_t connection{0};       // if unknown: the one that a withdrawal should follow
+  std::uint64_t connection{0};       // if the request is in doubt, its connection, which a withdrawal should use
 };
 
 // Whether a release or withdrawal with this outcome leaves nothing on the server.
@@ -117,7 +133,7 @@ constexpr bool nothing_left(ReleaseOutcome outcome) noexcept {
   return outcome == ReleaseOutcome::released || outcome == ReleaseOutcome::not_held;
 }
 
-// Why the lease is neither granted nor busy. Null if it is one of these.
+// Returns the error in the outcome, or null if the lease was granted or is busy.
 inline Error* error_in(Acquisition& outcome) noexcept {
   auto* const in_doubt = std::get_if<InDoubt>(&outcome);
   return in_doubt != nullptr ? &in_doubt->error : std::get_if<Error>(&outcome);

@@ -1,4 +1,6 @@
 #pragma once
+// A Waiter is the state that one acquire shares with its Backend, and its Mailbox is how the backend tells it that its
+// turn has come. `Wait` in the layer `lease` creates the Waiter. All of this is used under the call loop's lock.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -11,64 +13,68 @@
 
 namespace redlease::inline v0::detail {
 
-// What wakes a waiter.
+// A message from the backend that wakes a waiter.
 struct Notification {
   enum class Kind : std::uint8_t {
     grant,              // the backend has granted the lease to this waiter
-    hint,               // it may be free, or reserved: send a request
+    hint,               // the lease may be free or reserved for this waiter, which should send a request
     subscription_lost,  // no further notification will come
   };
   Kind kind{};
-  FencingToken fence{};          // of a grant
-  std::int64_t server_time{0};   // of a grant, in microseconds
-  LeaseClock::duration delay{};  // of a hint: before the request
-  std::uint32_t slot{0};         // of a grant
+  FencingToken fence{};          // for a grant, its fencing token
+  std::int64_t server_time{0};   // for a grant, when it was made, in microseconds on the server's clock
+  LeaseClock::duration delay{};  // for a hint, how long the waiter should pause before its request
+  std::uint32_t slot{0};         // for a grant of a semaphore's single permit, the index of that permit
 };
 
-// What a backend keeps for a waiter in order to wake it.
+// Receives the notifications for one waiter. Each backend has its own implementation.
 class Mailbox {
  public:
   virtual ~Mailbox() = default;
   virtual std::optional<Notification> take() = 0;
-  // The waiter has found its grant by polling. The connection that should have told it may be dead without a sign.
+  // Is called when the waiter has found its grant by polling. The connection that should have notified the waiter may
+  // have died unnoticed.
   virtual void on_unannounced_grant() {}
 };
 
 // One acquire, from its first request until it holds the lease or gives up.
 struct Waiter {
-  // The last two belong to the caller, who withdraws what is in doubt even after an exception.
+  // `owner` and `unanswered` belong to the caller, which needs them to withdraw the token even if an exception destroys
+  // the Waiter.
   Waiter(Loop& loop, const AcquireRequest& wanted, OwnerToken& owner, InDoubtRequests& unanswered)
       : request(wanted), token(owner), in_doubt_requests(unanswered), wakeup(loop) {
     request.token = token.str();
   }
 
   AcquireRequest request;
-  OwnerToken& token;  // without a queue, each request has a new one
+  OwnerToken& token;  // a backend without a queue replaces the token for each request
   InDoubtRequests& in_doubt_requests;
-  Signal wakeup;                             // the mailbox may have something
-  std::optional<Sleepers::Sleeper> sleeper;  // only with a test's clock
+  Signal wakeup;                             // is set when the mailbox may have a notification
+  std::optional<Sleepers::Sleeper> sleeper;  // lets a test's ManualClock wait for this waiter; otherwise empty
 
   RoundTrip round_trip;
-  std::int64_t arrival{0};    // in the queue, by the server's clock
-  std::uint64_t followed{0};  // InDoubtRequests::connection at the latest request
+  std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
+  // The value of InDoubtRequests::connection when the latest request was sent. It keeps the waiter from insisting a
+  // second time on a connection that has left its requests unanswered.
+  std::uint64_t followed{0};
   bool has_requested{false};  // a server may have executed a request of this waiter
-  bool in_doubt{false};       // a request may have been executed since the latest reply
+  bool in_doubt{false};       // a request has got no reply, and no later reply has shown what became of it
   bool in_queue{false};
-  bool has_turn{false};       // a message has said so, and the next request fetches the grant
-  bool queue_refused{false};  // this user may not use the queue, or its key has another type
-  bool among_shares{false};   // it wants a share, or it has found others that hold or want one
+  bool has_turn{false};       // a message has announced the waiter's turn, so its next request fetches the grant
+  bool queue_refused{false};  // the server does not let this user join the queue, or the queue's key has a wrong type
+  bool among_shares{false};   // this waiter, another waiter or a holder uses the name as a semaphore or as a reader
   std::unique_ptr<Mailbox> mailbox;
 };
 
 struct WaitReply {
   Acquisition outcome;
-  std::optional<QueuePosition> position{};  // if it is busy and the waiter is in the queue
+  std::optional<QueuePosition> position{};  // is set if the lease is busy and the waiter is in the queue
 };
 
 enum class Subscribed : std::uint8_t {
   yes,
-  no,       // it did not work this time
-  refused,  // the server does not allow it
+  no,       // the attempt to subscribe has failed, but a later one may succeed
+  refused,  // the server does not allow subscriptions, so the waiter has to poll
 };
 
 }  // namespace redlease::inline v0::detail

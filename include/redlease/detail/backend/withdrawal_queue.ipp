@@ -9,13 +9,19 @@
 namespace redlease::inline v0::detail {
 
 void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
-  if (waiting_.size() >= max_size)
-    return handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
-  // The window of that connection has bounded how many such orphans there are.
+  if (waiting_.size() >= max_size) {
+    handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
+    return;
+  }
+  // A withdrawal that follows its requests on their connection is sent regardless of max_in_flight. There cannot be too
+  // many of these, because the connection has limited the number of requests in flight.
   const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
   const auto added = waiting_.emplace(not_before, Entry{std::move(withdrawal)});
-  if (follows_requests) return requests_.spawn(send(waiting_.extract(added)));
-  wake();
+  if (follows_requests) {
+    requests_.spawn(send(waiting_.extract(added)));
+  } else {
+    wake();
+  }
 }
 
 void WithdrawalQueue::hurry() {
@@ -34,12 +40,19 @@ void WithdrawalQueue::wake() {
   if (task_.empty()) task_.spawn(run());
 }
 
+Deadline WithdrawalQueue::send_time(Deadline due) const noexcept {
+  // While withdrawals fail, retries go one at a time. First attempts are not held back.
+  const bool is_throttled = next_retry_ && due != Deadline::min();
+  const std::size_t capacity = is_throttled ? 1 : max_in_flight;
+  if (in_flight_ >= capacity) return Deadline::max();
+  if (is_throttled) return std::max(due, *next_retry_);
+  return due;
+}
+
 Task<void> WithdrawalQueue::run() {
   while (!waiting_.empty()) {
     const auto& [due, entry] = *waiting_.begin();
-    const bool is_throttled = next_retry_ && due != Deadline::min();
-    const bool has_room = in_flight_ < (is_throttled ? 1 : max_in_flight);
-    const Deadline send_at = !has_room ? Deadline::max() : is_throttled ? std::max(due, *next_retry_) : due;
+    const Deadline send_at = send_time(due);
     const Deadline now = loop_.now();
     if (now >= entry.withdrawal.expires_by) {
       const Waiting::node_type expired = waiting_.extract(waiting_.begin());
@@ -62,20 +75,27 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
   --in_flight_;
   changed_.set();
 
-  const Deadline now = loop_.now(), refused_after = withdrawal.in_doubt_requests.refused_after;
+  const Deadline now = loop_.now();
+  const Deadline refused_after = withdrawal.in_doubt_requests.refused_after;
   node.key() = now + loop_.jittered(node.mapped().backoff.next());
   if (nothing_left(released.outcome)) {
     next_retry_.reset();
     backoff_.reset();
-    // An earlier withdrawal may have overtaken a request that the server still executes. If nobody knows until when it
-    // may do so, only finding the lease is final.
+    // If this withdrawal was sent before refused_after, it may have overtaken an acquire that the server will still
+    // execute, so it is repeated at that time. If that time is unknown, it is repeated until it finds the lease.
     const bool is_unbounded = refused_after == Deadline::max();
-    if (hurried_ || sent >= refused_after || (is_unbounded && released.outcome == ReleaseOutcome::released))
-      co_return handler_.on_end(withdrawal, {});
+    const bool found_lease = released.outcome == ReleaseOutcome::released;
+    if (hurried_ || sent >= refused_after || (is_unbounded && found_lease)) {
+      handler_.on_end(withdrawal, {});
+      co_return;
+    }
     if (!is_unbounded) node.key() = refused_after;
-  } else if (hurried_ && is_final(released.error.code)) {  // otherwise an operator has time to fix a login or an ACL
-    co_return handler_.on_end(withdrawal, released.error);
-  } else if (!next_retry_ || sent >= *next_retry_) {  // those that fail together count once
+  } else if (hurried_ && is_final(released.error.code)) {
+    // Only a Client that is ending gives up on such an error. Until then, an operator may still fix a login or an ACL.
+    handler_.on_end(withdrawal, released.error);
+    co_return;
+  } else if (!next_retry_ || sent >= *next_retry_) {
+    // Withdrawals that were in flight together increase the backoff only once.
     next_retry_ = now + loop_.jittered(backoff_.next());
   }
   waiting_.insert(std::move(node));

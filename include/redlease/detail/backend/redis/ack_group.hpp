@@ -1,4 +1,6 @@
 #pragma once
+// With ClientOptions::acks or on_disk, a grant or a renewal counts only once replicas or the disk have it. AckGroup
+// waits for that confirmation. Each Node has one, which RedisBackend uses under its loop's lock.
 #include <cstddef>
 #include <list>
 #include <optional>
@@ -8,20 +10,23 @@
 
 namespace redlease::inline v0::detail {
 
-// Waits until replicas and disks have leases. WAIT blocks its connection, so this has connections of its own, and one
-// WAIT serves all leases that have collected since the last (group commit).
+// The commands WAIT and WAITAOF block their connection, so this class has connections of its own. They also cover only
+// what their own connection has written, so each lease is first "touched": touch.lua writes it again, unchanged. One
+// WAIT serves all leases that have collected since the previous one (group commit).
 class AckGroup {
  public:
-  // `clock`: of AckedLease::counted_from. Both references must outlive it.
+  // `clock` is the clock that measures leases. It and the dialer must outlive this object.
   AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
 
-  // Empty: they have the lease, with the ttl that it was given. Leaves some of the time for giving it back.
-  // Corrects AckedLease::counted_from to what the acknowledged expiry proves.
+  // Returns no error if the replicas or the disk have confirmed the lease with its ttl. It normally gives up before the
+  // deadline, so that an unconfirmed grant can still be released. If the confirmed expiry is earlier than expected, it
+  // moves AckedLease::counted_from back to match.
   Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:
   struct Member;
   using Members = IntrusiveList<Member>;
+  // A connection for WAIT, and the task that uses it.
   struct Channel {
     explicit Channel(Dialer& dialer) : link(dialer, {.max_draining = 0}) {}
     Link link;
@@ -36,8 +41,8 @@ class AckGroup {
   Dialer& dialer_;
   const Clock& clock_;
   const Acks acks_;
-  Members pending_;
-  bool collecting_{false};  // a channel will take them in the next turn
+  Members pending_;         // the callers whose leases no channel has taken yet
+  bool collecting_{false};  // a channel has started, and will take the pending leases in the loop's next turn
   std::list<Channel> channels_;
 };
 

@@ -27,6 +27,7 @@ Error unconfirmed(const Acks& acks, std::string_view server) {
 
 }  // namespace
 
+// The state of one call of AckGroup::wait().
 struct AckGroup::Member : ListHook<> {
   Member(Loop& loop, AckedLease& of, Deadline limit) : lease(of), deadline(limit), done(loop) {}
   void finish(std::optional<Error> result) noexcept {
@@ -37,10 +38,10 @@ struct AckGroup::Member : ListHook<> {
 
   AckedLease& lease;
   const Deadline deadline;
-  Deadline wait_until{};      // for replicas
-  Deadline touched_at{};      // when its touch left, by the clock of the lease
-  std::uint32_t reply{0};     // the number of its touch's reply; 0: it is pending
-  bool outlasts_wait{false};  // its WAIT ends by wait_until
+  Deadline wait_until{};      // until when this caller wants the server to wait for replicas
+  Deadline touched_at{};      // when touch.lua was sent for the lease, on the clock that measures leases
+  std::uint32_t reply{0};     // which reply of the pipeline is that of its touch.lua; 0 until a channel takes the lease
+  bool outlasts_wait{false};  // the shared WAIT ends by this caller's wait_until, so its reply should come in time
   Signal done;
   std::optional<Error> error;
 };
@@ -54,14 +55,16 @@ Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Cancellation&
   pending_.push_back(self);
   if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
 
-  // A lease that has just missed a slow WAIT would wait twice as long, so it gets another connection.
+  // A lease that has just missed a slow WAIT would have to wait for that one and then for its own. So if it is still
+  // pending after a short time, another connection takes it.
   bool done = co_await self.done.wait(begun + time / 16, cancellation.stop);
   if (!done && self.reply == 0 && !cancellation.stop.stop_requested()) start_channel();
   if (!done) done = co_await self.done.wait(begun + time / 4 * 3, cancellation.stop);
   if (!done && self.outlasts_wait) done = co_await self.done.wait(self.deadline, cancellation.stop);
   if (done) co_return std::move(self.error);
   const bool stopped = cancellation.stop.stop_requested();
-  co_return stopped || self.outlasts_wait ? no_reply(dialer_.server(), stopped) : unconfirmed(acks_, dialer_.server());
+  if (stopped || self.outlasts_wait) co_return no_reply(dialer_.server(), stopped);
+  co_return unconfirmed(acks_, dialer_.server());
 }
 
 void AckGroup::start_channel() {
@@ -82,16 +85,19 @@ Task<void> AckGroup::serve(Link& link) {
   while (!pending_.empty()) co_await commit(link);
 }
 
-// One WAIT, as long as the member with the most time allows. The others leave when their time is up. Shorter WAITs
-// would not add up, since each waits for new writes: slow replicas would confirm none of them.
+// Confirms all pending leases with one WAIT. Its timeout is that of the caller with the most time, and the other
+// callers leave when their own time is up. Several short WAITs would not do instead: each would wait for new writes, so
+// slow replicas would confirm none of them.
 Task<void> AckGroup::commit(Link& link) {
   Loop& loop = link.loop();
-  Members untouched, touched;
-  Deadline wait_until = Deadline::min(), deadline = Deadline::min();
+  Members untouched;
+  Members touched;
+  Deadline wait_until = Deadline::min();
+  Deadline deadline = Deadline::min();
   while (Member* const member = pending_.front()) {
     wait_until = std::max(wait_until, member->wait_until);
     deadline = std::max(deadline, member->deadline);
-    member->reply = 1;
+    member->reply = 1;  // marks the lease as taken; the real number is set when the request is encoded
     untouched.push_back(*member);
   }
   untouched.for_each([&](Member& member) { member.outlasts_wait = member.wait_until == wait_until; });
@@ -108,16 +114,19 @@ Task<void> AckGroup::commit(Link& link) {
     });
     encode_wait(out, acks_, time_left(wait_until, loop.now()));
     wait_reply = out.replies;
-    // WAIT's reply is a bare number. The request ID of a script behind it proves that it was not a surplus one.
+    // WAIT replies with a bare number, so a stray reply, such as one that a proxy has added, could be mistaken for it.
+    // A script is therefore sent after WAIT. Its reply repeats a request ID, which proves that the replies are in step.
     out.asking = false;
     out.by_text = true;
     out.script(Scripts::time, 0, {});
   };
   std::uint32_t replies = 0;
   Reply acknowledged;
-  bool demoted = false, any_missing = false;
+  bool demoted = false;
+  bool any_missing = false;
   const auto on_reply = [&](const Reply& reply) {
-    if (++replies == wait_reply) acknowledged = reply;
+    ++replies;
+    if (replies == wait_reply) acknowledged = reply;
     demoted = demoted || is_from_replica(error_text_of(reply));
     Member* const member = untouched.front();
     if (member == nullptr || member->reply != replies) return;
@@ -130,9 +139,11 @@ Task<void> AckGroup::commit(Link& link) {
 
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();
-  if (any_missing) link.disconnect();  // the address may lead to another server by now, which gets the commands
+  // If a lease was missing, this connection may lead to another server than the one that grants leases now.
+  if (any_missing) link.disconnect();
   std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
-  // An error has no request ID, so this one may be WAIT's own, behind a surplus reply.
+  // If the last reply is an error, it has no request ID to prove that the replies are in step. It may really be the
+  // reply to WAIT, so the leases do not count as confirmed.
   if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);
@@ -143,18 +154,23 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
   if (const std::string_view text = error_text_of(reply); !text.empty()) {
     Error error{script_refusal_in(reply) ? classify_refusal(text) : classify(text).code,
                 fmt::format("{} answered {}", server, text)};
-    // The slot has moved since the grant, maybe that of the lease whose touch had the script's text.
+    // MOVED and ASK mean that the lease's slot has moved since the grant. NOSCRIPT means that this has happened to an
+    // earlier lease in the pipeline, whose request carried the script's text. All three errors are temporary.
     const std::string_view word = reply.first_word();
-    if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT")
-      return member.finish(Error{Errc::not_ready, error.detail});
-    return member.finish(advised(std::move(error), text));
+    if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT") {
+      member.finish(Error{Errc::not_ready, error.detail});
+    } else {
+      member.finish(advised(std::move(error), text));
+    }
+    return;
   }
   // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
   std::int64_t remaining_ms = 0;
   if (!matches(reply, "touched", remaining_ms) ||
       !has_its_ttl(remaining_ms, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
-    return member.finish(Error{Errc::too_few_acks,
-                               fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+    member.finish(Error{Errc::too_few_acks,
+                        fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+    return;
   }
   member.lease.counted_from = proven_start(member.lease, remaining_ms, member.touched_at);
 }

@@ -1,4 +1,6 @@
 #pragma once
+// ClusterRouter is the Router for Redis Cluster. Each of a Client's two loops has one, which execute() uses under that
+// loop's lock. The two share the slot map in a ClusterTopology.
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -10,7 +12,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Sends each command to the node that has its key's slot. The map is refreshed after a redirection and after failures.
+// Sends each command to the node that owns its key's slot. The slot map is refreshed after a redirection and after a
+// node has failed.
 class ClusterRouter final : public Router {
  public:
   ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)
@@ -29,7 +32,7 @@ class ClusterRouter final : public Router {
 
   const std::shared_ptr<ClusterTopology> topology_;
   SlotRefresher refresher_;
-  std::vector<std::unique_ptr<Node>> nodes_;  // by the member's number; null until it is used
+  std::vector<std::unique_ptr<Node>> nodes_;  // indexed by Member::number; an element is null until it is needed
 };
 
 }  // namespace redlease::inline v0::detail

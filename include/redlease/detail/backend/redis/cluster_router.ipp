@@ -10,8 +10,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Addresses are reused, so each new connection must prove that it has reached the cluster. Any of its nodes will do:
-// one that does not have a slot redirects its requests.
+// Connects to one node of the cluster. An unrelated server may have taken over the node's address, so each new
+// connection must prove that it has reached our cluster. Any node of the cluster will do, because a node redirects the
+// requests for slots that it does not own.
 class MemberDialer final : public Dialer {
  public:
   MemberDialer(Loop& loop, ClusterTopology::Member& to, ClusterTopology& topology, SlotRefresher& refresher)
@@ -19,7 +20,7 @@ class MemberDialer final : public Dialer {
 
   bool follows_failover() const noexcept override { return true; }
 
-  // With connect_failed, execute() has the map refreshed and tries again.
+  // If this fails with connect_failed, execute() has the slot map refreshed and tries again.
   Task<Opened> open(const Cancellation& cancellation) override {
     if (endpoint().port == 0) co_return no_address(endpoint().host);
     refresher_.allow(cancellation);
@@ -52,14 +53,17 @@ class MemberDialer final : public Dialer {
         fmt::format("the server at a node's address did not prove that it is in the cluster: {}", map.error().detail)};
   }
 
-  // Another server at this address may have another password, certificate or protocol. Such an error is final only if
-  // the rest of the cluster fails too, or if the node has slots and has never worked.
+  // Decides which error to report for a failed connection. A wrong password, certificate or protocol may only mean that
+  // an unrelated server has this address now. Such an error becomes connect_failed, so that the call tries again. It is
+  // kept if the rest of the cluster fails too, or if the node still owns slots and has never worked or is not ready.
   Task<Error> explain(const Error& error, const Cancellation& cancellation) {
     if (is_unreachable(error.code) || error.code == Errc::cancelled) co_return error;
     topology_.on_failure(member);
     const std::optional<Error> no_map = co_await refresher_.refresh(cancellation);
-    const bool not_ready = error.code == Errc::not_ready;  // also a login that is refused while credentials rotate
-    if (no_map || (topology_.has_slots(member) && (!member.verified || not_ready))) co_return error;
+    if (no_map) co_return error;
+    // A login that is refused while credentials are being rotated also counts as not_ready.
+    const bool not_ready = error.code == Errc::not_ready;
+    if (topology_.has_slots(member) && (!member.verified || not_ready)) co_return error;
     co_return Error{Errc::connect_failed, error.detail};
   }
 

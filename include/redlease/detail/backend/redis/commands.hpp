@@ -1,6 +1,7 @@
 #pragma once
-// Writes the request of each script in src/lua, and replies.hpp reads their replies. A parameter `retention` is always
-// ClientOptions::fence_retention.
+// These functions write the request for each script in src/lua, with its keys and arguments. replies.hpp reads the
+// replies. The backends and the tool call them when a connection is ready to send, under its loop's lock. A parameter
+// named `retention` is always ClientOptions::fence_retention.
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -16,17 +17,18 @@ struct QueueRequest {
   enum class Action : std::uint8_t {
     try_once,
     join,            // joins the queue, or stays in it
-    join_and_probe,  // the same, and finds out whether scripts may publish
+    join_and_probe,  // joins the queue too, and also tests whether the server lets scripts call PUBLISH
     leave,
   };
   Action action{Action::try_once};
   std::string_view entry{};
-  std::int64_t arrival{0};  // by the server's clock, in microseconds; 0: no reply has told it yet
-  Millis lifetime{0};
-  std::string_view channel_id{"-"};  // "-": the waiter polls
+  std::int64_t arrival{0};  // when the waiter first joined, in microseconds on the server's clock; 0 if unknown
+  Millis lifetime{0};       // how long the entry stays alive without another request
+  std::string_view channel_id{"-"};  // the channel on which to notify the waiter, or "-" if it polls
 };
 
-// The server refuses the request shortly after `deadline`. The uncontended scripts ignore the QueueRequest.
+// Writes an acquire that the server refuses from shortly after `deadline` on. The scripts for uncontended leases ignore
+// the QueueRequest.
 void encode_acquire(Encoder&, ScriptKind, Millis retention, const AcquireRequest&, Deadline deadline,
                     const QueueRequest& = {});
 // Takes a free lease without a script, and so without a fence.
@@ -35,9 +37,11 @@ void encode_renew(Encoder&, Millis retention, const RenewRequest&);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, ScriptKind, Millis retention, const ReleaseRequest&);
 void encode_touch(Encoder&, std::string_view key, std::string_view token);
-// With `only`, the mode does not matter, since no foreign value has a fence.
+// If `only` is set, the request breaks only the grant with that fence. The mode then does not matter, since it concerns
+// the locks of other libraries, which have no fence.
 void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
-// Without `large_reply`, the server reports only a few hundred shares: see has_too_many_shares().
+// Unless `large_reply` is true, the server lists at most a few hundred holders. If the name has more,
+// has_too_many_shares() is true of the reply.
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
 void encode_fenced_get(Encoder&, std::string_view key);

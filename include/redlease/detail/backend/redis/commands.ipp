@@ -12,18 +12,22 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// More shares than this need a connection whose ReplyReader has raised limits.
+// To list more holders than this, an inspection needs a connection that accepts large replies.
 constexpr std::int64_t shares_in_a_small_reply = 256;
 
-// Meta must outlive its lease by the retention. It gets a second one, so that few renewals need to extend it.
+// The helper key `meta` stores the last fence, and must outlive its lease by the retention. It gets twice the
+// retention, so that few renewals need to extend it.
 Millis meta_ttl(Millis lease_ttl, Millis retention) noexcept { return lease_ttl + 2 * retention; }
 
-// The server's millisecond at which meta may expire after a release. A fence is no earlier than the server's time at
-// its grant: see src/lua/acquire.lua. So this time, rounded up, is safe even if the server's clock has jumped since.
+// Returns when the helper key `meta` may expire after a release, in milliseconds on the server's clock. A fence encodes
+// a time that is no earlier than the server's time at the grant (see src/lua/acquire.lua). Counting from that time,
+// rounded up, keeps `meta` long enough even if the server's clock has jumped since.
 Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
   constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
   const std::uint64_t number = to_integer(fence);
-  return Millis(number / per_second * 1'000 + number % per_second / 1'000 + 2) + held_for + retention;
+  const std::uint64_t seconds = number / per_second;
+  const std::uint64_t microseconds = number % per_second;
+  return Millis(seconds * 1'000 + microseconds / 1'000 + 2) + held_for + retention;
 }
 
 std::string_view word_for(QueueRequest::Action action) noexcept {
@@ -36,8 +40,8 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// This script goes in front of a renewal, and nobody reads its reply. A NOSCRIPT would go unnoticed, so its text is
-// sent unless the server is known to have it.
+// Extends the helper key `meta`. The script is sent in front of a renewal, and nobody reads its reply. A NOSCRIPT would
+// go unnoticed, so the script's text is sent unless the server is known to have it.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
   out.must_run = true;
   out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
@@ -47,7 +51,8 @@ void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseReq
   const HelperNames names(request.key);
   const FencingToken fence = request.fence.value_or(FencingToken{});
   const Decimal expiry(meta_expiry(fence, request.held_for, retention));
-  // A lease without a fence has not written meta, which may still protect the fence of an earlier lease.
+  // A lease without a fence has not written the helper key `meta`. That key may still store the fence of an earlier
+  // lease, so its expiry is left alone.
   const std::string_view meta_expiry_ms = fence == FencingToken{} ? "keep" : std::string_view(expiry);
   out.script(Scripts::release, 3, {request.key, names.meta(), names.queue(), request.token, meta_expiry_ms});
 }
@@ -79,8 +84,8 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
               Decimal(queue.lifetime), queue.channel_id});
 }
 
-// The value is read back because the reply "OK" could answer any request, while only this one can have stored its
-// token.
+// The key is read back after SET, because a bare "OK" could be a stray reply to any request. Only this request can have
+// stored its owner token.
 //
 // The key may hold somebody's data of any size, which must not travel over the connection that all calls share. So
 // GETRANGE reads only one byte more than the token has. That byte tells the token from a longer value that begins with
@@ -100,7 +105,7 @@ void encode_renew(Encoder& out, Millis retention, const RenewRequest& request) {
 }
 
 void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
-  // A share has its fence with it, so each of its renewals tells the fence.
+  // The fence of a share is stored in the lease's own key, so an ordinary renewal returns it already.
   if (is_share_token(request.token)) {
     encode_keep_meta(out, retention, request);
     out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
@@ -112,7 +117,8 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
 }
 
 void encode_release(Encoder& out, ScriptKind kind, Millis retention, const ReleaseRequest& request) {
-  if (request.kind == ReleaseKind::withdraw) out.must_run = true;  // the process may end before the reply
+  // The process may end before a withdrawal's reply comes, and could then not repeat the request after a NOSCRIPT.
+  if (request.kind == ReleaseKind::withdraw) out.must_run = true;
   if (out.single_key) {
     const Script& script = is_share_token(request.token) ? Scripts::shares_free : Scripts::exclusive_free;
     out.script(script, 1, {request.key, request.token});

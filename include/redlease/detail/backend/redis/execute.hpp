@@ -1,4 +1,7 @@
 #pragma once
+// execute() takes a command to the right server and brings back the reply, with all the retries that this may need.
+// RedisBackend and QuorumBackend send their requests through it. It runs as a coroutine under the lock of the Router's
+// loop.
 #include <cstdint>
 #include <string_view>
 
@@ -7,33 +10,43 @@
 
 namespace redlease::inline v0::detail {
 
-// A request, and when it may be sent again.
+// A request for execute(), with the rules for routing it and for sending it again.
 struct Command {
   std::string_view key{};
   Request::Encode encode{};
   Link::Priority priority{Link::Priority::release};
-  bool idempotent{false};                // it is resent if its connection breaks, although it may have been executed
-  bool expires{false};                   // it uses Encoder::not_after()
-  bool is_lease{true};                   // the key must pass Router::validate()
-  std::uint64_t behind{0};               // see Link::submit
-  Deadline late_until{Deadline::min()};  // see RenewRequest for a renewal, and otherwise ReleaseRequest
-  // While its slot is moving, a command waits. From this time on it is encoded with Encoder::single_key instead, and
-  // follows ASK.
+  // Whether the command may be sent again after its connection breaks, although it may have been executed.
+  bool idempotent{false};
+  // Whether the command tells the server when to refuse it, for which execute() may first have to read the server's
+  // time.
+  bool expires{false};
+  // Whether the key is that of a lease, and so must pass Router::validate().
+  bool is_lease{true};
+  // The ID of a connection to use if it is still open, so that the command runs after the earlier ones on it.
+  std::uint64_t behind{0};
+  // Once the command has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
+  Deadline late_until{Deadline::min()};
+  // While a cluster moves a slot, its nodes may refuse scripts with several keys, and the command backs off. From this
+  // time on, it is sent in a form that has only one key (Encoder::single_key), and follows ASK redirections.
   Deadline single_key_from{Deadline::max()};
-  Node* node{nullptr};                         // instead of the key's
-  bool is_bulk{false};                         // see Node::bulk
-  FunctionRef<void(const Reply&)> on_reply{};  // see Request
+  // If set, the command goes to this node, whatever its key is.
+  Node* node{nullptr};
+  // Whether the command uses the node's separate connection for large values.
+  bool is_bulk{false};
+  // If set, this is called with the reply to each Redis command of the request. The Response keeps only the last.
+  FunctionRef<void(const Reply&)> on_reply{};
 };
 
 // The response to a command, and where it came from.
 struct Execution : Response {
-  Node* node{nullptr};  // null: none was found
-  bool asking{false};
+  Node* node{nullptr};  // the node that was tried last, or null if none was
+  bool asking{false};   // whether the command has followed an ASK redirection to that node
 };
 
-// The one way to a server for every command of every topology. It follows MOVED and ASK, sends a script's text after
-// NOSCRIPT, replaces a broken connection, and backs off, all within the limits. Error replies are interpreted.
-// It fills in the caller's Execution, which is too large to be passed up from frame to frame.
+// Sends the command and waits for its reply. It follows MOVED and ASK, sends a script's text after NOSCRIPT, replaces a
+// broken connection, and backs off, until the deadline has passed or a stop is requested. An error reply is turned into
+// Response::error. The result is written to the caller's Execution, which is too large to move cheaply from one
+// coroutine to the next.
 Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
 // Records that an earlier attempt got no reply. Whatever became of this one, the request may then have been executed.

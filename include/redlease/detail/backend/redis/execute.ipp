@@ -15,13 +15,14 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// The estimate of a server's time is refreshed when its error may be this large, after 100 s without a sample.
+// The server's time is read again when our estimate of it may be wrong by more than this. That is the case 100 s after
+// the last reply that told the time.
 constexpr Millis max_clock_error{1'000};
 constexpr int max_connections_tried = 3;
 // How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
 constexpr int max_quick_redirections = 3;
-// A connection on which the server refuses calls is replaced at this age. One that refuses renewals is replaced at
-// once.
+// If the server is not ready for calls, their connection is replaced once it is this old. A connection on which a
+// renewal is refused is replaced at once.
 constexpr Millis min_age_to_replace{1'000};
 constexpr Millis replacement_check_interval{50};
 
@@ -47,7 +48,8 @@ Error redirected(const Response& response, Redirection::Kind kind, std::string_v
   return error;
 }
 
-// The attempts to get one command executed: what to send, and whether to send it again.
+// Keeps track of the attempts to get one command executed. It decides what each attempt sends, to which node, and
+// whether another attempt follows.
 class Attempts {
  public:
   enum class Next : std::uint8_t { done, retry, back_off };
@@ -55,31 +57,41 @@ class Attempts {
   Attempts(Router& router, const Command& command) noexcept : router_(router), command_(command) {}
 
   Node* node() const {
-    return command_.node != nullptr ? command_.node : ask_ != nullptr ? ask_ : router_.node_for(command_.key);
+    if (command_.node != nullptr) return command_.node;
+    if (ask_ != nullptr) return ask_;
+    return router_.node_for(command_.key);
   }
 
   Link& link_to(Node& node) const noexcept { return command_.is_bulk ? node.bulk : node.commands; }
 
   void encode(Encoder& out, Execution& execution) {
-    out.asking = execution.asking = ask_ != nullptr;
-    // The connection sends a missing script once for all requests. But behind a proxy, each server needs it.
+    execution.asking = ask_ != nullptr;
+    out.asking = execution.asking;
+    // After a NOSCRIPT, the connection sends the script's text once for all its requests. But a proxy may pass that
+    // text to another server than this key's, so after a second NOSCRIPT the request carries the text itself.
     out.by_text = noscript_replies_ > 1;
     out.single_key = single_key_;
     execution.counted_from = router_.lease_time();
-    // A script reads the time, since some proxies refuse TIME. Not behind a request in doubt: that may never return.
-    reading_time_ = command_.expires && !time_read_ && out.connection.id != command_.behind &&
-                    out.connection.clock.error(router_.loop().cached_now()) > max_clock_error;
-    reading_time_ ? out.script(Scripts::time, 1, {command_.key}) : command_.encode(out);
+    reading_time_ = needs_server_time(out.connection);
+    if (reading_time_) {
+      // A script reads the time, since some proxies refuse the command TIME.
+      out.script(Scripts::time, 1, {command_.key});
+    } else {
+      command_.encode(out);
+    }
   }
 
   Next on_response(Execution& execution) {
     if (!execution.has_reply()) return on_failure(execution);
     const std::string_view error = error_text_of(execution.reply);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
-    if (!std::exchange(reading_time_, false)) return next;
+    if (!reading_time_) return next;
+
+    // This attempt has only asked for the server's time, so the command itself is still to be sent.
+    reading_time_ = false;
     execution.delivery = Delivery::not_executed;
     if (next != Next::done) return next;
-    // If the server has refused the script, the command itself will say what is missing.
+    // If the server has refused to tell its time, the command is sent anyway, and its own error will explain why.
     if (std::int64_t now_us = 0; matches(execution.reply, "time", now_us))
       execution.node->on_server_time(execution, to_server_time(now_us));
     time_read_ = true;
@@ -91,10 +103,20 @@ class Attempts {
   bool was_in_doubt() const noexcept { return in_doubt_; }
 
  private:
+  bool needs_server_time(const ConnectionState& connection) const {
+    if (!command_.expires || time_read_) return false;
+    // A command that follows a request in doubt is sent at once, since that connection may never reply again.
+    if (connection.id == command_.behind) return false;
+    return connection.clock.error(router_.loop().cached_now()) > max_clock_error;
+  }
+
   Next on_error_reply(Execution& execution, std::string_view text) {
-    if (execution.reply.is_error() && classify(text).proof == Proof::needs_eval && ++noscript_replies_ <= 2) {
-      execution.delivery = Delivery::not_executed;
-      return Next::retry;
+    if (execution.reply.is_error() && classify(text).proof == Proof::needs_eval) {
+      ++noscript_replies_;
+      if (noscript_replies_ <= 2) {
+        execution.delivery = Delivery::not_executed;
+        return Next::retry;
+      }
     }
     interpret_error(execution, command_.key);
     Node& node = *execution.node;
@@ -111,17 +133,23 @@ class Attempts {
       return Next::done;
     }
     if (connection != nullptr) connection->on_demoted();
+    return on_refusal_by_replica(execution, node);
+  }
+
+  Next on_refusal_by_replica(Execution& execution, const Node& node) {
     if (!node.dialer->follows_failover()) {
       // The server's host name may have further addresses, and one of them may be the primary's.
       if (execution.delivery != Delivery::not_executed) return Next::done;
-      return ++replicas_tried_ < node.dialer->address_count() ? Next::retry : Next::done;
+      ++replicas_tried_;
+      return replicas_tried_ < node.dialer->address_count() ? Next::retry : Next::done;
     }
     execution.error = {Errc::connection_closed,
                        fmt::format("{} is a replica now; nothing was executed", execution.server)};
     return on_failure(execution);
   }
 
-  // A former primary behind a load balancer keeps its connections, and may never learn that it was replaced.
+  // Returns whether to open a new connection after this error. A former primary behind a load balancer keeps its
+  // connections and may never learn that it was replaced, so only a new connection reaches the new primary.
   bool should_replace(Connection& connection, const Error& refusal) const noexcept {
     if (command_.priority == Link::Priority::renewal) return refusal.code != Errc::not_a_lease;
     return refusal.code == Errc::not_ready &&
@@ -130,40 +158,55 @@ class Attempts {
 
   Next on_redirection(Redirection::Kind kind, Node& target) noexcept {
     const bool moving = kind == Redirection::Kind::ask || kind == Redirection::Kind::try_again;
-    const bool was_single_key =
-        std::exchange(single_key_, moving && router_.loop().cached_now() >= command_.single_key_from);
+    const bool was_single_key = single_key_;
+    single_key_ = moving && router_.loop().cached_now() >= command_.single_key_from;
     ask_ = nullptr;
-    // An ASK may be about a helper key alone. Following it would find no lease, so the same node is tried first.
+    // The ASK may concern only a helper key, while the lease's key has not moved yet. The other node would then find no
+    // lease, so the command's single-key form goes to the same node first.
     if (single_key_ && !was_single_key) return Next::retry;
     if (single_key_ && kind == Redirection::Kind::ask) ask_ = &target;
     const bool has_target = ask_ != nullptr || kind == Redirection::Kind::moved;
-    return has_target && ++redirections_ <= max_quick_redirections ? Next::retry : Next::back_off;
+    if (!has_target) return Next::back_off;
+    ++redirections_;
+    return redirections_ <= max_quick_redirections ? Next::retry : Next::back_off;
   }
 
   Next on_failure(Execution& execution) {
-    if (std::exchange(reading_time_, false)) execution.delivery = Delivery::not_executed;
+    // If this attempt has only asked for the server's time, the command itself cannot be in doubt.
+    if (reading_time_) execution.delivery = Delivery::not_executed;
+    reading_time_ = false;
     const std::error_code code = execution.error.code;
     const bool in_doubt = execution.delivery == Delivery::in_doubt;
-    const bool may_fail_over = is_unreachable(code) && router_.on_failure(*execution.node);
+    bool may_fail_over = false;
+    if (is_unreachable(code)) may_fail_over = router_.on_failure(*execution.node);
     if (in_doubt && !command_.idempotent) return Next::done;
 
     const bool broke = code == Errc::connection_closed && execution.connection != 0;
     in_doubt_ = in_doubt_ || in_doubt;
-    if (broke && ++connections_tried_ < max_connections_tried) return Next::retry;
+    if (broke) {
+      ++connections_tried_;
+      if (connections_tried_ < max_connections_tried) return Next::retry;
+    }
     ask_ = nullptr;
-    return may_fail_over && !in_doubt && command_.node == nullptr ? Next::back_off : Next::done;
+    const bool may_try_another_node = may_fail_over && !in_doubt && command_.node == nullptr;
+    return may_try_another_node ? Next::back_off : Next::done;
   }
 
   Router& router_;
   const Command& command_;
-  Node* ask_{nullptr};  // has the key already, but not yet its slot
-  int redirections_{0}, connections_tried_{0}, noscript_replies_{0};
+  Node* ask_{nullptr};  // the target of an ASK redirection, which has the key but does not own its slot yet
+  int redirections_{0};
+  int connections_tried_{0};
+  int noscript_replies_{0};
   std::size_t replicas_tried_{0};
-  bool single_key_{false}, reading_time_{false}, time_read_{false}, in_doubt_{false};
+  bool single_key_{false};
+  bool reading_time_{false};  // the current attempt asks for the server's time instead of sending the command
+  bool time_read_{false};
+  bool in_doubt_{false};  // an attempt got no reply, and may have been executed
 };
 
-// Waits for the reply to a withdrawal for as long as sending it again could not help, which is until the link has
-// another connection that works. False: there is no reply.
+// Waits for the reply to a withdrawal. Sending it again on the same connection could not help, so the wait lasts until
+// the link has another connection that works, or until `until`. Returns false if the request has not ended by then.
 Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
                                 const Cancellation& cancellation, Deadline until) {
   Loop& loop = router.loop();
@@ -191,7 +234,8 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
   const RequestTime time{loop.cached_now(), cancellation.deadline};
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
-  for (Backoff backoff(Millis(5), Millis(100)); !refusal;) {
+  Backoff backoff(Millis(5), Millis(100));
+  while (!refusal) {
     Node* const node = attempts.node();
     if (node == nullptr) {
       refusal = co_await router.discover(cancellation);

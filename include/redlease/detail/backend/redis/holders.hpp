@@ -1,6 +1,8 @@
 #pragma once
-// Explains what the scripts report about a name's holders. The scripts return the stored values as they are, because
-// working out their meaning costs the client little, and would cost the server time that all its clients share.
+// These functions interpret what the scripts report about a name's holders. The scripts return the stored values as
+// they are, because interpreting them would cost the server time that all its clients share. One of those values is the
+// helper key `meta`, which describes the name's last grant. The decoders of replies call these functions, which keep no
+// state and can run on any thread.
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -11,21 +13,22 @@
 
 namespace redlease::inline v0::detail {
 
-// What is known about the value of an exclusive lease's key. The views point into the text of meta.
+// What is known about the holder of an exclusive lease. `holder_name` points into the text of the helper key `meta`.
 struct StoredOwner {
   std::string_view holder_name{};            // "host:pid label"; empty if meta describes another grant
-  std::optional<std::int64_t> granted_us{};  // by the server's clock, if meta describes this grant
-  bool is_revoked{false};                    // it was released, and the key remains only for its min_hold
-  bool is_foreign{false};                    // the value is not one of our tokens
+  std::optional<std::int64_t> granted_us{};  // when the lease was granted, by the server's clock, if meta tells it
+  bool is_revoked{false};                    // the lease was released, and its key remains only for its min_hold
+  bool is_foreign{false};                    // the key's value is not an owner token of redlease
 };
 
-// `value` is that of the lease's key, and `meta` that of its helper key: see docs/protocol.md.
+// Identifies the holder from the value of the lease's key and the text of its helper key `meta`. docs/protocol.md has
+// their formats.
 StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept;
 
-// The fence of the last grant, or 0 if meta has none that this version can read.
+// Returns the fence of the last grant, or 0 if the text of `meta` has none that this version can read.
 FencingToken last_fence_in(std::string_view meta) noexcept;
 
-// The client that got the last grant, if meta names one.
+// Returns the client that got the last grant, if the text of `meta` names one.
 std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::int64_t now_us);
 
 // Reads the result of list_shares in src/lua/lib/shares.lua. The holders are sorted by their fences.
@@ -37,7 +40,8 @@ struct BusyState {
   std::string_view value{};  // the beginning of the key's value, if it is a string
 };
 
-// Reads the STATE in a busy reply to a request with this token. Returns nothing if the reply is no such state.
+// Reads the part of a busy reply that describes the holders, which the scripts call STATE. `token` is the owner token
+// of the request. Returns nothing if the reply has another form.
 std::optional<BusyState> read_busy_state(const Reply& state, std::string_view token);
 
 }  // namespace redlease::inline v0::detail

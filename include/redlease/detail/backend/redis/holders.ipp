@@ -15,7 +15,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr std::string_view current_format = "v1 ";
-// The holder that we report if a later version of redlease has written what we would have to read.
+// This name is reported as the holder if a later version of redlease has stored a format that we cannot read.
 constexpr std::string_view newer_holder = "newer-redlease-version";
 
 bool has_newer_format(std::string_view meta) noexcept {
@@ -59,8 +59,9 @@ Millis time_until_it_fits(const Share& wanted, std::span<const LeaseInfo::Holder
   return Millis(0);
 }
 
-// Names the oldest holder that has the lowest limit. The request must wait until it fits, and until the first waiter
-// does, if that is held up too.
+// Fills in the holder and the remaining time of a busy semaphore or read lock. It names the oldest of the holders that
+// have the lowest limit. The remaining time lasts until enough holders have expired for this request to fit, and also
+// for the first waiter if the script has reported one.
 void explain_shares(Busy& busy, std::vector<LeaseInfo::Holder> holders, std::string_view token,
                     std::string_view first_waiter) {
   const auto has_lowest_limit = [&](const LeaseInfo::Holder& holder) { return holder.share.limit == busy.limit; };
@@ -106,7 +107,8 @@ StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept {
   const StoredOwner unnamed{.is_foreign = !has_form_of_our_token(value)};
   if (!meta.starts_with(current_format)) return unnamed;
 
-  // An adopted token may contain spaces, so it is compared, not read as a word.
+  // The text of `meta` is "v1 FENCE TOKEN SINCE_US WHO". A token that was adopted from another program may contain
+  // spaces, so it is compared with the key's value instead of being read as a word.
   meta.remove_prefix(current_format.size());
   take_word(meta);
   if (!meta.starts_with(value)) return unnamed;
@@ -115,17 +117,19 @@ StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept {
 
   const std::optional<std::int64_t> granted_us = take_digits(meta);
   const bool is_revoked = take_char(meta, '-');
-  if (!granted_us || (!is_revoked && !take_char(meta, ' '))) return unnamed;
+  if (!granted_us) return unnamed;
+  const bool has_separator = is_revoked || take_char(meta, ' ');
+  if (!has_separator) return unnamed;
   return {.holder_name = shown_holder(meta), .granted_us = to_server_time(*granted_us), .is_revoked = is_revoked};
 }
 
 std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::int64_t now_us) {
   std::string_view words = meta;
-  take_word(words);  // the version
-  take_word(words);  // the fence
+  take_word(words);  // skip the format's version
+  take_word(words);  // skip the fence
   const std::string_view token = take_word(words);
   const StoredOwner owner = read_owner(token, meta);
-  // Meta has no name if it only revokes a token that was never granted.
+  // The helper key `meta` names no holder if it was written only to revoke a token that was never granted.
   if (!owner.granted_us || owner.holder_name.empty()) return std::nullopt;
   std::string_view who = owner.holder_name;
   const std::string_view holder = take_word(who);
@@ -161,7 +165,8 @@ std::optional<BusyState> read_busy_state(const Reply& state, std::string_view to
   if (matches(state, "held", remaining_ms, value, meta)) return held_by(remaining_ms, value, meta);
   BusyState nobody_holds;
   if (matches(state, "free")) {
-    nobody_holds.busy.remaining = Millis(0);  // it was not this request's turn, but the next may come at once
+    // The lease is free, but it was not this request's turn. Another request may succeed at once.
+    nobody_holds.busy.remaining = Millis(0);
     return nobody_holds;
   }
   if (matches(state, "newer_format", remaining_ms)) {

@@ -1,4 +1,6 @@
 #pragma once
+// A Node holds the connections to one server, and a Router chooses the Node for a key. They let execute() and the
+// backends treat a single server, Sentinel and a cluster alike. Both belong to one loop, and are used under its lock.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,9 +14,9 @@
 
 namespace redlease::inline v0::detail {
 
-// What all servers of a Client have in common. See ClientOptions.
+// The settings that all servers of a Client have in common. They come from ClientOptions.
 struct NodeConfig {
-  const Clock* clock{&Clock::real()};  // of leases. Cancellation always use the loop's
+  const Clock* clock{&Clock::real()};  // the clock that measures leases; timeouts always use the loop's clock
   Millis retention{};
   Acks acks{};
   Link::Options link{};
@@ -26,7 +28,7 @@ struct NodeConfig {
   }
 };
 
-// One server, as one loop uses it. Each connection is opened when it is first needed.
+// One loop's connections to one server. Each is opened when it is first needed.
 struct Node {
   Node(std::unique_ptr<Dialer> to, const NodeConfig& config)
       : dialer(std::move(to)),
@@ -35,7 +37,7 @@ struct Node {
         subscriber(*dialer),
         acks(*dialer, *config.clock, config.acks) {}
 
-  // The response's reply has told the server's time.
+  // Updates the connection's estimate of the server's clock with a time that the response has reported.
   void on_server_time(const Response& response, std::int64_t micros) const noexcept {
     if (Connection* const connection = commands.find(response.connection))
       connection->state().clock.on_sample(response.sent_at, response.received_at, micros);
@@ -43,12 +45,14 @@ struct Node {
 
   const std::unique_ptr<Dialer> dialer;
   Link commands;
-  Link bulk;  // for large values, which would delay all commands behind them, or make the server close the connection
+  // Large values have their own connection. They would delay all commands behind them, and can make the server close
+  // the connection.
+  Link bulk;
   Subscriber subscriber;
   AckGroup acks;
 };
 
-// Says where a command goes. The defaults are those of a single server.
+// Chooses the node to which a command goes. The default implementations suit a single server.
 class Router {
  public:
   Router(Loop& loop, NodeConfig config)
@@ -57,20 +61,23 @@ class Router {
 
   Loop& loop() const noexcept { return loop_; }
   const NodeConfig& config() const noexcept { return config_; }
-  // By the clock of leases, and not later than now.
+  // Returns the time on the clock that measures leases. It may be slightly in the past, which is safe for counting a
+  // ttl.
   Deadline lease_time() const noexcept { return real_clock_ ? loop_.cached_now() : config_.clock->now(); }
 
   virtual bool has_slots() const noexcept { return false; }
-  // Null: call discover() first.
+  // Returns the node that is responsible for the key, or null if discover() must be called first.
   virtual Node* node_for(std::string_view key) = 0;
-  // All that have keys, once they are known.
+  // Returns all nodes that are responsible for keys. discover() must have succeeded.
   virtual std::vector<Node*> nodes() { return {node_for({})}; }
+  // Finds out which nodes there are, unless that is known already.
   virtual Task<std::optional<Error>> discover(const Cancellation&) { co_return std::nullopt; }
-  // Why no lease can have this key.
+  // Returns an error if these servers cannot store a lease with this key.
   virtual std::optional<Error> validate(std::string_view /*key*/) const { return std::nullopt; }
-  // Returns the node that it names, or `from` if it names none. Null: this topology has no redirections.
+  // Returns the node that the redirection names, or `from` if it names none. A router that is not a cluster's returns
+  // null.
   virtual Node* on_redirection(Node& /*from*/, const Redirection&) { return nullptr; }
-  // The node did not reply. Returns whether another may take over its keys.
+  // Is called when a node cannot be reached or does not reply. Returns whether another node may take over its keys.
   virtual bool on_failure(Node&) { return false; }
 
  private:
@@ -79,7 +86,7 @@ class Router {
   const bool real_clock_;
 };
 
-// For one server, also one that sentinels name or that is part of a quorum.
+// The Router for a single server, which may also be the primary that sentinels name, or one server of a quorum.
 class SingleRouter final : public Router {
  public:
   SingleRouter(std::unique_ptr<Dialer> dialer, const NodeConfig& config)

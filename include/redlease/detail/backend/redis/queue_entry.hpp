@@ -1,5 +1,7 @@
 #pragma once
-// The texts that this side and the scripts exchange: a holder, an entry of the queue, a message to a waiter's channel.
+// This file writes and parses the texts that the client exchanges with the Lua scripts: a holder's name, an entry of
+// the queue, a fence, and the message that wakes a waiter. docs/protocol.md specifies them. The code that encodes
+// requests and decodes replies uses it, and it shares no state between threads.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -22,12 +24,13 @@ inline std::string_view shown_holder(std::string_view who) noexcept {
   return who;
 }
 
-// The times are microseconds on the server's clock, which may have been set back meanwhile.
+// Returns the time between two readings of the server's clock, which are in microseconds. The result is 0 if that clock
+// was set back in between.
 inline Millis elapsed(std::int64_t since, std::int64_t now) noexcept {
   return std::max(Millis(0), std::chrono::duration_cast<Millis>(std::chrono::microseconds(now - since)));
 }
 
-// "host:pid label", as scripts store it. It allocates nothing.
+// Builds the text "host:pid label", which the scripts store as the holder's name, without allocating memory.
 class RequesterText {
  public:
   explicit RequesterText(const AcquireRequest& request) noexcept {
@@ -43,7 +46,8 @@ class RequesterText {
   std::size_t size_;
 };
 
-// "v1 token ttl lifetime floor channel_id host:pid label". `channel_id`: "-" for none.
+// A waiter's entry in the server's queue is the text "v1 token ttl lifetime floor channel_id host:pid label". The
+// channel_id is "-" for a waiter that polls.
 struct QueueEntry {
   static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
                     std::string_view channel_id) {
@@ -61,14 +65,15 @@ struct QueueEntry {
     take_word(entry);
     return take_word(entry);
   }
-  // The waiter's "host:pid label".
+  // Returns the part of the entry that names the waiter: "host:pid label".
   static std::string_view holder(std::string_view entry) noexcept {
     for (int words = 0; words < 6; ++words) take_word(entry);
     return shown_holder(entry);
   }
 };
 
-// "fence", or "fence/slot" for a semaphore's single permit. The fence is 0 if the text is anything else.
+// Parses a fence as the scripts write it: "FENCE", or "FENCE/SLOT" for a single permit of a semaphore, where SLOT is
+// the permit's index. The fence is 0 if the text is anything else.
 struct FenceText {
   // Reads the first word of the text, and removes it with the space behind it.
   explicit FenceText(std::string_view& text) noexcept {
@@ -86,17 +91,18 @@ struct FenceText {
   std::optional<std::uint32_t> slot{};
 };
 
-// "token fence[/slot] time key": the lease `key` was granted to this token at this server time (microseconds). A
-// message of only the token asks the waiter to send a request.
+// The message that a script publishes to a waiter. "token fence[/slot] time key" says that the lease `key` was granted
+// to this token at this time, in microseconds on the server's clock. A message of only the token tells the waiter to
+// send a request.
 struct GrantMessage {
-  FencingToken fence{};  // 0: the waiter should ask
+  FencingToken fence{};  // 0 if the message is no grant, and only tells the waiter to send a request
   std::int64_t server_time{0};
   std::uint32_t slot{0};
 
   static bool is_for(std::string_view message, std::string_view token) noexcept {
     return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');
   }
-  // A grant of another key counts as a message of only the token.
+  // Parses a message. A grant of another key than `key` is not trusted, and is returned with a fence of 0.
   static GrantMessage read(std::string_view message, std::string_view key) noexcept {
     take_word(message);
     const FenceText granted(message);

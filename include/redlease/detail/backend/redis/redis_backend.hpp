@@ -1,4 +1,7 @@
 #pragma once
+// RedisBackend is the Backend for all setups in which one server decides about a lease: a single server, the primary
+// that sentinels name, or the cluster node that owns the key's slot. Its Router finds that server. Each of a Client's
+// two loops has one RedisBackend, which is used under that loop's lock.
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -10,8 +13,6 @@
 
 namespace redlease::inline v0::detail {
 
-// Leases that one server decides about: a single one, the primary that sentinels name, or the owner of a cluster's
-// slot. The router says which.
 class RedisBackend final : public Backend {
  public:
   RedisBackend(std::unique_ptr<Router> router, std::string_view server)
@@ -28,10 +29,11 @@ class RedisBackend final : public Backend {
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
 
-  // In redis_record.ipp.
+  // This function is defined in redis_record.ipp.
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 
-  // In redis_queue.ipp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
+  // These functions are defined in redis_queue.ipp. A waiter keeps its token, its time of arrival and its channel's
+  // name for the whole wait, even if a cluster moves the key to another node.
   bool attach(Waiter&) override;
   Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
   Task<Subscribed> subscribe(Waiter&, const Cancellation&) override;
@@ -39,29 +41,30 @@ class RedisBackend final : public Backend {
  private:
   // One request for the lease, which may take several scripts.
   struct Attempt {
-    bool is_plain{false};  // SET NX is tried before any script
-    ScriptKind script{};   // the first one to send, and afterwards the last one that was sent
+    bool is_plain{false};  // whether to try a plain SET NX, which issues no fence, before any script
+    ScriptKind script{};   // the script to send first; send_acquire() changes it to the last one that it sent
     QueueRequest queue{};
     Link::Priority priority{};
-    std::uint64_t behind{0};  // see Link::submit
+    std::uint64_t behind{0};  // the connection to use, so as to follow a request in doubt; 0 for any connection
 
+    // send_acquire() reports its result in the following members.
     AcquireReply reply{};
     Node* node{nullptr};
-    bool was_sent{false};        // a connection has taken the request, whatever became of it then
-    bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
+    bool was_sent{false};        // the request was passed to a connection, whether or not it then reached the server
+    bool unacknowledged{false};  // the server granted the lease, but replicas or the disk did not confirm it
   };
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
   Task<void> send_acquire(Attempt&, const AcquireRequest&, InDoubtRequests&, const Cancellation&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&);
-  // Notifies the observer, once, that waiters cannot be notified, and why.
+  // Tells the observer, only once, that waiters have to poll because the server cannot notify them.
   void report_polling(const Node&, const Error&) noexcept;
 
   const std::unique_ptr<Router> router_;
   const NodeConfig& config_;
-  Deadline next_probe_{Deadline::min()};
-  bool shard_channels_{router_->has_slots()};  // until a server refuses them
+  Deadline next_probe_{Deadline::min()};       // when a waiter should next test whether scripts may call PUBLISH
+  bool shard_channels_{router_->has_slots()};  // waiters in a cluster use SSUBSCRIBE, until a node refuses it
 };
 
 }  // namespace redlease::inline v0::detail

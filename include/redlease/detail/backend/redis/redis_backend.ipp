@@ -14,39 +14,43 @@ namespace {
 
 constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
 constexpr int max_late_acquires = 3;
-// How long a release tries to hand the lease over while its slot is moving. Most slots need less.
+// While a cluster moves its slot, a release keeps trying to hand the lease to the next waiter for this long. After that
+// it only frees the key. Most slots move in less time.
 constexpr Millis max_hand_over_delay{500};
 
-// A reply on their connection proves that the requests before it are over.
-void settle_doubt(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
-  if (!response.was_received() || response.delivery == Delivery::in_doubt ||
-      response.connection != in_doubt_requests.connection)
-    return;
+// A server executes the requests of a connection in order. So a reply on the connection of the requests in doubt proves
+// that they can no longer be executed later.
+void resolve_in_doubt_requests(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
+  if (!response.was_received() || response.delivery == Delivery::in_doubt) return;
+  if (response.connection != in_doubt_requests.connection) return;
   in_doubt_requests.connection = 0;
   in_doubt_requests.refused_after = in_doubt_requests.unordered_until;
 }
 
-void add_doubt(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
-  if (std::exchange(in_doubt_requests.connection, response.connection) != response.connection)
+void add_in_doubt_request(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
+  if (in_doubt_requests.connection != response.connection) {
     in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
+    in_doubt_requests.connection = response.connection;
+  }
   in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, response.refused_after);
 }
 
-// The lease is on the server although its request has failed. It stays there for a waiter's next request: if it were
-// released at once and that reply were lost, the release could arrive after the next grant and end it. Leaving releases
-// it.
+// Makes sure that the token is withdrawn if the waiter gives up, because the lease may be on the server although its
+// request has failed. The lease is not released right away: the waiter may ask again with the same token, and a delayed
+// release could arrive after that grant and end it.
 void require_withdrawal(InDoubtRequests& in_doubt_requests, Deadline now) noexcept {
   in_doubt_requests.unordered_until = std::max(in_doubt_requests.unordered_until, now);
   in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, in_doubt_requests.unordered_until);
 }
 
-// Whether SET may have stored its value, if this is its reply. A proxy may send an error for a command that has run.
+// Returns whether a SET that got this reply may have stored its value. Even an error may not rule that out, since a
+// proxy can send one for a command that has run.
 bool may_have_written(const Reply& reply) noexcept {
   if (reply.is_error()) return classify(reply.text).proof == Proof::may_have_run;
   return reply.kind == Reply::Kind::status;
 }
 
-// For a reply that has been decoded, so that the next of its kind allocates nothing.
+// Returns the memory of a decoded reply to its connection, so that reading the next reply allocates nothing.
 void recycle_reply(Execution& execution) noexcept {
   if (execution.reply.items.empty()) return;
   Connection* const connection = execution.node->commands.find(execution.connection);
@@ -61,7 +65,8 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 }  // namespace
 
-// A grant counts only once enough replicas have it.
+// Sends the attempt's scripts until one of them decides the outcome. If the Client requires it, a grant then waits for
+// the confirmation of replicas or the disk.
 Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
                                       InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
   bool plain = attempt.is_plain;
@@ -70,23 +75,28 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
     attempt.was_sent = true;
-    if (!plain)
-      return encode_acquire(out, attempt.script, config_.retention, request, cancellation.deadline, attempt.queue);
-    first_set = std::min(first_set, router_->lease_time());
-    encode_plain_acquire(out, request);
+    if (plain) {
+      first_set = std::min(first_set, router_->lease_time());
+      encode_plain_acquire(out, request);
+    } else {
+      encode_acquire(out, attempt.script, config_.retention, request, cancellation.deadline, attempt.queue);
+    }
   };
   Command command{.key = request.key, .encode = encode, .priority = attempt.priority, .behind = attempt.behind};
-  // The outcome is decoded from the last reply alone, and an error there says nothing about the SET before it.
+  // A plain acquire is SET followed by GETRANGE, and only the second reply is decoded. If that is an error, SET may
+  // still have stored the token, so its reply is checked here.
   bool may_be_set = false;
   const auto note_set = [&may_be_set](const Reply& reply) {
     if (may_have_written(reply)) may_be_set = true;
   };
   if (plain) command.on_reply = note_set;
-  for (int late_replies = 0;;) {
+  int late_replies = 0;
+  for (;;) {
     command.expires = !plain;
     Execution execution;
     co_await execute(*router_, command, cancellation, execution);
-    if (std::exchange(plain, false)) {
+    if (plain) {
+      plain = false;
       execution.counted_from = first_set;
       std::optional<Acquisition> outcome = decode_plain_acquire(execution, request.token);
       if (!outcome) continue;
@@ -100,11 +110,18 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     attempt.node = execution.node;
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
-    execution.delivery == Delivery::in_doubt ? add_doubt(in_doubt_requests, execution)
-                                             : settle_doubt(in_doubt_requests, execution);
+    if (execution.delivery == Delivery::in_doubt) {
+      add_in_doubt_request(in_doubt_requests, execution);
+    } else {
+      resolve_in_doubt_requests(in_doubt_requests, execution);
+    }
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
-    // If the request was late only by the server's clock, that clock was set forward, and the next one will be in time.
-    if (reply.too_late && ++late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
+    // If the server calls the request late although our deadline has not passed, the server's clock was set forward.
+    // The reply has told us the new time, so another request will be accepted.
+    if (reply.too_late) {
+      ++late_replies;
+      if (late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
+    }
 
     if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
       AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
@@ -123,8 +140,11 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
 
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) {
-    if (request.adopt) return encode_adopt(out, config_.retention, request);
-    encode_renew(out, config_.retention, request);
+    if (request.adopt) {
+      encode_adopt(out, config_.retention, request);
+    } else {
+      encode_renew(out, config_.retention, request);
+    }
   };
   const Command command{.key = request.key,
                         .encode = encode,
@@ -144,7 +164,8 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
     renewal.counted_from = lease.counted_from;
     if (error) {
       renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
-      execution.node->commands.replace(execution.connection);  // its replicas may have another primary now
+      // The replicas may follow another primary by now, which only a new connection can reach.
+      execution.node->commands.replace(execution.connection);
     }
   }
   if (renewal.error.code)
@@ -157,9 +178,11 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   ScriptKind script = first_release_script(request);
   const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
-  // One withdrawal behind the requests is enough, and their connection may be dead.
+  // Only the first withdrawal uses the connection of the requests in doubt. A second one there would add nothing, and
+  // that connection may be dead.
   if (request.in_doubt_requests != nullptr && !request.in_doubt_requests->withdrawn)
     command.behind = request.in_doubt_requests->connection;
+  // The single-key script for a moving slot can neither keep a min_hold nor remove a queue entry.
   if (!request.min_hold && request.queue_entry.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =
@@ -171,8 +194,9 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   while (const std::optional<ScriptKind> next = next_release_script(script, execution)) {
     script = *next;
     const bool was_resent = execution.resent;
-    if (request.in_doubt_requests != nullptr) settle_doubt(*request.in_doubt_requests, execution);
-    // If the caller accepts late replies, the first one may have come after the deadline.
+    if (request.in_doubt_requests != nullptr) resolve_in_doubt_requests(*request.in_doubt_requests, execution);
+    // If the caller accepts late replies, the first script's reply may have come after the deadline. The next script
+    // then needs a new timeout.
     const Deadline late_deadline = std::min(request.late_until, deadline_after(loop().now(), timeout));
     const Cancellation next_cancellation{std::max(cancellation.deadline, late_deadline), cancellation.stop};
     execution = {};
@@ -183,7 +207,7 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   recycle_reply(execution);
 
   if (request.in_doubt_requests != nullptr) {
-    settle_doubt(*request.in_doubt_requests, execution);
+    resolve_in_doubt_requests(*request.in_doubt_requests, execution);
     request.in_doubt_requests->withdrawn = true;
   }
   if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
@@ -212,7 +236,8 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Cancel
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   if (has_too_many_shares(execution.reply)) {
-    command.is_bulk = is_large = true;
+    is_large = true;
+    command.is_bulk = true;
     execution = {};
     co_await execute(*router_, command, cancellation, execution);
   }

@@ -1,4 +1,5 @@
-// A waiter's steps at a server's queue.
+// This file has the part of RedisBackend that serves a waiter: it subscribes to the waiter's channel, sends its
+// requests to the server's queue, and turns published messages into notifications.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -17,14 +18,17 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Some services refuse PUBLISH in scripts, and a waiter must know that before its turn comes. A cluster without
-// shard channels sends each message to all nodes, so a probe that succeeds counts for all waiters for this long.
+// Some services refuse PUBLISH in scripts. A waiter must know that before its turn comes, so it has a test message
+// published when it joins the queue. That is costly in a cluster without shard channels, which sends each message to
+// all nodes. So one successful test counts for all waiters for this long.
 constexpr Millis probe_interval{1'000};
 
-// What follows the ID in the name of a shard channel: see src/lua/lib/notify.lua.
+// Returns the end of a shard channel's name, which puts the channel into the same cluster slot as the lease.
+// src/lua/lib/notify.lua builds the same name.
 std::string shard_suffix(std::string_view key) { return ':' + helper_name(key, meta_suffix); }
 
-// Its ID is that of the process, as in its tokens, and a number that is unique in the process.
+// Makes a channel with a unique name. The name begins with the process's ID, which is the first part of each owner
+// token, and goes on with a counter.
 Channel new_channel(const AcquireRequest& request, bool is_sharded) {
   static constinit std::atomic<std::uint64_t> last{0};
   return {fmt::format("{}{}{}", request.token.substr(0, request.token.find('.') + 1), ++last,
@@ -34,46 +38,51 @@ Channel new_channel(const AcquireRequest& request, bool is_sharded) {
 
 class ChannelMailbox final : public Mailbox {
  public:
-  // `needs_acks`: a published grant is only a hint, since the waiter's next request waits for the replicas.
-  ChannelMailbox(Waiter& waiter, Channel channel, bool needs_acks)
-      : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(needs_acks) {}
+  // If the Client requires `acks`, a published grant is passed on only as a hint. The waiter then sends a request,
+  // which waits for the replicas to confirm the lease.
+  ChannelMailbox(Waiter& waiter, Channel channel, const Acks& acks)
+      : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(static_cast<bool>(acks)) {}
 
-  // If a late request may still put this waiter into the queue, the channel is never used again. The server then finds
-  // no subscriber and passes the waiter over.
+  // Another waiter may reuse the channel, unless this waiter is still in the queue or a delayed request may yet put it
+  // there. In those cases the server must find no subscriber, so that it skips the entry.
   ~ChannelMailbox() override {
-    subscription.close(subscribed && !waiter_.in_queue &&
-                       waiter_.wakeup.loop().cached_now() >= waiter_.in_doubt_requests.refused_after);
+    const bool may_still_join = waiter_.wakeup.loop().cached_now() < waiter_.in_doubt_requests.refused_after;
+    const bool is_reusable = subscribed && !waiter_.in_queue && !may_still_join;
+    subscription.close(is_reusable ? ChannelReuse::allowed : ChannelReuse::forbidden);
   }
 
   std::optional<Notification> take() override {
     const std::optional<std::string> message = subscription.take_message();
     if (!subscribed) return std::nullopt;
-    // A message may be for the channel's former user.
+    // Channels are reused, so a message may be meant for the waiter that had this one before.
     if (!message || !GrantMessage::is_for(*message, waiter_.request.token)) {
-      if ((subscribed = subscription.is_active())) return std::nullopt;
+      subscribed = subscription.is_active();
+      if (subscribed) return std::nullopt;
       return Notification{Notification::Kind::subscription_lost};
     }
     const GrantMessage grant = GrantMessage::read(*message, waiter_.request.key);
     waiter_.has_turn = true;
     if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
-    waiter_.in_queue = false;  // the script that granted it also removed the entry
+    waiter_.in_queue = false;  // the script that granted the lease has also removed the queue entry
     return Notification{.kind = needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant,
                         .fence = grant.fence,
                         .server_time = grant.server_time,
                         .slot = grant.slot};
   }
 
-  // For the scripts.
+  // Returns the channel's name as the scripts take it. For a shard channel it ends with the colon, and the script
+  // appends the rest.
   std::string_view channel_id() const noexcept {
     const Channel& channel = subscription.channel();
-    return std::string_view(channel.name)
-        .substr(0, channel.is_sharded ? channel.name.find(':') + 1 : std::string_view::npos);
+    const std::string_view name = channel.name;
+    if (!channel.is_sharded) return name;
+    return name.substr(0, name.find(':') + 1);
   }
 
   void on_unannounced_grant() override { subscription.check_health(waiter_.request.op_timeout); }
 
   Subscription subscription;
-  bool subscribed{false};  // as far as the waiter knows
+  bool subscribed{false};  // stays true until take() has told the waiter that the subscription is lost
 
  private:
   Waiter& waiter_;
@@ -91,18 +100,21 @@ bool RedisBackend::attach(Waiter& waiter) {
   std::optional<Channel> idle =
       node->subscriber.take_idle_channel(shard_channels_ ? shard_suffix(waiter.request.key) : "");
   if (!idle) return false;
-  waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, *std::move(idle), static_cast<bool>(config_.acks));
-  channel_of(waiter)->subscription.resume(node->subscriber);
-  return channel_of(waiter)->subscribed = true;
+  waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, *std::move(idle), config_.acks);
+  ChannelMailbox& mailbox = *channel_of(waiter);
+  mailbox.subscription.resume(node->subscriber);
+  mailbox.subscribed = true;
+  return true;
 }
 
-// At the node that has the lease, since a node counts only its own subscribers.
+// The waiter must subscribe at the node that has the lease. A hand-over skips waiters without a subscription, and a
+// node counts only its own subscribers.
 Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Cancellation& cancellation) {
   Node* const node = router_->node_for(waiter.request.key);
   if (node == nullptr) co_return Subscribed::no;
   if (!waiter.mailbox || channel_of(waiter)->subscription.channel().is_sharded != shard_channels_)
-    waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, new_channel(waiter.request, shard_channels_),
-                                                      static_cast<bool>(config_.acks));
+    waiter.mailbox =
+        std::make_unique<ChannelMailbox>(waiter, new_channel(waiter.request, shard_channels_), config_.acks);
   ChannelMailbox& mailbox = *channel_of(waiter);
   const Subscribed result = co_await mailbox.subscription.open(node->subscriber, cancellation);
   if (result == Subscribed::refused && mailbox.subscription.channel().is_sharded) {
@@ -133,7 +145,8 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
     attempt.queue = {.action = Action::leave, .entry = in_doubt_requests.queue_entry, .arrival = waiter.arrival};
   }
 
-  // After an unanswered request the token may hold the lease already, and the uncontended scripts repeat no grant.
+  // After an unanswered request, the token may hold the lease already. The scripts for uncontended leases cannot return
+  // that grant a second time, so they are not used then.
   const bool is_simple = how == QueueMode::once && !waiter.in_doubt;
   if (is_share_token(waiter.request.token)) {
     attempt.script = is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
@@ -148,11 +161,14 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   // The scripts do extend the key, so their grant may count from its own request.
   attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
 
-  // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
+  // After a request in doubt, the next one uses the same connection, where its reply shows what became of both. This is
+  // tried only once, because a connection that has left two requests unanswered may be dead.
   attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
   waiter.followed = in_doubt_requests.connection;
-  // A lease that was handed over is idle until this request has fetched it.
-  attempt.priority = std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  // A lease that was handed to this waiter is unused until this request has fetched it, so the request goes before
+  // other acquires.
+  attempt.priority = waiter.has_turn ? Link::Priority::release : Link::Priority::acquire;
+  waiter.has_turn = false;
   return attempt;
 }
 
@@ -167,15 +183,16 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
 
-  if (attempt.reply.queue_refused && !std::exchange(waiter.queue_refused, true)) {
+  if (attempt.reply.queue_refused && !waiter.queue_refused) {
+    waiter.queue_refused = true;
     report_polling(*attempt.node, *error);
     waiter.in_queue = false;
     waiter.in_doubt_requests.queue_entry.clear();
     co_return co_await acquire(waiter, how, lifetime, cancellation);
   }
   if (attempt.unacknowledged) {
-    // The next request waits for the replicas again.
-    // A code such as connection_closed would tell the caller that the server has executed nothing.
+    // The server has granted the lease, but its replicas have not confirmed it. A code such as connection_closed would
+    // wrongly tell the caller that nothing was executed. The waiter's next request waits for the replicas again.
     if (!error->is_final() && !cancellation.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
     // Whatever happened to this request, an earlier one may have been executed.
@@ -195,8 +212,10 @@ void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt) {
   waiter.arrival = attempt.reply.arrival;
   if (ChannelMailbox* const mailbox = channel_of(waiter); mailbox != nullptr && mailbox->subscribed) {
     if (!mailbox->subscription.is_at(node.subscriber)) {
-      mailbox->subscription.close(false);  // the slot has moved
+      // The key's slot has moved to another node, so the waiter must subscribe there.
+      mailbox->subscription.close(ChannelReuse::forbidden);
     } else if (!position.subscribed && mailbox->subscription.is_active()) {
+      // The server sees no subscriber, so the subscriber connection is dead or leads to another server.
       node.subscriber.disconnect();
     }
   }

@@ -1,4 +1,4 @@
-// The record of a job's last run at a server.
+// This file has the part of RedisBackend that reads and replaces the record of a job's last run (backend/record.hpp).
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -34,7 +34,8 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
   }
   RecordReply reply{std::string(text), run == "running", ServerTime(Millis(now_ms))};
   if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
-    // The record itself is checked: after a failover, a server may have the lease without it.
+    // The replicas must confirm the record's own key, and not the lease's. After a failover, a server may have the
+    // lease but lack the record.
     AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};
     std::optional<Error> error = co_await execution.node->acks.wait(record, cancellation);
     if (error) co_return Error{Errc::unknown_outcome, std::move(error->detail)};

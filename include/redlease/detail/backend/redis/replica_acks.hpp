@@ -1,5 +1,6 @@
 #pragma once
-// Asks a server whether its replicas have what it has executed, and whether it is on disk.
+// WAIT and WAITAOF ask a server whether its replicas or its disk have what it has executed. This file writes those
+// commands and interprets their replies for AckGroup. Its functions do no I/O and keep no state.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,10 +11,10 @@
 
 namespace redlease::inline v0::detail {
 
-// What must have a lease, and each renewal, besides the memory of the server that grants it.
+// Says who must confirm each grant and each renewal before it counts: a number of replicas, the disk, or both.
 struct Acks {
-  unsigned replicas{0};  // ClientOptions::acks
-  bool on_disk{false};   // ClientOptions::on_disk
+  unsigned replicas{0};
+  bool on_disk{false};
 
   explicit operator bool() const noexcept { return replicas > 0 || on_disk; }
 };
@@ -21,30 +22,33 @@ struct Acks {
 // A server may answer a WAIT up to this long after its timeout.
 constexpr Millis wait_overrun{100};
 
-// How long to wait for replicas if a call has this much time left. The rest is for giving the lease back.
+// Returns how long to wait for replicas if a call has this much time left. The rest of the time is kept for releasing
+// the lease if they do not confirm it.
 LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept;
 
-// A lease that replicas must have.
+// A lease that has just been granted or renewed, and that replicas or the disk must confirm.
 struct AckedLease {
   std::string_view key, token;
   Millis ttl{};
-  Deadline counted_from{};  // when the request left that made it last for ttl
-  bool asking{false};       // see Encoder
+  Deadline counted_from{};  // when the request that granted or renewed the lease was sent
+  bool asking{false};       // the key's slot is moving to this node, so each script needs ASKING in front
 };
 
-// Whether the server still has the lease with the ttl that was granted or renewed. `left`: from the script touch.lua.
-// `passed`: the time since the request left.
+// Returns whether the server still has the lease with the ttl that was granted or renewed. `left` is the key's
+// remaining time in milliseconds, or -1 if it never expires. `passed` is the time since the acquire or renewal was
+// sent.
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 
-// From when the ttl may be counted, given that `left` remained at some time after `touched_at`. That is earlier than
-// `counted_from` if a failover has lost the renewal, and the one before it was too close for has_its_ttl to tell.
+// Returns the time from which the holder may count its ttl, given that the key had `left` milliseconds at some moment
+// after `touched_at`. This is normally `counted_from`. It is earlier if a failover has lost the latest renewal, which
+// has_its_ttl() cannot detect if the previous renewal came only shortly before.
 Deadline proven_start(const AckedLease&, long long left, Deadline touched_at) noexcept;
 
-// Appends the command that waits, for at most `limit`, until everything that the server had executed when this
-// connection last wrote something is where `acks` wants it.
+// Appends WAIT or WAITAOF. The command blocks for at most `limit`, until the replicas or the disk have everything up to
+// this connection's last write.
 void encode_wait(Encoder&, const Acks&, LeaseClock::duration limit);
 
-// What the reply means. Empty: there are enough.
+// Interprets the reply to WAIT or WAITAOF. Returns no error if it has all the confirmations that are required.
 std::optional<Error> too_few_acks(const Reply&, const Acks&, std::string_view server);
 
 }  // namespace redlease::inline v0::detail

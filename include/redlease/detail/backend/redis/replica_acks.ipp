@@ -16,7 +16,8 @@ std::string_view command_of(const Acks& acks) noexcept { return acks.on_disk ? "
 
 Error refused(std::string_view text, const Acks& acks, std::string_view server) {
   const Errc code = classify(text).code;
-  // Old servers do not know WAITAOF. Servers without an append-only file refuse it in words of their own.
+  // Old servers do not know WAITAOF. Servers without an append-only file refuse it with a text that classify() does not
+  // know.
   const bool lacks_disk = acks.on_disk && (code == Errc::unsupported || code == Errc::server_error);
   Error error{lacks_disk ? Errc::unsupported : code,
               fmt::format("{} refuses {} ({}), so {} cannot be kept there", server, command_of(acks), text,
@@ -33,9 +34,10 @@ LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept {
 }
 
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept {
-  constexpr Millis rounding{5};  // of times that a server tells in milliseconds
+  constexpr Millis rounding{5};  // allows for the server rounding its times to milliseconds
   const auto drift = passed / 100;
-  return left == -1 || (left >= 0 && Millis(left) + passed + drift + rounding >= ttl);
+  if (left == -1) return true;  // the key never expires
+  return left >= 0 && Millis(left) + passed + drift + rounding >= ttl;
 }
 
 Deadline proven_start(const AckedLease& lease, long long left, Deadline touched_at) noexcept {
@@ -44,19 +46,25 @@ Deadline proven_start(const AckedLease& lease, long long left, Deadline touched_
 }
 
 void encode_wait(Encoder& out, const Acks& acks, LeaseClock::duration limit) {
-  const Decimal time(std::max(std::chrono::duration_cast<Millis>(limit), Millis(1)).count());  // 0 would be for ever
+  // The timeout is at least 1 ms, because 0 would make the server wait for ever.
+  const Decimal time(std::max(std::chrono::duration_cast<Millis>(limit), Millis(1)).count());
   const Decimal replicas(acks.replicas);
-  if (acks.on_disk) return out.command({"WAITAOF", "1", replicas, time});
-  out.command({"WAIT", replicas, time});
+  if (acks.on_disk) {
+    out.command({"WAITAOF", "1", replicas, time});
+  } else {
+    out.command({"WAIT", replicas, time});
+  }
 }
 
 std::optional<Error> too_few_acks(const Reply& reply, const Acks& acks, std::string_view server) {
   if (reply.is_error()) return refused(quotable(reply.text), acks, server);
-  // WAITAOF answers with two numbers: whether it is on the server's own disk, and on the disks of how many replicas.
+  // WAITAOF replies with two numbers: whether the server has written the data to its own disk, and how many replicas
+  // have written it to theirs.
   const auto is_number = [](const Reply& part) { return part.kind == Reply::Kind::integer; };
   const bool pair = reply.kind == Reply::Kind::array && reply.elements == 2 &&
                     std::all_of(reply.items.begin(), reply.items.begin() + 2, is_number);
-  if (acks.on_disk ? !pair : !is_number(reply)) {
+  const bool is_well_formed = acks.on_disk ? pair : is_number(reply);
+  if (!is_well_formed) {
     return Error{Errc::bad_reply, fmt::format("{} answered {} with something unexpected", server, command_of(acks))};
   }
   if (acks.on_disk && reply.items[0].integer < 1) {

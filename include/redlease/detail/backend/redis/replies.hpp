@@ -1,5 +1,7 @@
 #pragma once
-// The meaning of each script's replies: see src/lua. A reply that the script never gives puts the response in doubt.
+// These functions turn the reply of each script in src/lua into a Backend's result. The backends and the tool call
+// them. They do no I/O and can run on any thread. If a reply is none that its script can give, they mark the Response
+// as in doubt, since the script may have run.
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -11,30 +13,32 @@ namespace redlease::inline v0::detail {
 
 struct AcquireReply {
   Acquisition outcome;
-  std::int64_t server_time{0};  // in microseconds; 0: the server did not say
-  // If a waiter finds the lease busy: its position, and its arrival by the server's clock.
+  std::int64_t server_time{0};  // the server's time in microseconds, or 0 if the reply does not tell it
+  // If the waiter is in the queue, these are its position and the time at which it joined, by the server's clock.
   std::optional<QueuePosition> position{};
   std::int64_t arrival{0};
   bool subscribers_unknown{false};  // the server does not say whether the waiter is subscribed
-  bool queue_refused{false};        // see Waiter
-  bool too_late{false};             // it was not executed; sending it again may succeed
+  bool queue_refused{false};        // the server does not let this user join the queue, or its key has a wrong type
+  bool too_late{false};             // the server refused the request as too late; sending it again may succeed
 };
 
-// `token`: that of the request, which says how many permits it has asked for.
+// `token` is the request's owner token, whose suffix says how many permits it has asked for.
 AcquireReply decode_acquire(Response&, std::string_view token);
-// Returns nothing if the plain commands have not settled the matter, so that the script must be sent.
+// Decodes the reply to encode_plain_acquire(). Returns nothing if a script must be sent to decide the outcome, for
+// example because another client holds the key.
 std::optional<Acquisition> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
 Renewal decode_adopt(Response&);
 Released decode_release(Response&, ReleaseKind);
 Result<bool> decode_break(Response&);
 REDLEASE_EXPORT Result<LeaseInfo> decode_inspect(Response&);
-// Whether the inspection must be repeated with a large reply.
+// Returns whether the name has too many holders for a normal reply, so that encode_inspect() must be repeated with
+// `large_reply`.
 bool has_too_many_shares(const Reply&) noexcept;
 Result<Fenced> decode_fenced_set(Response&);
 Result<std::optional<std::string>> decode_fenced_get(Response&);
 
-// The error for the reply "no_fence_left".
+// Returns the error for a name that has run out of fencing tokens, which scripts report as "no_fence_left".
 Error no_higher_fence(std::string_view server);
 
 }  // namespace redlease::inline v0::detail

@@ -1,9 +1,9 @@
 #pragma once
-// Decides which script an acquire or a release is sent to.
+// These functions tell RedisBackend which script to send for an acquire or a release. They keep no state.
 //
-// Each has several scripts, and the more cases one can deal with, the more it costs the server. A call starts with the
-// cheapest that may do. A script that finds a case which is not its job leaves the lease unchanged and says so, and the
-// call goes on with the next.
+// Both operations have several scripts, and the more cases a script can deal with, the more it costs the server. A call
+// starts with the cheapest script that may be enough. If that finds a case which is not its job, it leaves the lease
+// unchanged and says so, and the call goes on with the next script.
 #include <cstdint>
 #include <optional>
 

@@ -27,12 +27,13 @@ bool is_held_by(const Reply& reply, std::string_view token) noexcept {
 bool is_share_token(std::string_view token) noexcept { return share_of(token).kind != Share::Kind::exclusive; }
 
 ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
-  if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;  // only it knows min_hold
+  // Only queue/release.lua can keep a key until its min_hold is over.
+  if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;
   // A withdrawal must take effect even if nobody reads its reply, so it must not depend on a second request.
   if (request.kind == ReleaseKind::withdraw) return ScriptKind::shares;
   const bool is_simple = request.kind == ReleaseKind::release && request.queue_entry.empty();
   if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
-  // release.lua must be told when meta may expire, and the client can compute that only if it knows the fence.
+  // release.lua must be told when the helper key `meta` may expire, which the client can compute only from the fence.
   return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
 }
 
@@ -44,10 +45,10 @@ std::optional<ScriptKind> next_acquire_script(ScriptKind sent, const Response& r
     return ScriptKind::shares;
   if (sent != ScriptKind::uncontended) return std::nullopt;
 
-  // GET has failed with WRONGTYPE, so the key may be a hash of shares.
+  // If the script's GET has failed with WRONGTYPE, the key may be the hash that stores a semaphore or readers.
   if (response.was_received() && response.error.code == Errc::not_a_lease) return ScriptKind::shares;
   if (matches(reply, "waiters") || matches(reply, "unknown_meta") || matches(reply, "raced")) return ScriptKind::queue;
-  // If an earlier request of this token has got the lease, the grant must be repeated, which extends it.
+  // If an earlier request of this token has got the lease, queue/acquire.lua returns that grant again and extends it.
   if (is_held_by(reply, token) || was_refused_exists(response)) return ScriptKind::queue;
   return std::nullopt;
 }

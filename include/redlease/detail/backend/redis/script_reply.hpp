@@ -1,5 +1,6 @@
 #pragma once
-// Reads the reply of any script: its result, or what its error proves. There is no I/O here.
+// These helpers read the reply of any script: the values in its result, or what its error proves about whether it ran.
+// execute() and the decoders of replies use them. They do no I/O and can run on any thread.
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -33,22 +34,24 @@ bool matches(const Reply& reply, std::string_view word, Values&... values) noexc
 // The elements of a reply that is an array.
 inline std::span<const Reply> elements_of(const Reply& array) noexcept { return {array.items.data(), array.elements}; }
 
-// The command whose refusal has ended the script. Empty if there is none, or if the server does not say where it was.
+// If the script has failed because the server refused one of its commands, returns that command's name. The result is
+// empty otherwise, and also if the server does not name the script's line.
 std::string_view refused_command(const Response&) noexcept;
 
-// The server's error text, without the position that it adds to an error inside a script. Empty if the reply is a
-// result.
+// Returns the server's error text, without the position that it adds to an error inside a script. The result is empty
+// if the reply is no error.
 std::string_view error_text_of(const Reply&) noexcept;
 
-// If the reply is an error, sets `error`, and `delivery` to what that proves. `key` is that of the lease, if it is
-// known.
+// If the reply is an error, this sets Response::error, and sets Response::delivery to say whether the script may have
+// run. `key` is the lease's key, if it is known, and serves only the message.
 void interpret_error(Response&, std::string_view key = {});
 
-// For a reply that is none of its script's results. Such a reply proves nothing, so this puts the response in doubt. It
-// leaves a response alone that has failed already.
+// A decoder calls this if the reply is none of its script's results. Such a reply proves nothing, so the response is
+// marked as in doubt. A response that has failed already is left alone.
 void reject_reply(Response&);
 
-// Why there is no result. If the request is in doubt, the code is unknown_outcome.
+// Returns the error to report for a response that has no result. If the request is in doubt, the code is
+// unknown_outcome.
 Error failure_of(const Response&);
 
 }  // namespace redlease::inline v0::detail

@@ -12,23 +12,27 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr std::string_view channel_prefix = "redlease:notify:";
+// A channel stays subscribed for this long after its waiter has left, so that the next waiter can reuse it.
 constexpr Millis channel_linger{500};
 constexpr Millis min_check_interval{1'000};
-// A waiter looks only at the newest idle channels. That of a busy name is among them.
+// A waiter searches only this many of the newest idle channels. If its lease is waited for often, a suitable channel is
+// among them.
 constexpr std::ptrdiff_t max_idle_searched = 16;
 
-// If a slot moves while its channel is being unsubscribed, the server sends two answers, and later replies are shifted.
+// Returns whether this can be the reply to an SSUBSCRIBE of this channel. If a slot moves while one of its channels is
+// being unsubscribed, the server confirms that twice, and later replies are matched to the wrong requests.
 bool answers_ssubscribe(const Reply& reply, std::string_view channel) {
   if (!reply.is_error()) return reply.elements == 3 && reply.items[1].text == channel;
   const std::optional<Redirection> redirection = redirection_in(reply.text);
-  return !redirection || redirection->kind != Redirection::Kind::moved || redirection->slot == slot_of(channel);
+  if (!redirection || redirection->kind != Redirection::Kind::moved) return true;
+  return redirection->slot == slot_of(channel);
 }
 
 }  // namespace
 
 void Subscription::attach(Subscriber& subscriber) {
   if (subscriber_ == &subscriber) return;
-  close(false);
+  close(ChannelReuse::forbidden);
   subscriber.subscriptions_.emplace(channel_.name, this);
   subscriber_ = &subscriber;
 }
@@ -45,14 +49,17 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
   const auto encode = [&](Encoder& out) {
     out.command({channel_.is_sharded ? "SSUBSCRIBE" : "SUBSCRIBE", channel});
     subscriber.connection_ = out.connection.id;
-    active_ = true;  // it must be undone from now on, even if no reply comes
+    active_ = true;  // from now on the channel must be unsubscribed at the end, even if no reply comes
   };
   const Response response = co_await subscriber.link_.call(encode, Link::Priority::acquire, cancellation);
 
   error_ = response.error;
   const bool closed = response.delivery == Delivery::in_doubt && error_.code == Errc::connection_closed;
-  // Once: the server may be restarting. Twice in a row: it is a proxy that does not know SUBSCRIBE.
-  if (std::exchange(closed_on_subscribe_, closed) && closed) {
+  // If SUBSCRIBE closes the connection once, the server may be restarting. If it happens twice in a row, we assume a
+  // proxy that does not support the command.
+  const bool closed_twice = closed && closed_on_subscribe_;
+  closed_on_subscribe_ = closed;
+  if (closed_twice) {
     error_.detail += " on SUBSCRIBE; waiters poll for their turn";
     co_return Subscribed::refused;
   }
@@ -60,7 +67,10 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
     subscriber.disconnect();
     co_return Subscribed::no;
   }
-  if (!response.reply.is_error()) co_return response.has_reply() && active_ ? Subscribed::yes : Subscribed::no;
+  if (!response.reply.is_error()) {
+    const bool is_subscribed = response.has_reply() && active_;
+    co_return is_subscribed ? Subscribed::yes : Subscribed::no;
+  }
 
   active_ = false;
   const std::string_view text = quotable(response.reply.text);
@@ -68,16 +78,20 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
   error_ = advised(
       {code, fmt::format("{} refused SUBSCRIBE {} ({}); waiters poll for their turn", response.server, channel, text)},
       text);
-  co_return code == Errc::not_ready || redirection_in(text) ? Subscribed::no : Subscribed::refused;
+  if (code == Errc::not_ready || redirection_in(text)) co_return Subscribed::no;
+  co_return Subscribed::refused;
 }
 
-void Subscription::close(bool reusable) noexcept {
-  if (subscriber_ != nullptr) std::exchange(subscriber_, nullptr)->release(*this, reusable);
+void Subscription::close(ChannelReuse reuse) noexcept {
+  Subscriber* const subscriber = std::exchange(subscriber_, nullptr);
+  if (subscriber != nullptr) subscriber->release(*this, reuse);
   active_ = false;
 }
 
 void Subscription::check_health(Millis timeout) {
-  if (!active_ || !subscriber_->health_check_.empty() || wakeup_.loop().cached_now() < subscriber_->next_check_) return;
+  if (!active_) return;
+  const bool is_being_checked = !subscriber_->health_check_.empty();
+  if (is_being_checked || wakeup_.loop().cached_now() < subscriber_->next_check_) return;
   subscriber_->health_check_.spawn(subscriber_->check_health(timeout));
 }
 
@@ -105,7 +119,9 @@ void Subscriber::on_message(std::string_view channel, std::string_view message) 
   if (found == subscriptions_.end()) return;
   Subscription& subscription = *found->second;
   if (message.empty() && subscription.channel_.is_sharded) {
-    subscription.active_ = false;  // its slot has moved, and the waiter follows it
+    // An empty message means that the server has ended the subscription because the slot has moved. The waiter will
+    // subscribe at the new node.
+    subscription.active_ = false;
   } else {
     subscription.message_ = message;
   }
@@ -117,22 +133,24 @@ void Subscriber::on_disconnect() noexcept {
   unsubscribe_refused_ = false;
   idle_.clear();
   for (const auto& [name, subscription] : subscriptions_) {
-    if (std::exchange(subscription->active_, false)) subscription->wakeup_.set();
+    if (!subscription->active_) continue;
+    subscription->active_ = false;
+    subscription->wakeup_.set();
   }
 }
 
-void Subscriber::release(const Subscription& subscription, bool reusable) noexcept {
+void Subscriber::release(const Subscription& subscription, ChannelReuse reuse) noexcept {
   subscriptions_.erase(subscription.channel_.name);
-  if (subscription.active_ && reusable) {
+  if (subscription.active_ && reuse == ChannelReuse::allowed) {
     idle_.push_back({subscription.channel_, link_.loop().cached_now() + channel_linger});
   } else if (subscription.active_) {
-    unsubscribes_.spawn(unsubscribe(subscription.channel_, false));
+    unsubscribes_.spawn(unsubscribe(subscription.channel_, ChannelReuse::forbidden));
   }
   if (expiry_.empty()) expiry_.spawn(expire_idle());
 }
 
-// It has no timeout: a stalled connection may recover, and other waiters depend on it.
-Task<void> Subscriber::unsubscribe(Channel channel, bool reusable) {
+// UNSUBSCRIBE is sent without a timeout, because a stalled connection may recover, and other waiters depend on it.
+Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
@@ -144,19 +162,22 @@ Task<void> Subscriber::unsubscribe(Channel channel, bool reusable) {
   const Cancellation unlimited{};
   const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
   if (id != connection_) co_return;
-  // A server that no longer has the slot has ended the subscription itself.
-  if (replies.has_value() && (!replies.value().front().is_error() || replies.value().front().first_word() == "MOVED"))
-    co_return;
-  if (reusable) {
+  if (replies.has_value()) {
+    const Reply& reply = replies.value().front();
+    // MOVED counts as success, because a server that no longer has the slot has ended the subscription itself.
+    if (!reply.is_error() || reply.first_word() == "MOVED") co_return;
+  }
+  if (reuse == ChannelReuse::allowed) {
     unsubscribe_refused_ = true;
     idle_.push_front({std::move(channel), Deadline::min()});
   } else {
-    disconnect();  // or the server would grant the lease to a waiter that is gone
+    // The subscription must end somehow, or the server would grant the lease to a waiter that is gone.
+    disconnect();
   }
 }
 
-// Behind a proxy, a connection can die without a sign while the server still counts its subscriptions. Unlike PING, the
-// request that tests it needs no further permission.
+// Behind a proxy, a connection can die unnoticed while the server still counts its subscriptions. The test unsubscribes
+// from an unused channel, because PING would need a further permission.
 Task<void> Subscriber::check_health(Millis timeout) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
@@ -168,6 +189,7 @@ Task<void> Subscriber::check_health(Millis timeout) {
   if (id == connection_ && !link_.is_usable()) disconnect();
 }
 
+// Unsubscribes from the channels that have been idle for too long, and closes the connection if no waiter is left.
 Task<void> Subscriber::expire_idle() {
   Loop& loop = link_.loop();
   co_await loop.sleep_until(loop.now() + channel_linger);
@@ -180,7 +202,7 @@ Task<void> Subscriber::expire_idle() {
     } else {
       Channel channel = std::move(idle_.front().channel);
       idle_.pop_front();
-      unsubscribes_.spawn(unsubscribe(std::move(channel), true));
+      unsubscribes_.spawn(unsubscribe(std::move(channel), ChannelReuse::allowed));
     }
   }
   if (subscriptions_.empty()) disconnect();

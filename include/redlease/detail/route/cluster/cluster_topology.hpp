@@ -1,4 +1,7 @@
 #pragma once
+// ClusterTopology is what a Client knows about its cluster: the nodes, and which of them owns each slot. ClusterRouter
+// looks keys up in it, and SlotRefresher keeps it up to date. Both loops of a Client share it, so it is thread-safe. It
+// does no I/O.
 #include <array>
 #include <atomic>
 #include <cstddef>
@@ -14,41 +17,40 @@
 
 namespace redlease::inline v0::detail {
 
-// The nodes of a cluster, and which of them has a slot. Both loops of a Client share it. Thread-safe. No I/O.
 class ClusterTopology {
  public:
-  // One address. It exists as long as the topology, even if its node leaves the cluster.
+  // The address of one node. A Member exists as long as the topology, even if its node leaves the cluster.
   struct Member {
     Member(std::uint16_t index, ServerConfig at) : number(index), endpoint(std::move(at)) {}
     const std::uint16_t number;
-    const ServerConfig endpoint;        // without a usable address, the port is 0 and the host is the node ID
-    std::atomic<bool> verified{false};  // at least one connection was
-    std::stop_source primary;           // needs the mutex: see primary_of()
+    const ServerConfig endpoint;        // if the node has no usable address, the port is 0 and the host is its node ID
+    std::atomic<bool> verified{false};  // some connection to this address has proved that it reached our cluster
+    std::stop_source primary;           // is guarded by the topology's mutex, so get it through primary_of()
   };
 
-  // `seeds`: see ServerConfig::cluster.
+  // `seeds` is the parsed URL. Its member `cluster` lists the nodes that the URL names.
   explicit ClusterTopology(ServerConfig seeds);
 
   const ServerConfig& seeds() const noexcept { return seeds_; }
-  // Null before the first map.
+  // Returns the node that owns the slot, or null until the first slot map has arrived.
   Member* owner(std::uint16_t slot);
   bool is_known() { return owner(0) != nullptr; }
   std::vector<Member*> owners();
   bool has_slots(const Member&);
-  // Stopped when the node is no longer a primary, which closes all connections to it.
+  // Returns a stop source that is stopped when the node is no longer a primary, which closes all connections to it.
   std::stop_source primary_of(Member&);
-  // An error unless the server that sent this map is in our cluster.
+  // Returns an error unless the server that sent this slot map is in our cluster.
   std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);
 
-  // Of MOVED or ASK. Returns the node that it names, and whether the slot has a new owner.
+  // Takes note of a MOVED or ASK redirection. Returns the node that it names, and whether the slot has a new owner.
   std::pair<Member&, bool> on_redirection(const ServerConfig& from, const Redirection&);
   void on_failure(const Member&) noexcept;
 
-  // Whom to ask for the map, in this order.
+  // Returns the nodes to ask for the slot map, in the order in which to try them.
   std::vector<ServerConfig> sources();
-  // Takes the map if it is our cluster's, or returns why not.
+  // Adopts the slot map if it is our cluster's. Otherwise it returns the reason for rejecting it.
   std::optional<Error> on_map(const ServerConfig& from, SlotMap, SeedVote&);
-  // Takes it in any case.
+  // Adopts the slot map, even if it belongs to another cluster than the previous one.
   void adopt(const ServerConfig& from, SlotMap);
 
  private:
@@ -60,9 +62,12 @@ class ClusterTopology {
 
   const ServerConfig seeds_;
   Mutex mutex_;
-  SlotMap map_ REDLEASE_GUARDED_BY(mutex_);  // the latest. Empty: slots are learned from redirections only
+  // The latest slot map. It is empty if the nodes refuse CLUSTER SLOTS, and then only redirections tell the owners.
+  SlotMap map_ REDLEASE_GUARDED_BY(mutex_);
+  // The Member::number of each slot's owner.
   Owners owners_ REDLEASE_GUARDED_BY(mutex_);
-  Owners listed_owners_ REDLEASE_GUARDED_BY(mutex_);  // by the last list of slots
+  // The owners according to the latest reply to CLUSTER SLOTS, without the changes that redirections have made since.
+  Owners listed_owners_ REDLEASE_GUARDED_BY(mutex_);
   std::deque<Member> members_ REDLEASE_GUARDED_BY(mutex_);
   std::size_t refreshes_ REDLEASE_GUARDED_BY(mutex_){0};
   bool known_ REDLEASE_GUARDED_BY(mutex_){false};

@@ -33,8 +33,10 @@ ClusterTopology::ClusterTopology(ServerConfig seeds) : seeds_(std::move(seeds)) 
 
 ClusterTopology::Member* ClusterTopology::owner(std::uint16_t slot) {
   const MutexLock lock(mutex_);
-  // If no node has the slot, any node can say why.
-  return known_ ? &members_[owners_[slot] == nobody ? 0 : owners_[slot]] : nullptr;
+  if (!known_) return nullptr;
+  // If the slot has no known owner, any node will do: it redirects the request, or says why the slot is not served.
+  if (owners_[slot] == nobody) return &members_.front();
+  return &members_[owners_[slot]];
 }
 
 std::vector<ClusterTopology::Member*> ClusterTopology::owners() {
@@ -57,7 +59,8 @@ bool ClusterTopology::has_slots(const Member& member) {
 
 std::stop_source ClusterTopology::primary_of(Member& member) {
   const MutexLock lock(mutex_);
-  if (member.primary.stop_requested()) member.primary = std::stop_source();  // it is needed again
+  // A former primary may be needed again, and a stop source cannot be reset, so it gets a new one.
+  if (member.primary.stop_requested()) member.primary = std::stop_source();
   return member.primary;
 }
 
@@ -73,13 +76,15 @@ std::pair<ClusterTopology::Member&, bool> ClusterTopology::on_redirection(const 
                                                                           const Redirection& redirection) {
   const MutexLock lock(mutex_);
   Member& target = member_at(redirection.to, from);
-  return {target, redirection.kind == Redirection::Kind::moved &&
-                      std::exchange(owners_[redirection.slot], target.number) != target.number};
+  const bool has_new_owner = redirection.kind == Redirection::Kind::moved && owners_[redirection.slot] != target.number;
+  if (has_new_owner) owners_[redirection.slot] = target.number;
+  return {target, has_new_owner};
 }
 
 void ClusterTopology::on_failure(const Member& member) noexcept {
   const MutexLock lock(mutex_);
-  // If CLUSTER SLOTS is refused, the next node that replies gets the requests for this node's slots.
+  // If the nodes refuse CLUSTER SLOTS, no map will tell us who takes over from the failed node. So its slots are marked
+  // as having no owner, and adopt() assigns them to the next node that replies.
   if (map_.ranges.empty()) std::ranges::replace(owners_, member.number, nobody);
 }
 
@@ -98,8 +103,8 @@ std::optional<Error> ClusterTopology::membership_error(const ServerConfig& serve
           seeds_.display)};
 }
 
-// The nodes that are known to have slots, then those of the URL, then replicas. Each time another one comes first,
-// because a node that is cut off from the others may have an outdated map.
+// The owners of slots are asked first, then the nodes in the URL, and then the replicas. Each refresh starts with a
+// different owner, because a node that is cut off from the others may have an outdated map.
 std::vector<ServerConfig> ClusterTopology::sources() {
   std::vector<ServerConfig> nodes;
   const auto add = [&](const NodeAddress& address) {
@@ -109,8 +114,10 @@ std::vector<ServerConfig> ClusterTopology::sources() {
   };
   for (const Member* member : owners()) add({member->endpoint.host, member->endpoint.port});
   const MutexLock lock(mutex_);
-  if (!nodes.empty())
-    std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(++refreshes_ % nodes.size()), nodes.end());
+  if (!nodes.empty()) {
+    ++refreshes_;
+    std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(refreshes_ % nodes.size()), nodes.end());
+  }
   for (const ServerConfig& seed : seeds_.cluster) add({seed.host, seed.port});
   for (const auto& [id, address] : map_.nodes) add(address);
   return nodes;
@@ -148,7 +155,8 @@ void ClusterTopology::adopt(const ServerConfig& from, SlotMap map) {
   map_ = std::move(map);
   known_ = true;
   for (Member& member : members_) {
-    // Compared with the last list: a node that has just got its first slots may be missing in this one.
+    // Close the connections to the nodes that have lost all their slots. Only nodes that the previous map listed count:
+    // one that we know from a redirection may have got its first slots so recently that this map lacks it.
     if (rebuilt || (is_among(listed_owners_, member) && !is_among(owners_, member))) member.primary.request_stop();
   }
   if (listed) listed_owners_ = owners_;

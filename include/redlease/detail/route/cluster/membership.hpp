@@ -1,5 +1,7 @@
 #pragma once
-// Which cluster a server belongs to. Addresses are reused, so only node IDs tell. No I/O.
+// This file decides which cluster a server belongs to. An address can pass to an unrelated server, so only node IDs can
+// tell. SlotRefresher makes a SeedVote for each pass over the nodes, and uses it under its loop's lock. There is no I/O
+// here.
 #include <cstddef>
 #include <span>
 #include <vector>
@@ -23,12 +25,14 @@ class SeedVote {
   // The seeds must outlive this object.
   explicit SeedVote(std::span<const ServerConfig> seeds) : seeds_(seeds) {}
 
-  // Ignores a server that is not a seed. Invalidates the pointers returned below.
+  // Records the slot map that a seed has sent, and ignores any other server. It invalidates the pointers that
+  // majority() and unopposed() have returned.
   void add(const ServerConfig& from, SlotMap);
-  // The cluster that more than half of the seeds belong to, or null. A seed that has not replied counts for a cluster
-  // that lists its address, so one reply usually decides.
+  // Returns a ballot for the cluster that more than half of the seeds belong to, or null. A seed that has not replied
+  // counts for a cluster that lists its address, so one reply usually decides.
   const Ballot* majority() const;
-  // The only cluster that seeds have named, or null. While slow seeds may still reply, it needs half of the votes.
+  // If all seeds that have replied are in the same cluster, returns a ballot for it, and otherwise null. While slow
+  // seeds may still reply, that cluster also needs the votes of at least half of the seeds.
   const Ballot* unopposed(bool more_may_reply) const;
 
  private:

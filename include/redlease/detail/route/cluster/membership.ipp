@@ -34,7 +34,7 @@ const SeedVote::Ballot* SeedVote::majority() const {
 const SeedVote::Ballot* SeedVote::unopposed(bool more_may_reply) const {
   const Ballot* found = nullptr;
   for (const Ballot& ballot : ballots_) {
-    // A seed that does not list the nodes contradicts nobody.
+    // A seed that refuses CLUSTER SLOTS has an empty map, which contradicts no other seed.
     if (found == nullptr || found->map.nodes.empty()) {
       found = &ballot;
     } else if (!ballot.map.nodes.empty() && !same_cluster(found->map, ballot.map)) {

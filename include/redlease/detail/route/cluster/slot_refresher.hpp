@@ -1,4 +1,6 @@
 #pragma once
+// SlotRefresher asks a cluster's nodes for the slot map, and stores it in the ClusterTopology. Each ClusterRouter has
+// one, which runs as a task on the router's loop and is used under that loop's lock.
 #include <optional>
 
 #include "redlease/detail/resp/background_timeout.hpp"
@@ -8,21 +10,22 @@
 
 namespace redlease::inline v0::detail {
 
-// Asks a server for CLUSTER SLOTS. The map is empty if the user lacks that permission. An error if the server is in no
-// cluster.
+// Sends CLUSTER SLOTS, and returns the slot map. The map is empty if the user lacks the permission for that command. It
+// fails if the server is not in a cluster.
 Task<Result<SlotMap>> read_slot_map(Connection&, const Cancellation&);
 
-// Fetches the slot map in the background, while callers use the one that is known. Each loop has its own, so that
-// neither waits for the other.
+// Fetches the slot map in the background, while callers go on using the previous one. Each loop has its own refresher,
+// so that neither loop waits for the other.
 class SlotRefresher {
  public:
   SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept;
 
-  // Does nothing if a refresh is running.
+  // Starts a refresh, unless one is running.
   void start();
-  // The same, and waits for its end. Errors: timed_out, cancelled, or why no node sent a map.
+  // Starts a refresh unless one is running, and waits for it to end. It fails with timed_out, cancelled, or the reason
+  // why no node sent a map.
   Task<std::optional<Error>> refresh(const Cancellation&);
-  // A caller allows a node this much time.
+  // Lets refreshes wait for a slow node for as long as this caller is prepared to wait.
   void allow(const Cancellation& cancellation) noexcept {
     max_timeout_.extend_to(time_left(cancellation.deadline, loop_.now()));
   }
@@ -34,9 +37,9 @@ class SlotRefresher {
   Loop& loop_;
   ClusterTopology& topology_;
   BackgroundTimeout max_timeout_;
-  Millis first_timeout_;  // for each node, in the first pass
+  Millis first_timeout_;  // how long each node may take in the first pass over the nodes
   ReconnectBackoff backoff_;
-  Error error_;  // why the last refresh failed, if so, or this one so far
+  Error error_;  // why the last refresh failed, or the errors that the running one has met so far
   Broadcast finished_;
   TaskGroup task_;
 };

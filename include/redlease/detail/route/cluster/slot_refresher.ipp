@@ -15,8 +15,10 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// How long one node may take at first, and at last if none replies and no caller allows more.
-constexpr Millis min_fetch_timeout{300}, max_fetch_timeout{2'400};
+// The time that one node gets to send the slot map starts at the minimum. While nodes time out, it grows to the
+// maximum, or further if a caller allows more.
+constexpr Millis min_fetch_timeout{300};
+constexpr Millis max_fetch_timeout{2'400};
 
 Error not_in_a_cluster(const Connection& connection, std::string_view command, std::string_view reply) {
   return {Errc::unsupported,
@@ -24,7 +26,8 @@ Error not_in_a_cluster(const Connection& connection, std::string_view command, s
                       connection.server(), command, reply)};
 }
 
-// HELLO needs no permission. It tells whether the server is in a cluster, but not in which.
+// This is the fallback if the user may not run CLUSTER SLOTS. HELLO needs no permission, and tells whether the server
+// is in a cluster, though not in which.
 Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Cancellation& cancellation) {
   const auto encode = [](Encoder& out) { out.command({"HELLO", "2"}); };
   const auto replies = co_await connection.call(encode, cancellation);
@@ -65,7 +68,7 @@ Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& 
   const std::string& server = connection.server();
   std::optional<SlotMap> map = slot_map(reply);
   if (map && !map->ranges.empty()) co_return *std::move(map);
-  // It has left the cluster, or not joined it yet.
+  // A node that lists no slots has left the cluster, or has not joined it yet.
   if (map)
     co_return Error{Errc::not_ready, fmt::format("{} knows no node that has slots; nothing was executed", server)};
   if (!reply.is_error())
@@ -111,12 +114,14 @@ Task<void> SlotRefresher::run() {
   finished_.notify_all();
 }
 
+// Asks one node after another until one sends an acceptable slot map. If some have timed out, it makes another pass
+// with a longer timeout.
 Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   const std::vector<ServerConfig> nodes = topology_.sources();
   const bool first_map = !topology_.is_known();
   const auto max_timeout = [this] { return std::max(max_fetch_timeout, max_timeout_.get()); };
-  // Callers wait for the first map, so their time is not spent on more than one short pass.
-  for (Millis timeout = first_timeout_;; timeout = std::max(timeout * 2, first_map ? max_timeout_.get() : timeout)) {
+  Millis timeout = first_timeout_;
+  for (;;) {
     SeedVote vote(topology_.seeds().cluster);
     std::optional<Error> all;
     bool slow = false;
@@ -132,22 +137,34 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
       slow = slow || error->code == Errc::timed_out;
       if (all) {
         all->detail += fmt::format("; {}", error->detail);
-        // One node that may come back is reason enough to go on waiting.
+        // If any node's error is temporary, the combined error is too, so that waiters keep trying.
         if (!is_final(error->code)) all->code = error->code;
       } else {
         all = std::move(error);
       }
-      if (timeout == first_timeout_) error_ = *all;  // a later pass reports less until it is over
+      // Callers that give up meanwhile report error_. Only the first pass updates it, since an unfinished later pass
+      // would cover fewer nodes.
+      if (timeout == first_timeout_) error_ = *all;
     }
 
     const bool last = !slow || timeout >= max_timeout();
-    // If no known node is left and most seeds agree on other nodes, the cluster was rebuilt. New processes use it too.
-    const SeedVote::Ballot* const winner = first_map ? vote.unopposed(!last) : last ? vote.majority() : nullptr;
+    const SeedVote::Ballot* winner = nullptr;
+    if (first_map) {
+      winner = vote.unopposed(/*more_may_reply=*/!last);
+    } else if (last) {
+      // If no known node is left, and most of the URL's nodes agree on another cluster, then ours was set up anew.
+      // A new process would use that cluster, so this one must use it too.
+      winner = vote.majority();
+    }
     if (winner != nullptr) {
       topology_.adopt(winner->seed, winner->map);
       co_return std::nullopt;
     }
     if (last) co_return all.value_or(Error{Errc::connect_failed, "no node of the cluster has a usable address"});
+
+    timeout *= 2;
+    // Callers are waiting for the first map, so after one short pass each node gets all the time that they allow.
+    if (first_map) timeout = std::max(timeout, max_timeout_.get());
   }
 }
 

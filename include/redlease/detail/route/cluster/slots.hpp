@@ -1,5 +1,7 @@
 #pragma once
-// What a cluster's nodes say about their slots, and which slot a key is in. No I/O.
+// Redis Cluster divides its keys into slots, each of which belongs to one primary. This file computes a key's slot, and
+// parses the slot maps and redirections that nodes send. The routing code and the tool use it. It does no I/O and keeps
+// no state, so any thread may call it.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,26 +22,27 @@ std::string_view hashed_part(std::string_view key) noexcept;
 
 REDLEASE_EXPORT std::uint16_t slot_of(std::string_view key) noexcept;
 
-// Whether the lease's helper keys are in its slot. Some names with braces make that impossible.
+// Returns whether the lease's helper keys are in the same slot as its own key, which the scripts require. Some names
+// with braces make that impossible.
 REDLEASE_EXPORT bool fits_one_slot(std::string_view lease_key);
 
 struct NodeAddress {
-  std::string host;  // empty: that of the node which said this
+  std::string host;  // if this is empty, the host is that of the node which sent the address
   std::uint16_t port{0};
   bool operator==(const NodeAddress&) const = default;
   // False for the placeholders that servers list if they do not know a node's address or host name.
   bool usable() const noexcept { return port != 0 && host != "?"; }
 };
 
-// For NodeAddress and ServerConfig.
+// Compares the host and the port. Each argument may be a NodeAddress or a ServerConfig.
 bool same_address(const auto& one, const auto& other) noexcept {
   return one.host == other.host && one.port == other.port;
 }
 
-// Why the slots of a primary without a usable address are unavailable.
+// Returns the error for a request to a primary for which the cluster lists no usable address.
 REDLEASE_EXPORT Error no_address(std::string_view node_id);
 
-// Slots that follow each other, and the primary that has them.
+// A range of consecutive slots, and the primary that owns them.
 struct SlotRange {
   std::uint16_t first{0}, last{0};
   NodeAddress primary;
@@ -51,7 +54,7 @@ struct SlotMap {
   std::map<std::string, NodeAddress> nodes;  // primaries and replicas, by node ID
 };
 
-// Reads the reply to CLUSTER SLOTS. Nothing if it is none.
+// Parses the reply to CLUSTER SLOTS. Returns nothing if the reply is an error or is malformed.
 REDLEASE_EXPORT std::optional<SlotMap> slot_map(const Reply&);
 
 // An error reply by which a node sends the client elsewhere, or asks it to wait.
@@ -63,8 +66,8 @@ struct Redirection {
     down,       // the cluster does not serve this slot now
   };
   Kind kind{};
-  std::uint16_t slot{0};  // of moved and ask
-  NodeAddress to{};       // of moved and ask
+  std::uint16_t slot{0};  // the key's slot; only MOVED and ASK tell it
+  NodeAddress to{};       // the node to ask instead; only MOVED and ASK name one
 };
 
 std::optional<Redirection> redirection_in(std::string_view error_text);

@@ -10,12 +10,16 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// CRC-16/XMODEM, as the servers use it.
+// The lookup table for CRC-16/XMODEM, the checksum with which a cluster maps keys to slots.
 constexpr std::array<std::uint16_t, 256> crc_table = [] {
   std::array<std::uint16_t, 256> table{};
   for (unsigned i = 0; i < table.size(); ++i) {
     unsigned crc = i << 8;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc & 0x8000U) != 0 ? crc << 1 ^ 0x1021U : crc << 1;
+    for (int bit = 0; bit < 8; ++bit) {
+      const bool has_top_bit = (crc & 0x8000U) != 0;
+      crc <<= 1;
+      if (has_top_bit) crc ^= 0x1021U;
+    }
     table[i] = static_cast<std::uint16_t>(crc);
   }
   return table;
@@ -26,14 +30,14 @@ std::optional<std::uint16_t> number_up_to(long long value, long long maximum) no
   return static_cast<std::uint16_t>(value);
 }
 
-// The same for a text that is nothing but this number.
+// Parses a decimal number from 0 to `maximum`. Returns nothing if the text has anything else, or leading zeros.
 std::optional<std::uint16_t> number_up_to(std::string_view digits, std::uint16_t maximum) noexcept {
   const auto value = number_in<std::uint16_t>(digits);
   if (!value || *value > maximum || (digits.size() > 1 && digits.starts_with('0'))) return std::nullopt;
   return value;
 }
 
-// "host:port". The host may be an IPv6 address, and empty.
+// Parses "host:port". The host may be empty, or an IPv6 address with colons of its own.
 std::optional<NodeAddress> address_in(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == text.npos) return std::nullopt;
@@ -42,7 +46,8 @@ std::optional<NodeAddress> address_in(std::string_view text) {
   return NodeAddress{std::string(text.substr(0, colon)), *port};
 }
 
-// A node in CLUSTER SLOTS is its host, its port, its ID and more. A malformed one has no usable address.
+// CLUSTER SLOTS lists a node as an array that begins with its host, its port and its ID. If the array is malformed, the
+// returned address is not usable().
 NodeAddress listed_address(const Reply& node) {
   if (node.elements < 2) return {};
   return {node.items[0].text, number_up_to(node.items[1].integer, 65'535).value_or(0)};
@@ -60,8 +65,10 @@ std::string_view hashed_part(std::string_view key) noexcept {
 
 std::uint16_t slot_of(std::string_view key) noexcept {
   unsigned crc = 0;
-  for (const char c : hashed_part(key))
-    crc = (crc << 8 & 0xffffU) ^ crc_table[(crc >> 8 ^ static_cast<unsigned char>(c)) & 0xffU];
+  for (const char c : hashed_part(key)) {
+    const unsigned index = ((crc >> 8) ^ static_cast<unsigned char>(c)) & 0xffU;
+    crc = ((crc << 8) & 0xffffU) ^ crc_table[index];
+  }
   return static_cast<std::uint16_t>(crc % slot_count);
 }
 
@@ -84,7 +91,7 @@ std::optional<SlotMap> slot_map(const Reply& reply) {
   if (reply.kind != Reply::Kind::array) return std::nullopt;
   SlotMap map;
   for (std::size_t i = 0; i < reply.elements; ++i) {
-    // First slot, last slot, the primary, its replicas.
+    // Each range is an array of the first slot, the last slot, the primary, and then its replicas.
     const Reply& range = reply.items[i];
     if (range.kind != Reply::Kind::array || range.elements < 3) return std::nullopt;
     const auto first = number_up_to(range.items[0].integer, slot_count - 1);

@@ -1,3 +1,4 @@
+// This file implements PrimaryDialer from sentinels.hpp, which connects to the primary that the sentinels name.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,7 +11,7 @@
 namespace redlease::inline v0::detail {
 
 Task<Opened> PrimaryDialer::open(const Cancellation& cancellation) {
-  std::optional<Error> refusal;  // of an earlier attempt
+  std::optional<Error> refusal;  // the previous attempt's error, if the server was not ready
   for (;;) {
     begin_step("no sentinel has named the primary");
     const Result<Primary> found = co_await sentinels_->primary(loop(), cancellation);
@@ -34,14 +35,16 @@ Task<Opened> PrimaryDialer::open(const Cancellation& cancellation) {
     sentinels_->on_failure(primary, *error, loop().now());
     const Deadline next = std::max(backoff_.next_start(loop()), begun + ReconnectBackoff::min_delay);
     if (is_final(error->code) || cancellation.stop.stop_requested() || next >= cancellation.deadline) {
-      // The attempt was ended by a failover.
+      // If a failover has cancelled the attempt, and not the caller, then the caller has simply run out of time.
       if (error->code == Errc::cancelled && !cancellation.stop.stop_requested()) error->code = Errc::timed_out;
       // The last attempt may have had almost no time, and then its timeout explains nothing.
       if (error->code == Errc::timed_out && refusal) error = std::move(refusal);
       error->detail += fmt::format(" (the primary of {})", server());
       co_return *std::move(error);
     }
-    (void)backoff_.schedule(loop());  // only now: times that nobody uses would push the next one ever further away
+    // The time is reserved only now that another attempt is certain. Reservations that nobody uses would push later
+    // attempts ever further away.
+    (void)backoff_.schedule(loop());
     refusal = error->code == Errc::not_ready ? std::move(error) : std::nullopt;
     begin_step("the server that the sentinels name is not ready, or cannot be reached");
     co_await loop().sleep_until(next, attempt.cancellation());  // the news of a failover ends the backoff

@@ -1,4 +1,7 @@
 #pragma once
+// Sentinels can disagree, and an address can pass to another server. PrimaryTracker decides from the sentinels' reports
+// which address is the primary's, and whether the server at that address really is the primary. It does no I/O and is
+// not thread-safe: the class Sentinels calls it under its mutex.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -9,51 +12,57 @@
 
 namespace redlease::inline v0::detail {
 
-// What one sentinel says about the primary. Only the address is known if the user may not ask for more.
+// What one sentinel says about the primary. If the user may not run SENTINEL MASTER, the report tells only the
+// primary's address.
 struct SentinelReport {
   std::string host;
   std::uint16_t port;
-  std::int64_t epoch{0};      // sentinels number the failovers: the higher number is right
-  std::string run_id{};       // of the primary; up to 10 s old, and empty for as long after a failover
-  bool reachable{true};       // the sentinel has a working connection to that address
-  bool failing_over{false};   // it is replacing the server at that address
-  std::string sentinel_id{};  // several addresses may lead to one sentinel
-  std::size_t group_size{0};  // how many sentinels it knows, itself included
+  // Sentinels number their failovers, so the report with the higher epoch is the newer one.
+  std::int64_t epoch{0};
+  // The primary's run_id, which changes at each restart. A sentinel's copy can be 10 s old, and can be empty for that
+  // long after a failover.
+  std::string run_id{};
+  bool reachable{true};       // the sentinel has a working connection to the primary
+  bool failing_over{false};   // the sentinel is in the middle of replacing this primary
+  std::string sentinel_id{};  // identifies the sentinel, since several addresses may lead to the same one
+  std::size_t group_size{0};  // how many sentinels this one knows, itself included
   Deadline requested_at{};
-  bool newcomer{false};  // it has taken the place of another sentinel, and no majority has agreed with it yet
+  // Whether this sentinel has taken the place of another at its address, and no majority has agreed with it yet.
+  bool newcomer{false};
 };
 
-// Decides which address is the primary's, and whether the server there is the primary. No I/O. Not thread-safe.
 class PrimaryTracker {
  public:
-  using Reports = std::span<const SentinelReport>;  // the latest from each address that answers
+  using Reports = std::span<const SentinelReport>;  // the latest report from each sentinel address that replies
 
-  // `configured`: how many sentinels the URL names.
+  // `configured` is the number of sentinels that the URL names.
   explicit PrimaryTracker(std::size_t configured) noexcept : configured_(configured) {}
 
-  // The report that names the primary; empty before the first.
+  // Returns the report that is trusted to name the primary, or nothing until the first report has arrived.
   const std::optional<SentinelReport>& current() const noexcept { return current_; }
-  // Whether the reports come from most sentinels of the group, and from more than one. Those that name another
-  // primary for the current epoch do not count: only more reports can decide that.
+  // Returns whether the reports come from a majority of the sentinels, and from at least two. Reports that have the
+  // current epoch but name another primary do not count, since only further reports can resolve that conflict.
   bool has_majority(Reports) const;
-  // Whether such a majority names the same primary as this report.
+  // Returns whether a majority of the sentinels, and at least two, name the same primary as this report.
   bool majority_agrees(const SentinelReport&, Reports) const;
 
-  // A report has arrived.
+  // Chooses the primary anew. It is called with all reports whenever one of them has arrived.
   void on_reports(Reports, Deadline now);
-  // A new connection to the current address has reached a server that calls itself a primary. Returns whether to use
-  // it; if not, newer reports may change that. `run_id`: empty if the server does not report it.
+  // Is called when a new connection to the primary's address has reached a server that calls itself a primary. Returns
+  // whether to use that server. If not, newer reports may change the answer. `run_id` is empty if the server does not
+  // tell it.
   bool on_connected(const std::string& run_id, Reports, Deadline now);
-  // A new connection to the current address has reached no server, or a replica.
+  // Is called when a new connection to the primary's address has reached no server, or a replica.
   void on_failure(Deadline now) noexcept;
 
  private:
   // What is known about the server at the current address.
   struct Server {
-    std::string reported_id{};
-    std::optional<std::string> accepted_id{}, candidate_id{};
+    std::string reported_id{};                  // the run_id that the sentinels report
+    std::optional<std::string> accepted_id{};   // the run_id of the server that was last accepted as the primary
+    std::optional<std::string> candidate_id{};  // the latest run_id that needed the sentinels' confirmation
     Deadline candidate_since{};
-    std::optional<Deadline> first_failure{};  // since a primary last answered
+    std::optional<Deadline> first_failure{};  // the first failed connection since a primary last replied
     Deadline last_failure{};
   };
 

@@ -12,7 +12,8 @@ namespace {
 
 // How long connections to the primary must fail before it counts as gone. One timeout proves nothing.
 constexpr Millis primary_gone_after{3'000};
-// A report of this age needs no second one to confirm it.
+// If the sentinels know no run_id yet, the first server that we reach is accepted if a report of at most this age names
+// its address.
 constexpr Millis recent_report{1'000};
 
 bool same_primary(const SentinelReport& a, const SentinelReport& b) noexcept {
@@ -47,21 +48,27 @@ bool PrimaryTracker::majority_agrees(const SentinelReport& with, Reports reports
   return is_majority(count_sentinels(reports, &with), reports);
 }
 
-// A lower epoch usually comes from a sentinel that is cut off. But epochs restart at 0 when a group is set up again,
-// and behind a balancer only one sentinel can say so.
+// Returns whether to trust a report whose epoch is lower than the current one. It usually comes from a sentinel that is
+// cut off, but epochs also restart at 0 when a group is set up again. A majority is always trusted. Behind a load
+// balancer we may reach only one sentinel, so a majority of those in the URL is enough once the current primary is
+// gone.
 bool PrimaryTracker::may_lower_epoch(const SentinelReport& to, Reports reports, Deadline now) const {
   if (majority_agrees(to, reports)) return true;
-  return 2 * count_sentinels(reports, &to) > configured_ && server_.first_failure &&
-         server_.last_failure - *server_.first_failure >= primary_gone_after &&
-         now - server_.last_failure < primary_gone_after;
+  const bool most_configured_agree = 2 * count_sentinels(reports, &to) > configured_;
+  if (!most_configured_agree || !server_.first_failure) return false;
+  const bool has_failed_for_long = server_.last_failure - *server_.first_failure >= primary_gone_after;
+  const bool has_failed_recently = now - server_.last_failure < primary_gone_after;
+  return has_failed_for_long && has_failed_recently;
 }
 
 void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (reports.empty()) return;
-  // A newcomer may belong to another group. A majority without it learns of every failover of ours.
+  // A new sentinel at a known address may belong to another group. Its report is ignored if the others form a majority,
+  // because a majority learns of every failover of our primary.
   std::vector<SentinelReport> known(reports.begin(), reports.end());
   std::erase_if(known, [](const SentinelReport& report) { return report.newcomer; });
   if (is_majority(count_sentinels(known), known)) reports = known;
+  // The highest epoch wins. A tie goes to the primary that more sentinels name, and then to the current one.
   const auto rank = [&](const SentinelReport& report) {
     return std::tuple(report.epoch, count_sentinels(reports, &report), current_ && same_primary(report, *current_));
   };
@@ -72,10 +79,13 @@ void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (!current_->run_id.empty()) server_.reported_id = current_->run_id;
 }
 
-// A new run_id is a primary that has restarted, or another server that got its address. The sentinels decide: it is
-// the primary if they still watch that address now. Waiting until they report the run_id would take up to 10 s.
+// A new run_id means that the primary has restarted, or that another server has got its address. The server counts as
+// the primary if the sentinels, asked again since we saw it, still watch that address. Waiting until they report the
+// new run_id would take up to 10 s.
 bool PrimaryTracker::is_confirmed(const std::string& run_id, Reports reports) const {
-  bool recent = false, watched = false, all_asked_since = true;
+  bool recent = false;
+  bool watched = false;
+  bool all_asked_since = true;
   for (const SentinelReport& report : reports) {
     all_asked_since = all_asked_since && report.requested_at >= server_.candidate_since;
     if (!same_primary(report, *current_)) continue;
@@ -83,8 +93,13 @@ bool PrimaryTracker::is_confirmed(const std::string& run_id, Reports reports) co
     recent = recent || report.requested_at + recent_report >= server_.candidate_since;
     watched = watched || report.reachable || (!run_id.empty() && report.run_id == run_id);
   }
-  const bool expected = run_id.empty() || (server_.reported_id.empty() ? recent : server_.reported_id == run_id);
-  return (!server_.accepted_id && expected) || (watched && all_asked_since);
+  if (watched && all_asked_since) return true;
+  if (server_.accepted_id) return false;
+
+  // The first server that we reach at this address needs no new reports, provided that it fits those that we have.
+  if (run_id.empty()) return true;
+  if (server_.reported_id.empty()) return recent;
+  return server_.reported_id == run_id;
 }
 
 bool PrimaryTracker::on_connected(const std::string& run_id, Reports reports, Deadline now) {

@@ -1,5 +1,6 @@
 #pragma once
-// The requests to one sentinel and to its primary, and the meaning of their replies.
+// These coroutines send the requests with which the class Sentinels finds and verifies the primary, and interpret the
+// replies. Each runs under the lock of the loop that it is given, or of its connection's loop.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,13 +11,15 @@
 
 namespace redlease::inline v0::detail {
 
-// One endpoint for each address of the host, at least one. Errors: those of resolve().
+// Resolves the host name, and returns a ServerConfig for each of its addresses, at least one. It fails if the lookup
+// does.
 Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop&, const ServerConfig&, const Cancellation&);
 
 // Asks a sentinel for the primary of this name, and subscribes to its failovers.
 Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Cancellation&);
 
-// The server's run_id; empty if it refuses INFO. Errors: not_ready if it is a replica, and those of the connection.
+// Checks that the server is a primary, and returns its run_id, which is empty if the server refuses INFO. It fails with
+// not_ready if the server is a replica, or with the connection's error.
 Task<Result<std::string>> query_primary(Connection&, const Cancellation&);
 
 }  // namespace redlease::inline v0::detail

@@ -11,11 +11,13 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Reads the reply to SENTINEL MASTER: names and values in turn, or an error if the user may not ask.
+// Adds the reply to SENTINEL MASTER to the report. The reply is a list of names and values, or an error if the user may
+// not run that command.
 void read_primary_state(const Reply& reply, SentinelReport& report) {
   report.epoch = to_number(reply.field("config-epoch"));
   report.group_size = std::size_t{1} + number_in<std::uint16_t>(reply.field("num-other-sentinels")).value_or(0);
-  // Towards the end of a failover its leader names the new primary, but still describes the former one.
+  // Towards the end of a failover, the sentinel that leads it gives the new primary's address, while this reply still
+  // describes the former primary. Those details are ignored.
   if (reply.field("ip") != report.host || number_in<std::uint16_t>(reply.field("port")) != report.port) return;
   const auto flagged = [&](std::string_view flag) { return reply.field("flags").find(flag) != std::string_view::npos; };
   report.run_id = reply.field("runid");
@@ -41,7 +43,8 @@ Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const Serv
   co_return sentinels;
 }
 
-// Sends everything at once: a failover between the reply and the subscription would be missed.
+// The queries and SUBSCRIBE go in one pipeline. If we subscribed only after the reply, we could miss a failover in
+// between.
 Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary,
                                             const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) {
@@ -54,7 +57,9 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
-  const Reply &address = replies.value()[0], &state = replies.value()[1], &id = replies.value()[2];
+  const Reply& address = replies.value()[0];
+  const Reply& state = replies.value()[1];
+  const Reply& id = replies.value()[2];
   if (address.is_error()) {
     const std::string text(quotable(address.text));
     const Errc code = classify(text).code;
@@ -67,7 +72,8 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   if (address.kind != Reply::Kind::array || address.elements != 2) {
     co_return Error{Errc::bad_reply, fmt::format("{} gave no address. Is it a sentinel?", connection.server())};
   }
-  const std::string &host = address.items[0].text, &port_text = address.items[1].text;
+  const std::string& host = address.items[0].text;
+  const std::string& port_text = address.items[1].text;
   const auto port = number_in<std::uint16_t>(port_text);
   if (host.empty() || port.value_or(0) == 0) {
     co_return Error{
@@ -89,7 +95,8 @@ Task<Result<std::string>> query_primary(Connection& connection, const Cancellati
   const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
-  const Reply &role = replies.value()[0], &info = replies.value()[1];
+  const Reply& role = replies.value()[0];
+  const Reply& info = replies.value()[1];
   if (role.kind == Reply::Kind::array && role.elements > 0 && role.items[0].text != "master") {
     co_return Error{Errc::not_ready,
                     fmt::format("{} is a replica, though the sentinels name it as the primary", connection.server())};

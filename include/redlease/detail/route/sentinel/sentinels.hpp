@@ -1,5 +1,7 @@
 #pragma once
-// Finds out from sentinels which server is the primary.
+// The class Sentinels finds out which server is the primary, and PrimaryDialer connects a backend to that server. Both
+// loops of a Client share one Sentinels object, which is thread-safe and runs its own tasks on the renewal loop. Each
+// PrimaryDialer belongs to one loop, and is used under that loop's lock.
 #include <list>
 #include <memory>
 #include <optional>
@@ -18,40 +20,43 @@ namespace redlease::inline v0::detail {
 // The primary that the sentinels watch.
 struct Primary {
   ServerConfig endpoint;
-  // Stopped when another server has replaced it. All connections to it are closed then.
+  // This is stopped when another server has replaced the primary, which closes all connections to the former one.
   std::stop_source given_up{};
 };
 
-// Asks sentinels for the primary, and again when one of them reports a failover. Each address of each host name has a
-// task that asks it and then listens to it, so a hung one delays nobody. Tasks of any loop may use it.
+// Asks the sentinels for the primary, and asks again when one of them announces a failover. Each sentinel address has
+// its own task, called a watcher, so a sentinel that hangs does not delay the others.
 class Sentinels {
  public:
-  // `home` runs the watchers. Its tasks must never lock another loop. `group`: the endpoint that names the sentinels.
+  // The watchers run on the loop `home`. Tasks of other loops take its lock, so its own tasks must never lock another
+  // loop, or they could deadlock. `group` is the parsed URL, which names the sentinels.
   Sentinels(Loop& home, ServerConfig group);
 
   const ServerConfig& group() const noexcept { return group_; }
 
-  // The primary, as far as it is known. The first call waits until a sentinel has named it, and then until most have
-  // replied, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
-  // why no sentinel replied.
+  // Returns the primary, as far as it is known. The first call waits until a sentinel has named it, and then spends up
+  // to a quarter of its remaining time waiting for a majority. It fails with resolve_failed if no sentinel knows the
+  // primary's name, with timed_out or cancelled, or with the reason why no sentinel replied.
   Task<Result<Primary>> primary(Loop&, const Cancellation&);
-  // Checks that a new connection has reached that primary, and not a replica or another server at its address.
+  // Checks that a new connection has reached the primary, and not a replica or another server at its address.
   Task<std::optional<Error>> verify(const Primary&, Connection&, const Cancellation&);
-  // The primary could not be used. The sentinels are asked again, in the background.
+  // Is called when connecting to the primary has failed. The sentinels are then asked again in the background.
   void on_failure(const Primary&, const Error&, Deadline now) noexcept;
 
  private:
-  // Only its own task changes it, and with the mutex.
+  // The state of the task that watches one sentinel address. Only that task changes it, while holding the mutex, so the
+  // task may read it without the mutex.
   struct Watcher {
-    const ServerConfig* name{nullptr};      // as in the URL
-    std::optional<ServerConfig> address{};  // one address of that name
+    const ServerConfig* name{nullptr};      // the sentinel's host name and port, as the URL gives them
+    std::optional<ServerConfig> address{};  // the address of that host name which this watcher asks
     std::optional<SentinelReport> report{};
-    Error error{};              // of the last query, if there is no report
-    std::string sentinel_id{};  // of the first sentinel here, or the latest that a majority agreed with
-    bool tried{false}, started{false};
+    Error error{};              // why the last query failed, if there is no report
+    std::string sentinel_id{};  // the first sentinel seen here, or the latest one that a majority agreed with
+    bool tried{false};          // at least one query has ended, with a report or with an error
+    bool started{false};
   };
 
-  std::optional<Result<Primary>> settled_primary(Deadline now, const Cancellation&, Deadline& wait_until);
+  std::optional<Result<Primary>> discovered_primary(Deadline now, const Cancellation&, Deadline& wait_until);
   void start_watchers();
   Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
   bool assign(Watcher&, std::vector<ServerConfig> addresses);
@@ -69,14 +74,15 @@ class Sentinels {
   Mutex mutex_;
   PrimaryTracker tracker_ REDLEASE_GUARDED_BY(mutex_);
   std::optional<Primary> primary_ REDLEASE_GUARDED_BY(mutex_);
-  bool settled_ REDLEASE_GUARDED_BY(mutex_){false};  // callers no longer wait for more reports
-  Deadline settle_at_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};
+  bool discovered_ REDLEASE_GUARDED_BY(mutex_){false};  // the initial wait for a majority of reports is over
+  Deadline discovery_ends_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};
   std::list<Watcher> watchers_ REDLEASE_GUARDED_BY(mutex_);
   TaskGroup tasks_;
 };
 
-// Connects to the primary that the sentinels name, if it confirms that it is one. Until it does, an attempt continues
-// within its limits. After a failover, all connections to the former primary are closed.
+// Connects to the server that the sentinels name, and verifies that it is the primary. It keeps trying until that
+// succeeds, an error is final, the deadline has passed or a stop is requested. After a failover, all connections to the
+// former primary are closed.
 class PrimaryDialer final : public Dialer {
  public:
   PrimaryDialer(Loop& loop, std::shared_ptr<Sentinels> sentinels)
@@ -86,7 +92,7 @@ class PrimaryDialer final : public Dialer {
 
  private:
   const std::shared_ptr<Sentinels> sentinels_;
-  ReconnectBackoff backoff_;  // of all links that use this dialer
+  ReconnectBackoff backoff_;  // all links that use this dialer share one backoff
 };
 
 }  // namespace redlease::inline v0::detail

@@ -17,13 +17,15 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Between two queries to one sentinel. It grows while the sentinel does not answer.
-constexpr Millis min_query_backoff{50}, max_query_backoff{1'000};
+// The bounds of the pause between two queries to one sentinel. The pause grows while the sentinel does not reply.
+constexpr Millis min_query_backoff{50};
+constexpr Millis max_query_backoff{1'000};
 // A hung sentinel reports no failover, and no error either, so it is asked again after this time.
 constexpr std::chrono::seconds query_interval{30};
 // The least time that a new process gives the other sentinels after the first report.
-constexpr Millis min_settle_time{50};
-// A silent name server must not delay the news of a failover: the last addresses serve instead.
+constexpr Millis min_discovery_time{50};
+// A repeated DNS lookup gets only this much time, and then the previous addresses are used. A name server that hangs
+// must not keep us from learning of a failover.
 constexpr Millis dns_refresh_timeout{1'000};
 constexpr std::size_t max_watchers = 64;
 
@@ -32,13 +34,13 @@ class FailoverListener final : public Connection::Handler {
  public:
   FailoverListener(Connection& connection, std::string_view primary, Signal& signal)
       : connection_(connection), primary_(primary), signal_(signal) {
-    connection.set_handler(*this, true);
+    connection.set_handler(*this, /*subscriber=*/true);
   }
   void on_progress() noexcept override {
     if (!connection_.is_open()) signal_.set();
   }
   void on_message(const Connection&, std::string_view, std::string_view message) override {
-    // The name, the former address, the new one.
+    // A +switch-master message has the primary's name, followed by its former and its new address.
     if (message.starts_with(primary_) && message.substr(primary_.size()).starts_with(' ')) signal_.set();
   }
 
@@ -55,7 +57,8 @@ Sentinels::Sentinels(Loop& home, ServerConfig group)
   for (const ServerConfig& name : group_.sentinels) watchers_.emplace_back().name = &name;
 }
 
-// Needs the lock of `home_`. A task takes the mutex, so it is started without.
+// The caller must hold the lock of `home_`. A new task runs at once and takes `mutex_`, so that mutex must not be held
+// while the task is spawned.
 void Sentinels::start_watchers() {
   const auto next = [this]() -> Watcher* {
     const MutexLock lock(mutex_);
@@ -84,30 +87,33 @@ Task<Result<Primary>> Sentinels::primary(Loop& loop, const Cancellation& cancell
   }
   for (;;) {
     Deadline until{};
-    if (auto result = settled_primary(loop.now(), cancellation, until)) co_return *std::move(result);
+    if (auto result = discovered_primary(loop.now(), cancellation, until)) co_return *std::move(result);
     co_await changed.wait(until, cancellation.stop);
   }
 }
 
-// Empty: wait for more reports. A sentinel that is cut off from the others may be near, and be the first to reply. It
-// names the former primary.
-std::optional<Result<Primary>> Sentinels::settled_primary(Deadline now, const Cancellation& cancellation,
-                                                          Deadline& wait_until) {
+// Returns the result of primary(), or nothing if the caller should wait for more reports until `wait_until`. The first
+// report alone is not trusted at once, because it may come from a nearby sentinel that is cut off from the others and
+// still names the former primary.
+std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const Cancellation& cancellation,
+                                                             Deadline& wait_until) {
   const MutexLock lock(mutex_);
   const bool all_tried = std::ranges::all_of(watchers_, &Watcher::tried);
   if (primary_) {
-    settled_ = settled_ || all_tried || now >= settle_at_ || tracker_.has_majority(reports());
-    if (settled_ || now >= cancellation.deadline) {
-      // It was given up because it has become a replica, but no sentinel has named another server yet.
+    discovered_ = discovered_ || all_tried || now >= discovery_ends_ || tracker_.has_majority(reports());
+    if (discovered_ || now >= cancellation.deadline) {
+      // A server that has turned out to be a replica was given up. But no sentinel has named another one yet, so it is
+      // tried again with a new stop source.
       if (primary_->given_up.stop_requested()) primary_->given_up = std::stop_source();
       return *primary_;
     }
-    if (settle_at_ == Deadline::max()) {
-      settle_at_ =
-          deadline_after(now, std::max<LeaseClock::duration>((cancellation.deadline - now) / 4, min_settle_time));
+    if (discovery_ends_ == Deadline::max()) {
+      discovery_ends_ =
+          deadline_after(now, std::max<LeaseClock::duration>((cancellation.deadline - now) / 4, min_discovery_time));
     }
   } else if (all_tried) {
-    // A query that has timed out may have had less time than this caller allows.
+    // All queries have failed. If one has timed out, the caller goes on waiting, because it may allow the next query
+    // more time than that one had.
     const auto timed_out = [](const Watcher& each) { return each.error.code == Errc::timed_out; };
     if (now >= cancellation.deadline || std::ranges::none_of(watchers_, timed_out)) return why_unknown();
   }
@@ -118,7 +124,7 @@ std::optional<Result<Primary>> Sentinels::settled_primary(Deadline now, const Ca
   if (now >= cancellation.deadline) {
     return Error{Errc::timed_out, fmt::format("no sentinel of {} named the primary in time", group_.display)};
   }
-  wait_until = std::min(cancellation.deadline, settle_at_);
+  wait_until = std::min(cancellation.deadline, discovery_ends_);
   return std::nullopt;
 }
 
@@ -164,32 +170,37 @@ Error Sentinels::why_unknown() const {
   for (const Watcher& each : watchers_) {
     if (!reasons.empty()) reasons += "; ";
     reasons += each.error.detail;
-    // One sentinel that may come back is reason enough to go on waiting.
+    // If any sentinel's error is temporary, the combined error is too, so that waiters keep trying.
     if (!is_final(each.error.code)) code = each.error.code;
   }
   return {code, fmt::format("no sentinel names the primary {}: {}", in_quotes(group_.primary), reasons)};
 }
 
 Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listener> requery) {
-  for (Backoff backoff(min_query_backoff, max_query_backoff);;) {
+  Backoff backoff(min_query_backoff, max_query_backoff);
+  for (;;) {
     const Deadline begun = home_.now();
-    // Resolved before each query: an address that has left the name may be another group's now.
+    // The host name is resolved again before each query, because an address that it no longer has may now belong to a
+    // sentinel of another group.
     const Cancellation lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
     Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
     if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
     if (addresses.has_value()) {
-      if (!assign(watcher, std::move(addresses).value())) co_return;
+      const bool has_address = assign(watcher, std::move(addresses).value());
+      if (!has_address) co_return;
       start_watchers();
       const bool reported = co_await query(watcher, *requery);
       if (reported) backoff.reset();
     } else {
       on_error(watcher, addresses.error());
     }
-    for (const Deadline next = begun + backoff.next(); home_.now() < next;) co_await requery->wait(next);
+    const Deadline next_query = begun + backoff.next();
+    while (home_.now() < next_query) co_await requery->wait(next_query);
   }
 }
 
-// Gives one of the addresses to this watcher, and adds watchers for those that have none. False: it was removed.
+// Gives this watcher one of its host name's addresses, and adds watchers for the other addresses that have none. If
+// other watchers have all the addresses already, it destroys this watcher and returns false.
 bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
   const MutexLock lock(mutex_);
   for (const Watcher& other : watchers_) {
@@ -207,7 +218,8 @@ bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
   return true;
 }
 
-// Asks for the primary, and returns when it is time to ask again. False: there was no report.
+// Asks the watcher's sentinel for the primary, and then listens to it until it is time to ask again. Returns false if
+// the sentinel gave no report.
 Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
   const Cancellation cancellation{home_.now() + timeout_.get(), {}};
   Dialer dialer(home_, *watcher.address);
@@ -240,7 +252,7 @@ void Sentinels::on_error(Watcher& watcher, Error error) {
 }
 
 void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
-  // Without ids, all addresses of a name may be one sentinel's.
+  // If the sentinel does not tell its ID, all addresses of its host name count as one sentinel, since they might be.
   if (report.sentinel_id.empty()) report.sentinel_id = watcher.name->display;
   const MutexLock lock(mutex_);
   SentinelReport& latest = watcher.report.emplace(std::move(report));
