@@ -181,10 +181,10 @@ Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string
   Entry& entry = table_.at(key, now);
   table_.serve(entry, now);
   if (entry.held(now)) co_return wrong_type(key, Expected::fenced_value);
-  if (entry.value_fence && fence < *entry.value_fence) co_return Fenced{/*=*/false, *entry.value_fence};
+  if (entry.value_fence && fence < *entry.value_fence) co_return Fenced{/*accepted=*/false, *entry.value_fence};
   entry.value = value;
   entry.value_fence = fence;
-  co_return Fenced{/*=*/true, fence};
+  co_return Fenced{/*accepted=*/true, fence};
 }
 
 Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key, const Cancellation&) {
