@@ -89,20 +89,30 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
 
   /// Which of the four outcomes it is. Moving the holder out does not change that.
   AcquireOutcome outcome() const& noexcept {
-    return refusal() != nullptr ? refusal()->outcome : AcquireOutcome::acquired;
+    return failure() != nullptr ? failure()->outcome : AcquireOutcome::acquired;
   }
   /// The same for a temporary, with a warning.
   REDLEASE_NEEDS_A_VARIABLE AcquireOutcome outcome() const&& noexcept { return outcome(); }
   /// Whether the outcome is acquired.
-  explicit operator bool() const& noexcept { return refusal() == nullptr; }
+  explicit operator bool() const& noexcept { return failure() == nullptr; }
   explicit operator bool() const&& = delete;  // a temporary releases its lease before the work begins
 
   /// The lease or guard. Throws AcquireError, with error(), if the outcome is not acquired.
-  Holder& operator*() & { return check(), std::get<Holder>(value_); }
-  const Holder& operator*() const& { return check(), std::get<Holder>(value_); }  ///< the same
-  Holder operator*() && { return std::move(**this); }                             ///< the same, moved out
-  Holder* operator->() & { return &**this; }                                      ///< the same
-  const Holder* operator->() const& { return &**this; }                           ///< the same
+  Holder& operator*() & {
+    check();
+    return std::get<Holder>(value_);
+  }
+  /// The lease or guard of a const result. Throws AcquireError if the outcome is not acquired.
+  const Holder& operator*() const& {
+    check();
+    return std::get<Holder>(value_);
+  }
+  /// Moves the lease or guard out of the result. Throws AcquireError if the outcome is not acquired.
+  Holder operator*() && { return std::move(**this); }
+  /// Accesses a member of the lease or guard. Throws AcquireError if the outcome is not acquired.
+  Holder* operator->() & { return &**this; }
+  /// Accesses a const member of the lease or guard. Throws AcquireError if the outcome is not acquired.
+  const Holder* operator->() const& { return &**this; }
   void operator->() const&& = delete;  // a temporary releases its lease before the work begins
 
   /// Moves the lease or guard out, into a std::optional that is empty if the outcome is not acquired. Keep that in a
@@ -139,27 +149,27 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   }
 
   /// Who holds the lease if the outcome is busy, else null. The pointer lives as long as this result.
-  const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &refusal()->busy : nullptr; }
+  const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr; }
   /// The same for a temporary, with a warning.
   REDLEASE_NEEDS_A_VARIABLE const Busy* busy() const&& noexcept { return busy(); }
   /// Why the lease is unavailable if that is the outcome, else null. The pointer lives as long as this result.
   const Unavailable* unavailable() const& noexcept {
-    return outcome() == AcquireOutcome::unavailable ? &refusal()->reason : nullptr;
+    return outcome() == AcquireOutcome::unavailable ? &failure()->reason : nullptr;
   }
   /// The same for a temporary, with a warning.
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
-  const Error& error() const& noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
+  const Error& error() const& noexcept { return failure() != nullptr ? failure()->reason.error : detail::no_error(); }
   const Error& error() const&& = delete;  // a temporary releases its lease before the work begins
 
  private:
   friend struct detail::Access;
 
-  explicit BasicAcquireResult(detail::AcquireFailure refusal) noexcept : value_(std::move(refusal)) {}
+  explicit BasicAcquireResult(detail::AcquireFailure failure) noexcept : value_(std::move(failure)) {}
 
-  const detail::AcquireFailure* refusal() const noexcept { return std::get_if<detail::AcquireFailure>(&value_); }
+  const detail::AcquireFailure* failure() const noexcept { return std::get_if<detail::AcquireFailure>(&value_); }
   void check() const {
-    if (refusal() != nullptr) detail::throw_acquire_error(outcome(), error());
+    if (failure() != nullptr) detail::throw_acquire_error(outcome(), error());
   }
 
   std::variant<Holder, detail::AcquireFailure> value_;
@@ -170,8 +180,8 @@ using AcquireResult = BasicAcquireResult<LeaseGuard>;
 
 struct detail::Access {
   template <class Holder>
-  static BasicAcquireResult<Holder> refused(AcquireFailure refusal) noexcept {
-    return BasicAcquireResult<Holder>(std::move(refusal));
+  static BasicAcquireResult<Holder> refused(AcquireFailure failure) noexcept {
+    return BasicAcquireResult<Holder>(std::move(failure));
   }
 
   // Gives the Guard in a result the type of its kind, which the caller has checked.

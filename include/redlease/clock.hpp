@@ -36,17 +36,17 @@ namespace detail {
 // `from + d`, saturating as deadline_in() does.
 template <class R, class P>
 constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) noexcept {
-  using D = std::chrono::duration<std::common_type_t<R, LeaseClock::rep>, P>;  // a narrow R could not hold `room`
+  using D = std::chrono::duration<std::common_type_t<R, LeaseClock::rep>, P>;  // a narrow R could not hold `capacity`
   using std::chrono::duration_cast;
   if (d < D::zero()) {
     // Compared in D, which is mostly the coarser unit: converting Millis::min() to nanoseconds would overflow.
-    const auto room =
+    const auto capacity =
         from.time_since_epoch() < LeaseClock::duration::zero() ? from - Deadline::min() : LeaseClock::duration::max();
-    return d > -duration_cast<D>(room) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::min();
+    return d > -duration_cast<D>(capacity) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::min();
   }
-  const auto room =
+  const auto capacity =
       from.time_since_epoch() < LeaseClock::duration::zero() ? LeaseClock::duration::max() : Deadline::max() - from;
-  return d < duration_cast<D>(room) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::max();
+  return d < duration_cast<D>(capacity) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::max();
 }
 
 // A Client, as a clock that a test moves sees it.

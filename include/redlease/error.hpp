@@ -94,11 +94,20 @@ class [[nodiscard]] Result {
   bool has_value() const noexcept { return v_.index() == 0; }
 
   /// The value. Throws std::system_error with the error's code and detail if there is none.
-  T& value() & { return check(), std::get<0>(v_); }
+  T& value() & {
+    check();
+    return std::get<0>(v_);
+  }
   /// The same.
-  const T& value() const& { return check(), std::get<0>(v_); }
+  const T& value() const& {
+    check();
+    return std::get<0>(v_);
+  }
   /// The same, moved out. So `for (auto& w : client.inspect(key).value().waiting)` is safe.
-  T value() && { return check(), std::get<0>(std::move(v_)); }
+  T value() && {
+    check();
+    return std::get<0>(std::move(v_));
+  }
 
   /// The error. Throws std::bad_variant_access if there is a value instead.
   const Error& error() const { return std::get<1>(v_); }

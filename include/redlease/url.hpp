@@ -21,8 +21,8 @@ struct Scheme {
 
 // Empty for an unknown scheme.
 inline std::optional<Scheme> parse_scheme(std::string_view text) noexcept {
-  if (text == "unix") return Scheme{Scheme::Target::unix_socket, false};
-  if (text == "tcp") return Scheme{Scheme::Target::host, false};  // as redis-plus-plus writes it
+  if (text == "unix") return Scheme{Scheme::Target::unix_socket, /*tls=*/false};
+  if (text == "tcp") return Scheme{Scheme::Target::host, /*tls=*/false};  // as redis-plus-plus writes it
   const std::string_view product = text.substr(0, text.find('+'));
   const std::string_view suffix = text.substr(product.size());
   const bool tls = product == "rediss" || product == "valkeys";
@@ -107,11 +107,19 @@ struct Url {
   // Decodes the %xx of a part. Returns nothing if a '%' is not followed by two hexadecimal digits.
   static std::optional<std::string> decoded(std::string_view text) {
     std::string out;
-    for (; !text.empty(); text.remove_prefix(text.front() == '%' ? 3 : 1)) {
-      auto byte = static_cast<unsigned char>(text.front());
-      const char* const at = text.data();
-      if (byte == '%' && (text.size() < 3 || std::from_chars(at + 1, at + 3, byte, 16).ptr != at + 3)) return {};
+    while (!text.empty()) {
+      if (text.front() != '%') {
+        out += text.front();
+        text.remove_prefix(1);
+        continue;
+      }
+      if (text.size() < 3) return std::nullopt;
+      unsigned char byte = 0;
+      const char* const end = text.data() + 3;
+      const std::from_chars_result parsed = std::from_chars(text.data() + 1, end, byte, 16);
+      if (parsed.ptr != end) return std::nullopt;
       out += static_cast<char>(byte);
+      text.remove_prefix(3);
     }
     return out;
   }
@@ -122,7 +130,9 @@ struct Url {
     std::string out;
     for (const char c : text) {
       const auto byte = static_cast<unsigned char>(c);
-      if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || keep.find(c) != keep.npos) {
+      const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+      const bool is_digit = c >= '0' && c <= '9';
+      if (is_letter || is_digit || keep.find(c) != keep.npos) {
         out += c;
       } else {
         out.append({'%', digits[byte / 16U], digits[byte % 16U]});

@@ -545,7 +545,7 @@ mutant 'a child does not renew the lease of its parent' lease/lease_state.ipp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 mutant 'a child does not release the lease of its parent' lease/lease_state.ipp \
-  '/State::begin_release(bool/,/^}/s/context.in_forked_child() || //' \
+  '/State::begin_release(ReleasedBy/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
@@ -681,7 +681,7 @@ script 'kinds: a renewal extends the share' lib/extend_share "/redis.call('HSET'
 script "kinds: a job's record expires" common/record "s/desired, 'PX', retention_ms/desired/" \
   simulate single
 mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
-mutant 'kinds: a leader stands again' lease/leader.ipp 's/return term.stop_requested() .*/return false;/' simulate single
+mutant 'kinds: a leader stands again' lease/leader.ipp 's/if (term.stop_requested()) return true;/return false;/' simulate single
 mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
   simulate single
 mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate single
@@ -725,7 +725,7 @@ resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, 
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3
 mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.late_until, *{}/Deadline::min(), {}/' \
   topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
-mutant 'a stop ends a slow leave' lease/wait.ipp 's/!stopped && brief > max_leave_after_stop/false/' \
+mutant 'a stop ends a slow leave' lease/wait.ipp 's/brief > max_leave_after_stop/false/' \
   topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
 mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' \
   guards_test Election.StopReachesTheWork/memory

@@ -83,7 +83,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     if (!slot.is_connected()) return;
     // Not `total`, which promises that there was no effect: other clients may have seen the request.
     slot.assign([source = stop](net::cancellation_type type) mutable {
-      if (!!(type & (net::cancellation_type::terminal | net::cancellation_type::partial))) source.request_stop();
+      const auto supported = net::cancellation_type::terminal | net::cancellation_type::partial;
+      if ((type & supported) != net::cancellation_type::none) source.request_stop();
     });
   }
 

@@ -59,7 +59,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   void on_acquire(BasicAcquireResult<Kind> result) {
     if (result.outcome() != AcquireOutcome::acquired) {
       error_ = std::make_exception_ptr(AcquireError(result.outcome(), result.error()));
-      return complete();
+      complete();
+      return;
     }
     guard_ = std::move(result).guard();
     cancel_work_on(guard_->stop_token());
@@ -111,7 +112,9 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
 
   // The first loss becomes the error, with the work's exception nested in it.
   void report(const LeaseLost& loss) {
-    if (!std::exchange(lost_, true)) error_ = detail::with_nested(loss, error_);
+    if (lost_) return;
+    lost_ = true;
+    error_ = detail::with_nested(loss, error_);
   }
 
   void complete() {

@@ -76,7 +76,10 @@ class [[nodiscard]] Awaitable {
   explicit Awaitable(Start start) : start_(std::move(start)) {}
   Awaitable(Awaitable&&) noexcept = default;
   ~Awaitable() {
-    if (state_ && std::exchange(state_->coroutine, nullptr)) state_->stop.request_stop();
+    if (!state_ || !state_->coroutine) return;
+    // The coroutine is being destroyed while it is suspended, so its operation is cancelled.
+    state_->coroutine = nullptr;
+    state_->stop.request_stop();
   }
 
   bool await_ready() const noexcept { return false; }

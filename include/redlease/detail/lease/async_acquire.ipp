@@ -28,11 +28,11 @@ Unavailable release_unseen(Guard guard, Errc code, std::string_view why) noexcep
 // A result on its way to the program's loop. Only the posted function owns it. Thread-safe.
 class PostedResult {
  public:
-  PostedResult(GuardResult result, std::stop_source settled)
-      : result_(std::move(result)), settled_(std::move(settled)) {}
+  PostedResult(GuardResult result, std::stop_source delivery_ended)
+      : result_(std::move(result)), delivery_ended_(std::move(delivery_ended)) {}
   ~PostedResult() {
     revoke(Errc::cancelled, {});
-    settled_.request_stop();
+    delivery_ended_.request_stop();
   }
 
   void deliver(Receiver<GuardResult>& receiver) {
@@ -45,7 +45,7 @@ class PostedResult {
       }
       delivered_ = true;
     }
-    settled_.request_stop();
+    delivery_ended_.request_stop();
     receiver.complete(std::move(result_));
     // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
     if (result_) waive_min_hold(*result_);
@@ -60,10 +60,12 @@ class PostedResult {
  private:
   // From now on the guard keeps its Client alive, as every guard of the program does.
   void hand_to_program(const std::shared_ptr<Core>& handle) noexcept {
-    if (!handle || !result_->held()) {
-      result_ = handle
-                    ? release_unseen(*std::move(result_), Errc::timed_out, "it had ended when the event loop took it")
-                    : release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
+    if (!handle) {
+      result_ = release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
+      return;
+    }
+    if (!result_->held()) {
+      result_ = release_unseen(*std::move(result_), Errc::timed_out, "it had ended when the event loop took it");
       return;
     }
     for (GuardState* name = GuardState::of(*result_); name != nullptr; name = name->next.get())
@@ -72,7 +74,7 @@ class PostedResult {
 
   std::mutex mutex_;
   GuardResult result_;
-  std::stop_source settled_;
+  std::stop_source delivery_ended_;
   bool delivered_{false};
 };
 
@@ -92,7 +94,7 @@ class AcquireOperation final : public Dispatcher::Operation {
         on_abort_(aborted, [this] {
           complete_unknown("its AsyncClient or AsioClient was destroyed");
           stop_.request_stop();
-          settled_.request_stop();
+          delivery_ended_.request_stop();
         }) {}
 
   Task<void> run(Dispatcher& dispatcher) override {
@@ -105,7 +107,7 @@ class AcquireOperation final : public Dispatcher::Operation {
       co_await loop.on_caller(advance);
     }
     // A loop that has stopped must not keep the lease for ever.
-    const Cancellation delivery{loop.cached_now() + request_.options.ttl, settled_.get_token()};
+    const Cancellation delivery{loop.cached_now() + request_.options.ttl, delivery_ended_.get_token()};
     if (!grant_.expired()) co_await loop.sleep_until(delivery.deadline, delivery);
   }
 
@@ -115,14 +117,17 @@ class AcquireOperation final : public Dispatcher::Operation {
     if (!has_result) complete_unknown("no thread could be started for it");
     const std::shared_ptr<PostedResult> grant = grant_.lock();
     if (!grant) return;
-    if (settled_.stop_requested()) return grant->revoke(Errc::cancelled, "its client was destroyed");
+    if (delivery_ended_.stop_requested()) {
+      grant->revoke(Errc::cancelled, "its client was destroyed");
+      return;
+    }
     grant->revoke(Errc::timed_out, "the event loop did not take it within one ttl. Is the loop blocked or stopped?");
   }
 
  private:
   void post_result(GuardResult result) noexcept {
     const bool granted = static_cast<bool>(result);
-    auto posted = std::make_shared<PostedResult>(std::move(result), settled_);
+    auto posted = std::make_shared<PostedResult>(std::move(result), delivery_ended_);
     if (granted) grant_ = posted;
     completion_.post([owned = std::move(posted)](Receiver<GuardResult>& receiver) { owned->deliver(receiver); });
     builder_.reset();  // only now, since ManualClock::advance waits for that
@@ -139,7 +144,7 @@ class AcquireOperation final : public Dispatcher::Operation {
   const std::shared_ptr<Core> core_;
   const AsyncRequest request_;
   std::stop_source stop_;
-  std::stop_source settled_;             // the grant was delivered or dropped, or is to be revoked
+  std::stop_source delivery_ended_;      // the grant was delivered or dropped, or is to be revoked
   std::optional<GuardBuilder> builder_;  // empty once the result is posted
   std::weak_ptr<PostedResult> grant_;
   Completion<GuardResult> completion_;

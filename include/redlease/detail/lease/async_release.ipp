@@ -65,7 +65,7 @@ void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<Relea
   std::optional<LeaseState::Releasing> releasing;
   if (!name->released) {
     name->unregister();
-    releasing = name->lease.begin_release(!group);
+    releasing = name->lease.begin_release(group ? ReleasedBy::call : ReleasedBy::destructor);
   }
   if (!releasing) {
     if (group) group->add(ReleaseOutcome::not_held);
@@ -86,9 +86,11 @@ void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation)
   const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
   if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
   stop_work(guard);
-  for (std::unique_ptr<GuardState> name = GuardState::take(guard); name;) {
+  std::unique_ptr<GuardState> name = GuardState::take(guard);
+  while (name) {
     std::unique_ptr<GuardState> next = std::move(name->next);
-    queue_release(std::exchange(name, std::move(next)), group);
+    queue_release(std::move(name), group);
+    name = std::move(next);
   }
 }
 

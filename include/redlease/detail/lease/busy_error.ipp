@@ -11,6 +11,11 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+std::string_view whose_limit(const Busy& busy, const Share& wanted) {
+  if (busy.limit >= wanted.limit) return "the";
+  return busy.holder.empty() ? "a holder's lower" : "that holder's lower";
+}
+
 std::string why_not_admitted(const Busy& busy, const Share& wanted) {
   if (wanted.kind == Share::Kind::exclusive) return "an exclusive lease must wait until no holder is left";
   if (wanted.kind != busy.kind) {
@@ -22,10 +27,7 @@ std::string why_not_admitted(const Busy& busy, const Share& wanted) {
   const std::uint32_t limit = std::min(busy.limit, wanted.limit);
   if (busy.permits_held + wanted.permits <= limit) return "permits are free, but an earlier waiter comes first";
   return fmt::format("{} {} in use, and {} more would exceed {} limit of {}", busy.permits_held,
-                     busy.permits_held == 1 ? "permit is" : "permits are", wanted.permits,
-                     busy.limit >= wanted.limit ? "the"
-                     : busy.holder.empty()      ? "a holder's lower"
-                                                : "that holder's lower",
+                     busy.permits_held == 1 ? "permit is" : "permits are", wanted.permits, whose_limit(busy, wanted),
                      limit);
 }
 

@@ -42,7 +42,7 @@ BasicAcquireResult<Lease> Client::acquire_lease(TargetView target, const LeaseOp
   check_request(*core_, target, options);
   refuse_guard_options(options);
   Wait wait(core_, *target.keys, target.share, options, wait_limit(options), stop);
-  const Sleepers::Call call(wait.context().core->sleepers(), true);
+  const Sleepers::Call call(wait.context().core->sleepers(), /*blocking=*/true);
   wait.block();
   if (!wait.is_granted()) return Access::refused<Lease>(wait.take_failure());
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.

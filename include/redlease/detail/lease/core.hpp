@@ -1,5 +1,6 @@
 #pragma once
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <stdexcept>
@@ -78,8 +79,9 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const double drift;
   const bool on_disk;
   const Millis call_timeout;
-  std::weak_ptr<Core> handle;
-  PerProcess<std::string> holder;  // "host:pid"
+  std::weak_ptr<Core> handle;                 // lets an asynchronous acquire give its guard a handle
+  std::atomic<bool> is_shutting_down{false};  // set when the last handle is destroyed
+  PerProcess<std::string> holder;             // "host:pid"
   PerProcess<Engine> engine;
   PerProcess<Services> services;
 };

@@ -43,6 +43,7 @@ std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observer
 struct HandleOwner {
   explicit HandleOwner(std::shared_ptr<Core> of) noexcept : core(std::move(of)) {}
   ~HandleOwner() {
+    core->is_shutting_down = true;
     if (Services* const services = core->services.existing()) services->dispatcher.close();
   }
   const std::shared_ptr<Core> core;
@@ -50,8 +51,8 @@ struct HandleOwner {
 
 }  // namespace
 
-Core::Core(BackendFactory store, const ClientOptions& options)
-    : server(std::move(store.server)),
+Core::Core(BackendFactory factory, const ClientOptions& options)
+    : server(std::move(factory.server)),
       observer(as_one(options.observer)),
       clock(options.clock != nullptr ? *options.clock : Clock::real()),
       has_real_clock(&clock == &Clock::real()),
@@ -60,7 +61,7 @@ Core::Core(BackendFactory store, const ClientOptions& options)
       on_disk(options.on_disk),
       call_timeout(options.call_timeout),
       holder(&host_and_pid),
-      engine([this, add_backends = std::move(store.add_backends)] {
+      engine([this, add_backends = std::move(factory.add_backends)] {
         auto made = std::make_unique<Engine>(observer);
         add_backends(*made);
         return made.release();
@@ -70,8 +71,8 @@ Core::Core(BackendFactory store, const ClientOptions& options)
                             {clock, prefix, holder.get(), observer != nullptr});
       }) {}
 
-Client Core::make_client(BackendFactory store, const ClientOptions& options) {
-  const auto core = std::make_shared<Core>(std::move(store), options);
+Client Core::make_client(BackendFactory factory, const ClientOptions& options) {
+  const auto core = std::make_shared<Core>(std::move(factory), options);
   std::shared_ptr<Core> handle(std::make_shared<HandleOwner>(core), core.get());
   core->handle = handle;
   core->clock.add_user(core);

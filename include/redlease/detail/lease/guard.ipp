@@ -51,14 +51,19 @@ Guard& Guard::operator=(Guard&& other) noexcept {
 
 Guard::~Guard() {
   stop_work(*this);
-  if (first_ && first_->next && !first_->queues_release && !first_->in_forked_child()) (void)release_all(*first_, true);
-  while (std::unique_ptr<GuardState> name = std::move(first_)) {
+  // Several names are released together here, so that they share one timeout. A single name is released by the
+  // destructor of its GuardState, in the loop below.
+  const bool has_several_names = first_ && first_->next;
+  if (has_several_names && !first_->queues_release && !first_->in_forked_child())
+    (void)release_all(*first_, ReleasedBy::destructor);
+  while (first_) {
+    std::unique_ptr<GuardState> name = std::move(first_);
     first_ = std::move(name->next);
     if (name->in_forked_child()) {
       LeaseContext& context = name->lease.context;
       leak_inherited(std::move(name), context);
     } else if (name->queues_release) {
-      queue_release(std::move(name), nullptr);
+      queue_release(std::move(name), /*group=*/nullptr);
     }
   }
 }
@@ -139,8 +144,10 @@ std::vector<Guard::Grant> Guard::grants() const {
 }
 
 ReleaseOutcome Guard::release() noexcept {
-  if (!first_ || !stop_work(*this)) return ReleaseOutcome::not_held;
-  return release_all(*first_, false);
+  if (!first_) return ReleaseOutcome::not_held;
+  const bool released_by_callback = !stop_work(*this);
+  if (released_by_callback) return ReleaseOutcome::not_held;
+  return release_all(*first_, ReleasedBy::call);
 }
 
 ReleaseOutcome Guard::cancel() noexcept {

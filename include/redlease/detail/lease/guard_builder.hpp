@@ -57,7 +57,7 @@ class GuardBuilder {
 
   void wait_for_name(std::size_t index);
   bool start_again();
-  std::optional<BasicAcquireResult<Guard>> on_refusal(AcquireFailure);
+  std::optional<BasicAcquireResult<Guard>> on_failure(AcquireFailure);
   std::optional<BasicAcquireResult<Guard>> on_last_name();
   void keep_granted_name();
   void report_granted_name();

@@ -11,6 +11,16 @@
 #include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
+namespace {
+
+// Returns why a semaphore or a reader's lease cannot be acquired with these options, or an empty text if it can.
+std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseOptions& options) {
+  if (options.min_hold) return "LeaseOptions::min_hold is for exclusive leases only";
+  if (!options.fenced) return "LeaseOptions::fenced = false is for exclusive leases only";
+  return core.backend().refusal_of(kind);
+}
+
+}  // namespace
 
 void check_request(Core& core, const TargetView& target, const LeaseOptions& options) {
   (void)checked(options);
@@ -18,9 +28,7 @@ void check_request(Core& core, const TargetView& target, const LeaseOptions& opt
   // The Wait of the first name checks that one, before anything is sent.
   for (std::size_t i = 1; i < target.size; ++i) (void)core.full_name(target.keys[i].str());
   if (target.share.kind == Share::Kind::exclusive) return;
-  const std::string_view why = options.min_hold  ? "LeaseOptions::min_hold is for exclusive leases only"
-                               : !options.fenced ? "LeaseOptions::fenced = false is for exclusive leases only"
-                                                 : core.backend().refusal_of(target.share.kind);
+  const std::string_view why = why_share_is_invalid(core, target.share.kind, options);
   if (why.empty()) return;
   const std::string_view kind = target.share.kind == Share::Kind::reader ? "shared lease" : "semaphore";
   throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(target.keys->str()), why));
@@ -66,9 +74,9 @@ Task<Unit> GuardBuilder::acquire_name(const LeaseClock::duration& grace) {
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   if (!wait_->is_granted()) {
-    AcquireFailure refusal = wait_->take_failure();
+    AcquireFailure failure = wait_->take_failure();
     wait_.reset();
-    return on_refusal(std::move(refusal));
+    return on_failure(std::move(failure));
   }
   report_granted_name();
   wait_.reset();
@@ -108,15 +116,15 @@ bool GuardBuilder::start_again() {
   return true;
 }
 
-std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_refusal(AcquireFailure refusal) {
-  if (!several_ || several_->caller.stop_requested() || refusal.reason.error.is_final())
-    return Access::refused<Guard>(std::move(refusal));
+std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_failure(AcquireFailure failure) {
+  if (!several_ || several_->caller.stop_requested() || failure.reason.error.is_final())
+    return Access::refused<Guard>(std::move(failure));
   std::optional<Unavailable> loss = earlier_loss();
-  if (!loss) return Access::refused<Guard>(std::move(refusal));
+  if (!loss) return Access::refused<Guard>(std::move(failure));
   if (start_again()) return std::nullopt;
-  if (refusal.outcome == AcquireOutcome::busy) return Access::refused<Guard>(std::move(refusal));
+  if (failure.outcome == AcquireOutcome::busy) return Access::refused<Guard>(std::move(failure));
   // The loss has stopped the Wait, whose own error would blame a stop request that the caller never made.
-  if (refusal.outcome == AcquireOutcome::unavailable) return *std::move(loss);
+  if (failure.outcome == AcquireOutcome::unavailable) return *std::move(loss);
   return Unknown{
       {Errc::unknown_outcome, fmt::format("{}. The request for {} got no reply, and is withdrawn in the background",
                                           loss->error.detail, in_quotes(key().str()))}};
@@ -129,7 +137,8 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
     loss = earlier_loss();
     if (!loss) return std::move(guard_);
     // If on_lost has been called, the program has given this guard up.
-    if (!several_->on_lost_armed->exchange(false)) return *std::move(loss);
+    const bool on_lost_was_called = !several_->on_lost_armed->exchange(false);
+    if (on_lost_was_called) return *std::move(loss);
   }
   if (start_again()) return std::nullopt;
   return *std::move(loss);

@@ -15,7 +15,7 @@ struct GuardState {
   GuardState(const GuardState&) = delete;
   GuardState& operator=(const GuardState&) = delete;
   // Releases the lease, and waits for the server.
-  ~GuardState() { (void)release(true); }
+  ~GuardState() { (void)release(ReleasedBy::destructor); }
 
   static Guard make_guard(std::unique_ptr<GuardState> first) noexcept { return Guard(std::move(first)); }
   // The first of the guard's list; null if it has none.
@@ -34,8 +34,7 @@ struct GuardState {
   void start_renewals() { renewer().keep(entry); }
   // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew.
   void unregister() noexcept;
-  // `at_the_end`: the caller is a destructor.
-  ReleaseOutcome release(bool at_the_end = false) noexcept;
+  ReleaseOutcome release(ReleasedBy) noexcept;
 
   LeaseState lease;
   RenewalEntry entry;
@@ -56,17 +55,18 @@ bool stop_work(const Guard&) noexcept;
 void waive_min_hold(const Guard&) noexcept;
 
 // Releases `first` and the names behind it concurrently, so that one op_timeout covers them all. Returns the worst
-// outcome. `at_the_end`: the caller is a destructor.
-ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept;
+// outcome.
+ReleaseOutcome release_all(GuardState& first, ReleasedBy) noexcept;
 
 // The outcome of two releases together. A loss matters most.
 constexpr ReleaseOutcome worse(ReleaseOutcome a, ReleaseOutcome b) noexcept {
   return a == ReleaseOutcome::released || b == ReleaseOutcome::not_held ? b : a;
 }
 
+class ReleaseGroup;
+
 // Ends the renewals of one name, and leaves its release to the Dispatcher. `group` learns the outcome, unless it is
 // null.
-class ReleaseGroup;
 void queue_release(std::unique_ptr<GuardState>, const std::shared_ptr<ReleaseGroup>& group) noexcept;
 
 }  // namespace redlease::inline v0::detail

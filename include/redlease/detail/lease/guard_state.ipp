@@ -61,7 +61,11 @@ LossCause GuardState::cause_at_deadline() const noexcept {
   return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;
 }
 
-bool GuardState::held() const noexcept { return !released && !in_forked_child() && (in_time() || !loss()); }
+bool GuardState::held() const noexcept {
+  if (released || in_forked_child()) return false;
+  // in_time() takes no lock and almost always decides. loss() also waits for a renewal that is just being handled.
+  return in_time() || !loss();
+}
 
 std::optional<LossCause> GuardState::loss() const noexcept {
   if (released || in_forked_child()) return lease.loss();
@@ -90,22 +94,21 @@ void GuardState::unregister() noexcept {
   if (entry.failure) lease.need_extras().last_failure = *entry.failure;
 }
 
-ReleaseOutcome GuardState::release(bool at_the_end) noexcept {
+ReleaseOutcome GuardState::release(ReleasedBy by) noexcept {
   if (released) return ReleaseOutcome::not_held;
   if (!in_forked_child()) unregister();
-  return lease.release(at_the_end);
+  return lease.release(by);
 }
 
-ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept {
-  if (!first.next) return first.release(at_the_end);
+ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
+  if (!first.next) return first.release(by);
   ReleaseOutcome outcome = ReleaseOutcome::released;
   std::vector<PendingRelease> releases;
-  long names = 0;
-  for (GuardState* name = &first; name != nullptr; name = name->next.get(), ++names) {
+  for (GuardState* name = &first; name != nullptr; name = name->next.get()) {
     std::optional<LeaseState::Releasing> releasing;
     if (!name->released) {
       if (!name->in_forked_child()) name->unregister();
-      releasing = name->lease.begin_release(at_the_end);
+      releasing = name->lease.begin_release(by);
     }
     if (releasing) {
       releases.push_back({&name->lease, *std::move(releasing)});
@@ -116,13 +119,16 @@ ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept {
   if (releases.empty()) return outcome;
 
   const LeaseContext& context = first.lease.context;
-  const Deadline deadline = deadline_in(context.op_timeout);
+  const Deadline timeout_ends = deadline_in(context.op_timeout);
   context.core->run([&](Backend& backend) { return send_concurrently(backend.loop(), releases); });
+  bool any_failed = false;
   for (PendingRelease& pending : releases) {
-    // Each name has a handle. The destructor of the last handles also ends the Client, and has one op_timeout for both.
-    if (at_the_end && !nothing_left(pending.releasing.result.outcome) && context.core.use_count() == names)
-      context.core->services.get().withdrawals.close_by(deadline);
+    if (!nothing_left(pending.releasing.result.outcome)) any_failed = true;
     outcome = worse(outcome, pending.lease->end_release(pending.releasing));
+  }
+  if (by == ReleasedBy::destructor && any_failed) {
+    for (GuardState* name = &first; name != nullptr; name = name->next.get())
+      name->lease.context.drop_handle(timeout_ends);
   }
   return outcome;
 }

@@ -40,7 +40,8 @@ bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<vo
   } catch (const LeaseLost&) {
     return true;
   }
-  return term.stop_requested() || guard.release() == ReleaseOutcome::not_held;
+  if (term.stop_requested()) return true;
+  return guard.release() == ReleaseOutcome::not_held;
 }
 
 std::optional<Leader> leader_in(const LeaseInfo& info) {
@@ -59,10 +60,15 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
     const Deadline next = deadline_in(min_candidacy_interval);
     {
       auto term = client.try_acquire(key, options, stop);
-      // Even a wait without a limit ends if its grant is read too late.
-      if (!term && !stop.stop_requested() && (options.wait < forever || term.error().is_final()))
-        throw AcquireError(term.outcome(), term.error());
-      if ((term && !lead(*term, stop, work)) || stop.stop_requested()) return;
+      if (term) {
+        const bool was_interrupted = lead(*term, stop, work);
+        if (!was_interrupted) return;
+      } else if (!stop.stop_requested()) {
+        // Even a wait without a limit fails if its grant is read too late. The candidate then simply waits again.
+        const bool may_wait_again = options.wait >= forever && !term.error().is_final();
+        if (!may_wait_again) throw AcquireError(term.outcome(), term.error());
+      }
+      if (stop.stop_requested()) return;
     }
     sleep_until(next, stop);
   }
@@ -95,7 +101,9 @@ void watch_leader(const Client& client, const LeaseKey& key, const std::stop_tok
     } else if (info.error().is_final()) {
       throw std::system_error(info.error().code, info.error().detail);
     }
-    if (std::exchange(known, leader) != leader || first) on_change(known);
+    const bool has_changed = leader != known;
+    known = std::move(leader);
+    if (has_changed || first) on_change(known);
     sleep_until(sent + interval, stop);
   }
 }

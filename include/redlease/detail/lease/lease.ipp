@@ -38,7 +38,7 @@ Lease::~Lease() {
   if (LeaseContext& context = state_->context; context.in_forked_child()) {
     leak_inherited(std::move(state_), context);
   } else if (state_->phase == LeaseState::Phase::held) {
-    (void)state_->release(true);
+    (void)state_->release(ReleasedBy::destructor);
   }
 }
 
@@ -62,7 +62,9 @@ std::optional<LossCause> Lease::loss() const noexcept { return state_ ? state_->
 const Error& Lease::last_error() const noexcept { return state_ ? state_->error() : no_error(); }
 
 RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew() : RenewOutcome::lost; }
-ReleaseOutcome Lease::release() noexcept { return state_ ? state_->release() : ReleaseOutcome::not_held; }
+ReleaseOutcome Lease::release() noexcept {
+  return state_ ? state_->release(ReleasedBy::call) : ReleaseOutcome::not_held;
+}
 
 void Lease::abandon() noexcept {
   if (state_) state_->abandon();

@@ -14,6 +14,11 @@ namespace redlease::inline v0::detail {
 // Durations of up to 24 h. They have 32 bits, since there may be very many leases.
 using ShortMillis = std::chrono::duration<std::int32_t, std::milli>;
 
+// Who releases a lease. If the server hangs, an explicit call waits for it. A destructor saves time instead: it leaves
+// the release to the background if that server has just failed to answer another one (Backend::is_silent), and it
+// shares its timeout with the Client's shutdown (LeaseContext::drop_handle).
+enum class ReleasedBy : std::uint8_t { call, destructor };
+
 // The part of a lease that is known before its grant.
 struct LeaseContext {
   // The options are valid. Throws std::invalid_argument if prefix and name together are not.
@@ -24,6 +29,10 @@ struct LeaseContext {
   // Withdraws in the background what may be left of this token on the server. `release_hold`: see
   // PendingWithdrawal::min_hold.
   void withdraw_later(const OwnerToken&, const InDoubtRequests&, std::optional<Millis> release_hold = {}) const;
+  // A destructor calls this after its release has failed. It replaces the lease's handle by a plain pointer (see Core).
+  // If the Client shuts down as a result, the shutdown retries withdrawals only until `shutdown_deadline`. Otherwise a
+  // lease that has outlived its Client object would block for two op_timeouts: one for the release, one for the retry.
+  void drop_handle(Deadline shutdown_deadline) noexcept;
 
   std::shared_ptr<Core> core;
   LeaseKey key;
@@ -52,7 +61,8 @@ struct LeaseState {
 
     ReleaseRequest request;
     Deadline begun;
-    bool was_held, too_late;
+    bool was_held;                // false for an adopted lease that was never renewed
+    bool too_late;                // the lease's deadline had passed before the release began
     bool may_overtake;            // an unanswered acquire of this token
     bool may_defer;               // see Backend::is_silent
     Cancellation cancellation{};  // once it is sent
@@ -82,12 +92,11 @@ struct LeaseState {
   void report(Event) const noexcept;
 
   RenewOutcome renew() noexcept;
-  // `at_the_end`: the caller is a destructor.
-  ReleaseOutcome release(bool at_the_end = false) noexcept;
+  ReleaseOutcome release(ReleasedBy) noexcept;
   void abandon() noexcept;
 
   // The steps of release(), for a caller that runs the request itself. Empty: nothing is to be sent.
-  std::optional<Releasing> begin_release(bool at_the_end) noexcept;
+  std::optional<Releasing> begin_release(ReleasedBy) noexcept;
   Task<Released> send_release(Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
 
@@ -106,6 +115,7 @@ struct LeaseState {
   std::unique_ptr<Extras> extras{};
 
  private:
+  void withdraw_after(const Releasing&);
   void lose(LossCause) noexcept;
   RenewOutcome not_renewed(std::string_view why) noexcept;
   void remember(Error) noexcept;

@@ -41,6 +41,12 @@ void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests
       {full_key(), token.str(), op_timeout, in_doubt_requests, expires_by, release_hold});
 }
 
+void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
+  // The plain pointer keeps the Core alive. So the withdrawals are not closed before this lease has been destroyed.
+  core = core->shared_from_this();
+  if (core->is_shutting_down) core->services.get().withdrawals.close_by(shutdown_deadline);
+}
+
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
     : context(std::move(of)), token(std::move(owner)), fenced(options.fenced) {
   if (!options.label.empty() && core().observer) need_extras().label = options.label;
@@ -98,15 +104,16 @@ RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
 RenewOutcome LeaseState::renew() noexcept {
   if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) return not_renewed({});
   const bool adopted = phase == Phase::adopted;
-  const Deadline begun = now(), old_deadline = deadline;
+  const Deadline begun = now();
+  const Deadline old_deadline = deadline;
   RenewalPlan plan({.ttl = context.ttl, .margin = core().margin(context.ttl), .op_timeout = context.op_timeout},
                    adopted ? Deadline::max() : old_deadline, 0);
   if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
 
   const std::uint32_t number = plan.sent(begun);
   // With a min_hold the key outlives its release, and this renewal may be executed after that.
-  RenewRequest request{context.full_key(), token.str(), context.ttl,
-                       fenced && (adopted || context.min_hold > Millis(0))};
+  const bool needs_meta = fenced && (adopted || context.min_hold > Millis(0));
+  RenewRequest request{context.full_key(), token.str(), context.ttl, needs_meta};
   if (!adopted) request.set_age(fence, acquired, deadline, begun);
   const Cancellation cancellation{deadline_in(plan.next().at - begun), {}};
   Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, cancellation); });
@@ -137,17 +144,19 @@ RenewOutcome LeaseState::renew() noexcept {
   return RenewOutcome::renewed;
 }
 
-ReleaseOutcome LeaseState::release(bool at_the_end) noexcept {
-  std::optional<Releasing> releasing = begin_release(at_the_end);
+ReleaseOutcome LeaseState::release(ReleasedBy by) noexcept {
+  std::optional<Releasing> releasing = begin_release(by);
   if (!releasing) return ReleaseOutcome::not_held;
   releasing->result = core().run([&](Backend&) { return send_release(*releasing); });
-  // The destructor of the last handle also ends the Client, and has one op_timeout for both.
-  if (at_the_end && !nothing_left(releasing->result.outcome) && context.core.use_count() == 1)
-    core().services.get().withdrawals.close_by(deadline_in(context.op_timeout - (now() - releasing->begun)));
-  return end_release(*releasing);
+  if (by == ReleasedBy::call || nothing_left(releasing->result.outcome)) return end_release(*releasing);
+
+  const Deadline timeout_ends = deadline_in(context.op_timeout - (now() - releasing->begun));
+  const ReleaseOutcome outcome = end_release(*releasing);
+  context.drop_handle(timeout_ends);
+  return outcome;
 }
 
-std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) noexcept {
+std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) noexcept {
   std::optional<Releasing> releasing;
   if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) {
     remember(not_held_error());
@@ -169,7 +178,8 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) 
   std::optional<Millis> release_hold;
   if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
   const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
-  ReleaseRequest& request = releasing.emplace(begun, was_held, too_late, may_overtake, at_the_end).request;
+  const bool may_defer = by == ReleasedBy::destructor;
+  ReleaseRequest& request = releasing.emplace(begun, was_held, too_late, may_overtake, may_defer).request;
   request = {.key = context.full_key(), .token = token.str(), .kind = kind, .min_hold = release_hold};
   if (knows_grant) {
     request.fence = fence;
@@ -186,22 +196,31 @@ Task<Released> LeaseState::send_release(Releasing& releasing) const {
   return backend.release(releasing.request, releasing.cancellation);
 }
 
+// Leaves the token to the background, because the release has failed or an acquire in doubt may still store it again.
+void LeaseState::withdraw_after(const Releasing& releasing) {
+  std::optional<Millis> release_hold = releasing.request.min_hold;
+  // If the release has worked, only a late acquire can store the token again. No work runs under such a grant, so
+  // min_hold does not apply to it.
+  if (release_hold && nothing_left(releasing.result.outcome)) release_hold = Millis(0);
+  // The withdrawal follows the release on its connection. An acquire in doubt may have used another connection, so the
+  // withdrawal cannot count on arriving after that acquire.
+  InDoubtRequests in_doubt_requests;
+  if (releasing.may_overtake) in_doubt_requests = std::move(extras->in_doubt_requests);
+  in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
+  in_doubt_requests.connection = releasing.result.connection;
+  context.withdraw_later(token, in_doubt_requests, release_hold);
+}
+
 ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
   auto& [request, begun, was_held, too_late, may_overtake, may_defer, cancellation, released] = releasing;
-  if (!nothing_left(released.outcome) && cancellation.deadline != Deadline::max()) {
+  const bool was_attempted = cancellation.deadline != Deadline::max();
+  if (was_attempted && !nothing_left(released.outcome)) {
     const std::scoped_lock lock(core().backend().loop());
     core().backend().on_release_failed(request.key, cancellation.deadline - context.op_timeout, context.op_timeout);
   }
-  std::optional<Millis> release_hold = request.min_hold;
   const Deadline answered = core().reported_at();
   if (may_overtake || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
-    // A grant that arrives after the release covers no work, so min_hold does not apply to it.
-    if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
-    // The withdrawal follows the release, whose connection may not be that of an unanswered acquire.
-    InDoubtRequests in_doubt_requests = may_overtake ? std::move(extras->in_doubt_requests) : InDoubtRequests();
-    in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
-    in_doubt_requests.connection = released.connection;
-    context.withdraw_later(token, in_doubt_requests, release_hold);
+    withdraw_after(releasing);
   }
   Event event{.kind = Event::Kind::released, .elapsed = answered - begun};
   if (was_held) event.held = std::min(begun, deadline) - acquired;

@@ -30,7 +30,8 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
     guard = client.try_acquire(key, lease, end_wait);
     return guard.error();
   };
-  if (!call.acquire(wait_left, request, stop) || !call.begin(*guard, stop)) return call.result();
+  if (!call.acquire(wait_left, request, stop)) return call.result();
+  if (!call.begin(*guard, stop)) return call.result();
 
   GuardState& state = *GuardState::of(*guard);
   std::stop_source stop_work = state.renewer().stop_source(state.entry);
@@ -52,7 +53,8 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   end_run(exit_code);
   (void)guard->release();
   const bool interrupted = call.result().outcome == OnceOutcome::lost;
-  if (interrupted && stop.stop_requested() && !guard->loss()) return call.result();
+  const bool stopped_by_caller = interrupted && stop.stop_requested() && !guard->loss();
+  if (stopped_by_caller) return call.result();
   // The deadline does not count: it may have passed after the work, while the server was away.
   if (!interrupted && guard->loss() != LossCause::gone && guard->loss() != LossCause::taken) return call.result();
   const RunRecord& run = *call.result().last_run;

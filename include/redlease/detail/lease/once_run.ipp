@@ -111,7 +111,8 @@ bool OnceRun::State::skip(OnceOutcome reason) {
 }
 
 bool OnceRun::State::not_acquired(const Error& error) {
-  if (error.code == Errc::busy && last_ && last_->state == RunState::running && !has_started())
+  const bool earlier_period_runs = last_ && last_->state == RunState::running && !has_started();
+  if (error.code == Errc::busy && earlier_period_runs)
     return conclude(OnceOutcome::overrun, overrun_text(*last_, period_, found_.now), error.code);
   result_.outcome = OnceOutcome::unavailable;
   if (error.code == Errc::busy) result_.outcome = OnceOutcome::busy;
@@ -123,7 +124,8 @@ bool OnceRun::State::not_acquired(const Error& error) {
 
 bool OnceRun::State::read_record(const Cancellation& retries, const OnWait& on_wait) {
   Result<RecordReply> reply = swap({key_}, retries, on_wait);
-  return reply.has_value() ? on_record(std::move(reply).value()) : not_started(reply.error());
+  if (!reply.has_value()) return not_started(reply.error());
+  return on_record(std::move(reply).value());
 }
 
 bool OnceRun::State::on_record(RecordReply reply) {
@@ -151,7 +153,8 @@ bool OnceRun::State::on_record(RecordReply reply) {
   }
   result_.last_run = last_;
   const std::optional<OnceOutcome> reason = reason_to_skip(period_, last_, found_.now, options_);
-  return !reason || skip(*reason);
+  if (reason) return skip(*reason);
+  return true;
 }
 
 bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const OnWait& on_wait) {
@@ -168,7 +171,8 @@ bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const On
 // If the server does not reply, the previous reading is still the best that is known, so this read is not repeated.
 bool OnceRun::State::reread_record(const std::stop_token& stop) {
   Result<RecordReply> reply = request_record(*core_, {key_}, {deadline_in(op_timeout_), stop});
-  return !reply.has_value() || on_record(std::move(reply).value());
+  if (!reply.has_value()) return true;
+  return on_record(std::move(reply).value());
 }
 
 // A waiter has two reasons to read the record. It must have seen the run of its period to notice that the server has
@@ -218,8 +222,10 @@ bool OnceRun::State::await_retry_delay(const Guard& guard, const std::stop_token
   std::stop_source wake;
   const auto end_sleep = [&] { wake.request_stop(); };
   const std::stop_callback on_stop(stop, end_sleep), on_loss(guard.stop_token(), end_sleep);
-  // After a stop or a loss, begin() says why it does not start.
-  return !sleep_caller(*core_, delay, {Deadline::max(), wake.get_token()}) || read_record(few_retries());
+  const bool has_slept = sleep_caller(*core_, delay, {Deadline::max(), wake.get_token()});
+  // If a stop request or a loss has ended the sleep, begin() notices that itself and sets the result.
+  if (!has_slept) return true;
+  return read_record(few_retries());
 }
 
 bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
@@ -231,7 +237,8 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
                     in_quotes(name_under(core_->prefix, key_))));
   }
   // Another may have run it while this caller waited.
-  if (!read_record(few_retries()) || !await_retry_delay(guard, stop, on_wait)) return false;
+  if (!read_record(few_retries())) return false;
+  if (!await_retry_delay(guard, stop, on_wait)) return false;
   if (stop.stop_requested()) return not_started({Errc::cancelled, "a stop was requested"});
   StoredRun& run = own_.emplace();
   run.period = period_.name;
@@ -263,7 +270,10 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
   Error error{Errc::lost, fmt::format("its lease or its record at {} changed hands. Try again", core_->server)};
   if (!reply.has_value()) error = reply.error();
   // A start in doubt stays in doubt, since it may arrive after its cancellation.
-  if ((recorded || error.code == Errc::unknown_outcome) && !cancel()) error.code = Errc::unknown_outcome;
+  if (recorded || error.code == Errc::unknown_outcome) {
+    const bool is_cancelled = cancel();
+    if (!is_cancelled) error.code = Errc::unknown_outcome;
+  }
   own_.reset();
   return not_started(error);
 }
@@ -271,7 +281,8 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
 bool OnceRun::State::cancel() {
   const std::optional<StoredRun> run = std::exchange(own_, std::nullopt);
   if (!run) return true;
-  const std::string started = encode_record({run}), restored = encode_record({last_, run->fence});
+  const std::string started = encode_record({run});
+  const std::string restored = encode_record({last_, run->fence});
   return swap({key_, started, restored, retention_of(last_, options_)}, few_retries()).has_value();
 }
 

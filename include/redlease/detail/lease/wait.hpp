@@ -36,7 +36,8 @@ class Wait {
   AcquireFailure take_failure();
 
  private:
-  enum class Leaving : std::uint8_t { at_the_end, stopped, late_grant };
+  // Why a waiter withdraws its token from the server.
+  enum class Leaving : std::uint8_t { gave_up, stopped, late_grant };
 
   Deadline now() const noexcept { return context_.core->clock.now(); }
   Deadline prepare_sleep(Waiter&, Deadline) const noexcept;
@@ -45,7 +46,7 @@ class Wait {
 
   Task<void> await_turn(Waiter&);
   LeaseClock::duration next_timeout(LeaseClock::duration grace) noexcept;
-  Task<bool> on_refusal(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
+  Task<bool> on_not_granted(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
@@ -68,7 +69,8 @@ class Wait {
   LeaseClock::duration grant_took_{};  // the last step, for the observers
   Deadline left_at_{Deadline::min()};  // by the loop's clock
   unsigned attempts_{0};
-  bool contended_{false}, is_taken_{false};
+  bool contended_{false};  // at least one request has not got the lease
+  bool is_taken_{false};   // the caller has taken the result, so the destructor has nothing to withdraw
 };
 
 // Says who holds the lease, and why the request does not fit beside that holder.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <new>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -18,10 +19,14 @@ namespace {
 // A stop request must take effect within 50 ms, even on a slow link.
 constexpr Millis max_leave_after_stop{40};
 
-// How long a waiter that gives up waits for its withdrawal.
-LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped) noexcept {
-  return stopped ? std::min<LeaseClock::duration>(Millis(25) + round_trip, max_leave_after_stop)
-                 : Millis(25) + 2 * round_trip;
+// The time that a withdrawal is allowed on top of its round trips.
+constexpr Millis leave_slack{25};
+
+// How long a waiter that gives up waits for the reply to its withdrawal.
+LeaseClock::duration leave_timeout(LeaseClock::duration round_trip) noexcept { return leave_slack + 2 * round_trip; }
+
+LeaseClock::duration leave_timeout_after_stop(LeaseClock::duration round_trip) noexcept {
+  return std::min<LeaseClock::duration>(leave_slack + round_trip, max_leave_after_stop);
 }
 
 std::uint64_t operations_submitted(const Core& core) noexcept {
@@ -48,7 +53,8 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
 Wait::~Wait() {
   try {
     // After an exception, any request may have been sent.
-    in_doubt_requests_.refused_after = in_doubt_requests_.unordered_until = Deadline::max();
+    in_doubt_requests_.refused_after = Deadline::max();
+    in_doubt_requests_.unordered_until = Deadline::max();
     if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, in_doubt_requests_);
   } catch (const std::bad_alloc&) {
     // The caller is about to get an exception for the same reason. Nothing renews the lease, so it ends with its ttl.
@@ -133,7 +139,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
                  .seed = backend_.loop().random()});
 
   bool done = false;
-  bool listened = false, notified = false;  // since the latest request
+  bool listened = false;  // the waiter has slept since its latest request
+  bool notified = false;  // the waiter has received a notification since its latest request
   while (!done && !stop_.stop_requested()) {
     plan.on_round_trip(waiter.round_trip.known());
     step_begun_ = now();
@@ -149,10 +156,11 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
         latest_.emplace<Granted>(*granted);
         done = true;
       } else {
-        done = co_await on_refusal(reply, plan, timeout, cancellation.deadline);
+        done = co_await on_not_granted(reply, plan, timeout, cancellation.deadline);
       }
       if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
-      listened = notified = false;
+      listened = false;
+      notified = false;
     } else if (next.step == WaitPlan::Step::subscribe) {
       co_await subscribe(waiter, plan, next.until);
     } else if (const auto notification = waiter.mailbox ? waiter.mailbox->take() : std::nullopt) {
@@ -176,7 +184,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
   }
   // An unanswered request may have got a queue entry, or the lease, after the latest reply.
   if (plan.in_queue() || in_doubt_requests_.refused_after != Deadline::min())
-    co_await leave(waiter, done ? Leaving::at_the_end : Leaving::stopped, grace);
+    co_await leave(waiter, done ? Leaving::gave_up : Leaving::stopped, grace);
   co_return Unit{};
 }
 
@@ -184,13 +192,14 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
 Deadline Wait::prepare_sleep(Waiter& waiter, Deadline at) const noexcept {
   Sleepers* const sleepers = context_.core->sleepers();
   if (sleepers == nullptr) return at;
-  sleepers->add(waiter.sleeper ? *waiter.sleeper : waiter.sleeper.emplace(), waiter.wakeup);
+  if (!waiter.sleeper) waiter.sleeper.emplace();
+  sleepers->add(*waiter.sleeper, waiter.wakeup);
   return backend_.loop().now() + std::min<LeaseClock::duration>(time_left(at, now()), Millis(5));
 }
 
 // Waits in the process. If its turn does not come, the waiter still sends one request, to report who holds the lease.
 Task<void> Wait::await_turn(Waiter& waiter) {
-  const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known(), false));
+  const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known()));
   while (!stop_.stop_requested() && now() < last) {
     const Deadline turn = backend_.turn_of(waiter);
     if (turn <= backend_.loop().now()) break;
@@ -203,15 +212,16 @@ Task<void> Wait::await_turn(Waiter& waiter) {
 LeaseClock::duration Wait::next_timeout(LeaseClock::duration grace) noexcept {
   const LeaseClock::duration whole = context_.op_timeout;
   const auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
-  if (attempts_++ > 0) return timeout;
+  ++attempts_;
+  if (attempts_ > 1) return timeout;
   // The first request gets some time even if it is late. That is at most half, since a try may have spent the other
   // half behind a queued release.
-  const LeaseClock::duration least = std::min(whole / 2, leave_timeout({}, false));
+  const LeaseClock::duration least = std::min(whole / 2, leave_timeout(/*round_trip=*/{}));
   return std::max({timeout, whole - (step_begun_ - begun_), least});
 }
 
 // A request with this timeout and deadline has not got the lease. True: the wait is over.
-Task<bool> Wait::on_refusal(WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout, Deadline deadline) {
+Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout, Deadline deadline) {
   contended_ = true;
   const bool is_late = backend_.loop().cached_now() >= deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
@@ -271,17 +281,32 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   return counted_from.has_value();
 }
 
+// Decides how long the caller waits for the reply to its withdrawal, and whether a stop request ends that. If the reply
+// does not come in time, the acquire's outcome is unknown and the withdrawal goes on in the background.
 Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
-  const bool stopped = stop_.stop_requested();
-  const LeaseClock::duration whole = context_.op_timeout;
-  const LeaseClock::duration brief = std::min(whole, leave_timeout(waiter.round_trip.known(), stopped) + grace);
-  const std::stop_token stop_if_long = !stopped && brief > max_leave_after_stop ? stop_ : std::stop_token();
-  if (attempts_ != 1 || stopped || waiter.in_queue) return {left_at_ + brief, stop_if_long};
-  // A first attempt has a whole op_timeout, which includes releasing a grant that does not count. A try has no more
-  // than that, unless the process was paused.
-  const LeaseClock::duration rest = std::min(whole, whole - (now() - begun_) + grace);
+  const LeaseClock::duration op_timeout = context_.op_timeout;
+  const LeaseClock::duration round_trip = waiter.round_trip.known();
+
+  // After a stop request, the stop token is left out, because it would cancel the withdrawal at once.
+  if (stop_.stop_requested())
+    return {left_at_ + std::min(op_timeout, leave_timeout_after_stop(round_trip) + grace), {}};
+
+  // Usually the withdrawal gets a brief timeout. A stop request that comes meanwhile interrupts it only if that timeout
+  // is longer than a stop may take.
+  const LeaseClock::duration brief = std::min(op_timeout, leave_timeout(round_trip) + grace);
+  const std::stop_token stop_if_long = brief > max_leave_after_stop ? stop_ : std::stop_token();
+  const bool ends_first_attempt = attempts_ == 1 && !waiter.in_queue;
+  if (!ends_first_attempt) return {left_at_ + brief, stop_if_long};
+
+  // The first attempt is promised a whole op_timeout, so its withdrawal may use all that is left of that.
+  const LeaseClock::duration rest = std::min(op_timeout, op_timeout - (now() - begun_) + grace);
   if (rest > brief) return {left_at_ + rest, stop_};
-  return {left_at_ + (may_wait() || why == Leaving::late_grant ? brief : rest), stop_if_long};
+
+  // Little or nothing is left, and a single try must not exceed its op_timeout. The exception is a grant that was read
+  // after it had expired: that call is overdue anyway, and should still release the lease.
+  const bool must_end_in_op_timeout = !may_wait() && why != Leaving::late_grant;
+  if (must_end_in_op_timeout) return {left_at_ + rest, stop_if_long};
+  return {left_at_ + brief, stop_if_long};
 }
 
 Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
@@ -290,12 +315,12 @@ Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) 
   Released left = co_await backend_.leave(waiter, cancellation);
   if (nothing_left(left.outcome)) co_return;
   const Error* const reason = std::get_if<Error>(&latest_);
+  const bool has_failed = reason != nullptr && why != Leaving::stopped;
+  const std::string what_happened =
+      has_failed ? reason->detail : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str()));
   left.error.detail = fmt::format(
       "{}. The lease may still be granted, since what the call left at the server could not be withdrawn: {}",
-      reason != nullptr && why != Leaving::stopped
-          ? reason->detail
-          : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str())),
-      left.error.detail);
+      what_happened, left.error.detail);
   latest_ = InDoubt{std::move(left.error)};
 }
 
