@@ -1,4 +1,5 @@
-// Include <redlease/asio.hpp> or <redlease/boost_asio.hpp>. Each includes this file for its kind of Asio.
+// Defines AsioClient. Programs include <redlease/asio.hpp> or <redlease/boost_asio.hpp> instead. Each of those includes
+// this file in a namespace for its kind of Asio, which is why the file has no include guard.
 #include <concepts>
 #include <memory>
 #include <type_traits>
@@ -11,7 +12,8 @@
 namespace redlease::inline v0::inline REDLEASE_ASIO {
 namespace asio_detail {
 
-// It has an executor, which tokens like cancel_after need.
+// The function object that Asio's async_initiate calls to start an acquire, a release or an async_run. It has an
+// executor, because completion tokens such as cancel_after need one.
 class Initiation {
  public:
   using executor_type = net::any_io_executor;
@@ -72,19 +74,21 @@ concept MayBeMiscompiled =
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire or
 /// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
-/// Destroying the execution context cancels all of them. A grant that a stopped context has not taken
-/// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
+/// Destroying the execution context cancels all of them. A grant that a stopped context has not taken within one ttl is
+/// released. Completions are posted from other threads, so do not turn off the context's locking with a concurrency
+/// hint.
 class AsioClient {
  public:
-  using executor_type = asio_detail::net::any_io_executor;  ///< as Asio asks of an I/O object
+  using executor_type = asio_detail::net::any_io_executor;  ///< the type of get_executor(), which Asio requires
 
   /// `executor` runs the handlers that have none of their own. Throws std::invalid_argument if it is empty.
   AsioClient(const Client& client, executor_type executor) : initiation_(client, std::move(executor)) {}
-  /// The same with the executor of an io_context or thread_pool.
+  /// Uses the executor of an io_context or thread_pool for the handlers that have none of their own.
   template <std::derived_from<asio_detail::net::execution_context> Context>
   AsioClient(const Client& client, Context& context) : AsioClient(client, context.get_executor()) {}
 
-  executor_type get_executor() const noexcept { return initiation_.get_executor(); }  ///< the constructor's
+  /// Returns the executor that the client was constructed with.
+  executor_type get_executor() const noexcept { return initiation_.get_executor(); }
 
   /// Acquires the lease, runs `work`, waits for its end, and releases. If the lease is lost, the work gets a terminal
   /// cancellation: its current and later `co_await`s throw.

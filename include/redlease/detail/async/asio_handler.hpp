@@ -1,4 +1,5 @@
-// Keeps an Asio handler while the library's threads work for it. Included once for each kind of Asio.
+// Stores the completion handler of an AsioClient operation until its result is ready. The library's threads post the
+// result, and the handler runs on its own executor. asio_client.hpp includes this file once for each kind of Asio.
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -11,6 +12,7 @@
 
 namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
 
+// An operation that has not completed yet, whatever the type of its handler.
 class Pending : public detail::Scheduler, public std::enable_shared_from_this<Pending> {
  public:
   // Cancels the operation and destroys its handler. Nothing is posted afterwards.
@@ -19,7 +21,8 @@ class Pending : public detail::Scheduler, public std::enable_shared_from_this<Pe
   std::stop_source stop;
 };
 
-// Asio requires that all handlers are destroyed when their execution context shuts down.
+// Knows the pending operations of one execution context, and abandons them when it shuts down. Asio requires that all
+// handlers are destroyed at that point.
 class Service final : public net::execution_context::service {
  public:
   using key_type = Service;
@@ -52,7 +55,7 @@ class Service final : public net::execution_context::service {
 template <class Executor>
 concept HasContext = net::can_query<const Executor&, net::execution::context_as_t<net::execution_context&>>::value;
 
-// Null if the executor has no context, like that of use_future.
+// Returns the Service of the executor's context, or null if the executor has no context, like that of use_future.
 template <class Executor>
 Service* service_of(const Executor& executor) {
   if constexpr (HasContext<Executor>) {
@@ -64,7 +67,8 @@ Service* service_of(const Executor& executor) {
   }
 }
 
-// Thread-safe. Counts as work on the I/O executor and on the handler's.
+// Owns a handler until it is called or abandoned. Meanwhile it counts as outstanding work on the AsioClient's executor
+// and on the handler's, so that their run() does not return. Thread-safe.
 template <class Handler, class... Results>
 class PendingHandler final : public Pending, public detail::Receiver<Results...> {
  public:
@@ -81,7 +85,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     }
     auto slot = net::get_associated_cancellation_slot(*handler_);
     if (!slot.is_connected()) return;
-    // Not `total`, which promises that there was no effect: other clients may have seen the request.
+    // Asio's `total` cancellation is not supported. It promises that the operation had no effect, but other clients may
+    // have seen the request.
     slot.assign([source = stop](net::cancellation_type type) mutable {
       const auto supported = net::cancellation_type::terminal | net::cancellation_type::partial;
       if ((type & supported) != net::cancellation_type::none) source.request_stop();
@@ -103,7 +108,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     handler_.reset();
     work_.reset();
     lock.unlock();
-    // The work on the I/O executor ends after the handler, which may start the next operation, or with its context.
+    // The I/O executor must not run out of work before the handler has returned, since the handler may start the next
+    // operation.
     struct Finally {
       ~Finally() { pending.detach(); }
       PendingHandler& pending;
@@ -130,7 +136,9 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     for (Service* const service : services_) {
       if (service != nullptr) service->remove(shared_from_this());
     }
-    lock.unlock();  // the handler may own the client, whose destructor waits for post()
+    // Unlock before the handler is destroyed. It may own the AsioClient, whose destructor waits for post(), which needs
+    // the mutex.
+    lock.unlock();
   }
 
   std::mutex mutex_;
@@ -140,7 +148,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
   Service* services_[2];
 };
 
-// Calls `start` with a PendingHandler.
+// Wraps the handler in a PendingHandler, and passes that to `start`, which begins the operation. If that throws, the
+// handler is destroyed without being called.
 template <class... Results, class Handler, class Start>
 void launch(Handler handler, const net::any_io_executor& io, const Start& start) {
   const auto pending = std::make_shared<PendingHandler<Handler, Results...>>(std::move(handler), io);

@@ -1,4 +1,6 @@
-// The steps of AsioClient::async_run. Included once for each kind of Asio, after asio_handler.hpp.
+// Implements AsioClient::async_run: acquire the lease, run the work, release, and call the handler. The steps between
+// the start and the handler run on a strand. asio_client.hpp includes this file once for each kind of Asio, after
+// asio_handler.hpp.
 #include <exception>
 #include <functional>
 #include <list>
@@ -24,13 +26,14 @@ auto call_work(Work& work, const Kind& guard) {
   }
 }
 
-// Only Asio's handlers own it, so it ends with its context. `Value`: what the work returns, or nothing.
+// The state of one async_run. Only Asio's handlers own it, so it is destroyed with their execution context at the
+// latest. `Value` is the type that the work returns, and is an empty pack for void.
 template <class Kind, class Work, class... Value>
 class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
  public:
   using Signature = void(std::exception_ptr, Value...);
 
-  // The strand serialises the cancellation with the work.
+  // The strand ensures that a cancellation is never emitted while the work is executing on another thread.
   Run(const detail::AsyncScope& scope, const net::any_io_executor& executor, Work work)
       : scope_(scope), strand_(net::make_strand(executor)), work_(std::move(work)) {}
   ~Run() {
@@ -45,7 +48,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
       caller_ = pending;
       receiver_ = pending;
     });
-    // At a shutdown the destructor abandons the caller, after the work, which may refer to the caller's variables.
+    // When the context shuts down, the caller's handler must be destroyed after the work, which may refer to the
+    // caller's variables. So ~Run abandons that handler, and the Service must not.
     service_of(strand_)->remove(caller_);
     auto next = [self = this->shared_from_this()](BasicAcquireResult<Kind> result) {
       self->on_acquire(std::move(result));
@@ -75,7 +79,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
         net::bind_cancellation_slot(cancellation_.slot(), std::move(next)));
   }
 
-  // Once for each token: work that cleans up after a cancellation must still learn of a loss.
+  // Cancels the work when this token stops. The caller's token and the guard's each cause a cancellation of their own,
+  // because work that is cleaning up after the first must still learn of a loss.
   void cancel_work_on(const std::stop_token& token) {
     auto cancel_work = [weak = this->weak_from_this()] {
       if (const auto self = weak.lock()) self->cancellation_.emit(net::cancellation_type::terminal);
@@ -88,7 +93,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
 
   void end_work() noexcept {
     for (const auto& interrupt : std::exchange(interrupts_, {})) interrupt->abandon();
-    work_.reset();  // what it has captured may still use the resource
+    work_.reset();  // destroyed before the release, since its captures may still use the protected resource
   }
 
   void release() {
@@ -137,7 +142,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   net::cancellation_signal cancellation_;
   std::list<std::stop_callback<std::function<void()>>> watchers_;
   std::exception_ptr error_;
-  std::shared_ptr<std::tuple<Value...>> value_;  // shared, since what is posted must be copyable
+  // The work's result. It is in a shared_ptr because the function that is posted with it must be copyable.
+  std::shared_ptr<std::tuple<Value...>> value_;
   bool lost_{false};
 };
 

@@ -1,5 +1,7 @@
 #pragma once
-// How a result gets from the library to a callback or a coroutine. Not for direct use.
+// The types that carry the result of an asynchronous operation to the program's callback or coroutine. The library
+// posts a function through a Scheduler, from any thread. That function runs on the program's event loop, and passes the
+// result to a Receiver. AsyncClient and AsioClient use these types; programs do not.
 #include <coroutine>
 #include <exception>
 #include <functional>
@@ -39,7 +41,8 @@ template <class... Results>
 class REDLEASE_EXPORT Receiver {
  public:
   virtual ~Receiver() = default;
-  // Leaves the results alone if nobody wants them any more.
+  // Passes the results to the program. If nobody waits for them any more, it does not move from them, so the caller can
+  // tell that a guard was not taken.
   virtual void complete(Results&&...) = 0;
 };
 
@@ -58,7 +61,8 @@ class CallbackReceiver final : public Receiver<Result> {
     }
   }
 
-  // The handler is destroyed on the loop, whichever thread has the last reference to this object.
+  // The handler is moved out so that it is destroyed here, on the program's loop. A thread of the library may be the
+  // one that destroys this object.
   void complete(Result&& result) override {
     Handler handler = *std::move(handler_);
     handler_.reset();
@@ -69,7 +73,8 @@ class CallbackReceiver final : public Receiver<Result> {
   std::optional<Handler> handler_;
 };
 
-// `Start` is called with a Receiver and the source that cancels the operation.
+// What AsyncClient returns for `co_await`. When the coroutine suspends, `Start` is called with a Receiver that resumes
+// it, and with a stop source that cancels the operation.
 template <class Result, class Start>
 class [[nodiscard]] Awaitable {
  public:
@@ -85,8 +90,12 @@ class [[nodiscard]] Awaitable {
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<> coroutine) {
     state_->coroutine = coroutine;
-    Start start = *std::move(start_);  // another thread of the loop may resume the coroutine before it returns
-    start_.reset();                    // its copy of the AsyncClient would keep the last one from cancelling
+    // Move the function out first: another thread may resume the coroutine, and so destroy this object, before start()
+    // returns.
+    Start start = *std::move(start_);
+    // The moved-from function still has a copy of the AsyncClient. If that stayed, destroying the program's last copy
+    // would not cancel the operation.
+    start_.reset();
     start(state_, state_->stop);
   }
   Result await_resume() { return *std::move(state_->result); }

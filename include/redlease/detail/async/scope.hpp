@@ -1,5 +1,6 @@
 #pragma once
-// What AsyncClient and AsioClient share. Not for direct use.
+// AsyncScope connects the templates of AsyncClient and AsioClient with the compiled library. It validates the arguments
+// of an operation and starts it, from any thread. Programs do not use it directly.
 #include <concepts>
 #include <exception>
 #include <memory>
@@ -13,7 +14,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The guard and the result of an asynchronous acquire, for a name or a Target.
+// GuardFor and ResultFor are the types that an asynchronous acquire gives for a name or a Target. The two functions
+// exist only for decltype.
 Async<LeaseGuard> async_guard_for(const LeaseKey&);
 template <class Kind>
 Async<Kind> async_guard_for(const Target<Kind>&);
@@ -22,10 +24,10 @@ using GuardFor = decltype(detail::async_guard_for(std::declval<const Key&>()));
 template <class Key>
 using ResultFor = BasicAcquireResult<GuardFor<Key>>;
 
-// The library's operations know one type of guard.
+// The compiled part of the library produces a plain Guard for every kind of target.
 using GuardResult = BasicAcquireResult<Guard>;
 
-// Gives a result the type of its kind.
+// Converts the plain Guard in a result to the guard type that the program expects, and passes the result on.
 template <class Kind>
 class TypedReceiver final : public Receiver<GuardResult> {
  public:
@@ -35,7 +37,7 @@ class TypedReceiver final : public Receiver<GuardResult> {
   void complete(GuardResult&& result) override {
     Typed typed = Access::of_kind<Kind>(std::move(result));
     next_->complete(std::move(typed));
-    // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
+    // NOLINTNEXTLINE(bugprone-use-after-move): complete() does not move from the result if nobody waits for it
     if (typed) result = Guard(std::move(*typed));
   }
 
@@ -51,23 +53,24 @@ struct AsyncRequest {
 template <class Kind>
 struct TypedRequest : AsyncRequest {};
 
-// What Guard::ensure_held() throws, if anything.
+// Returns the exception that Guard::ensure_held() would throw, or nothing if the guard is held.
 REDLEASE_EXPORT std::optional<LeaseLost> loss_of(const Guard&);
 // The loss as an exception, with `inner` nested in it unless that is null.
 REDLEASE_EXPORT std::exception_ptr with_nested(const LeaseLost&, const std::exception_ptr& inner);
 
-// Starts the operations of an AsyncClient or AsioClient. The last copy aborts those that are pending.
+// Starts the operations of an AsyncClient or AsioClient. Destroying the last copy aborts those that are pending.
 class REDLEASE_EXPORT AsyncScope {
  public:
   explicit AsyncScope(const Client&);
-  AsyncScope(const AsyncScope&) = default;  // also for moves, so that none is ever empty
+  AsyncScope(const AsyncScope&) = default;  // a move copies too, so that no scope is ever empty
   AsyncScope& operator=(const AsyncScope&) = default;
 
   template <class Key>
   TypedRequest<GuardFor<Key>> prepare(const Key& key, const AsyncOptions& options) const {
     return {validated(key, options)};
   }
-  // Both the source, which is the operation's own, and the token cancel the acquire.
+  // Starts an acquire. It is cancelled by a stop request on `source`, which belongs to this operation alone, or on the
+  // caller's `token`.
   template <class Kind>
   void acquire(TypedRequest<Kind> request, std::stop_source source, const std::stop_token& token,
                Continuation<BasicAcquireResult<Kind>> next) const {

@@ -1,5 +1,6 @@
 #pragma once
-// What the asynchronous operations share.
+// What async_acquire.ipp and async_release.ipp share: the state behind an AsyncClient or AsioClient, and the way in
+// which a result is posted to the program's event loop. Both the program's threads and the Dispatcher's use them.
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -11,6 +12,8 @@
 
 namespace redlease::inline v0::detail {
 
+// Shared by the copies of one AsyncClient or AsioClient. Pending operations watch `destroyed`, and abort when the last
+// copy is gone.
 struct AsyncScope::State {
   explicit State(std::shared_ptr<Core> of) : core(std::move(of)) {}
   ~State() {
@@ -21,13 +24,15 @@ struct AsyncScope::State {
   PerProcess<std::stop_source> destroyed{[] { return new std::stop_source; }};
 };
 
-// The one completion of an operation. Thread-safe.
+// Makes sure that an operation completes only once, even if its result and the destruction of its client come at the
+// same time. Thread-safe.
 template <class Outcome>
 class Completion {
  public:
   explicit Completion(Continuation<Outcome> continuation) noexcept : continuation_(std::move(continuation)) {}
 
-  // The first call posts `deliver(receiver)`. A later one waits for that, so the scheduler is never used after it.
+  // The first call posts `deliver(receiver)` to the program's loop. A later call only waits until the first has
+  // finished, so the program's loop is never used after any call has returned.
   template <class Deliver>
   void post(Deliver deliver) noexcept {
     const std::scoped_lock lock(mutex_);
@@ -39,12 +44,14 @@ class Completion {
     try {
       scheduler->post(std::move(function));
     } catch (...) {
-      // The loop takes nothing any more. Destroying the function has released its lease.
+      // The program's loop accepts no more work. If the function owned a lease, destroying it releases that lease.
     }
   }
 
  private:
-  std::recursive_mutex mutex_;  // a handler that is destroyed in post() may own the AsyncScope
+  // The mutex is recursive because post() may destroy a handler that owns the last AsyncScope, whose destructor calls
+  // post() again.
+  std::recursive_mutex mutex_;
   Continuation<Outcome> continuation_;
 };
 

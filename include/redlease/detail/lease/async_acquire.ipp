@@ -1,3 +1,5 @@
+// The asynchronous acquire of AsyncClient and AsioClient. The Dispatcher runs a GuardBuilder, and the result is posted
+// to the program's event loop. If that loop never takes the guard, the lease is released.
 #include <fmt/format.h>
 
 #include <functional>
@@ -25,7 +27,8 @@ Unavailable release_unseen(Guard guard, Errc code, std::string_view why) noexcep
                              in_quotes(lease.context.key.str()), lease.core().server, why)}};
 }
 
-// A result on its way to the program's loop. Only the posted function owns it. Thread-safe.
+// A result that was posted to the program's loop. Only the posted function owns it, so the lease is released if the
+// loop drops that function. Thread-safe.
 class PostedResult {
  public:
   PostedResult(GuardResult result, std::stop_source delivery_ended)
@@ -36,7 +39,9 @@ class PostedResult {
   }
 
   void deliver(Receiver<GuardResult>& receiver) {
-    std::shared_ptr<Core> handle;  // it may be the last one, whose end must not wait for the operation under the mutex
+    // The handle must be destroyed after the mutex is unlocked. If it is the last one, its destructor waits for the
+    // acquire operation, which may need the mutex.
+    std::shared_ptr<Core> handle;
     {
       const std::scoped_lock lock(mutex_);
       if (result_) {
@@ -47,18 +52,20 @@ class PostedResult {
     }
     delivery_ended_.request_stop();
     receiver.complete(std::move(result_));
-    // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
+    // NOLINTNEXTLINE(bugprone-use-after-move): complete() does not move from the result if nobody waits for it
     if (result_) waive_min_hold(*result_);
     result_ = {};
   }
 
+  // Releases the lease and replaces the result by an error, unless the program has received the guard already.
   void revoke(Errc code, std::string_view why) noexcept {
     const std::scoped_lock lock(mutex_);
     if (!delivered_ && result_) result_ = release_unseen(*std::move(result_), code, why);
   }
 
  private:
-  // From now on the guard keeps its Client alive, as every guard of the program does.
+  // Gives the guard a handle, so that it keeps its Client alive like any other guard. If the Client is gone or the
+  // lease is lost by now, the result becomes an error instead.
   void hand_to_program(const std::shared_ptr<Core>& handle) noexcept {
     if (!handle) {
       result_ = release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
@@ -80,7 +87,7 @@ class PostedResult {
 
 class AcquireOperation final : public Dispatcher::Operation {
  public:
-  // `core`: a plain pointer, not a handle.
+  // `core` must come from shared_from_this(). A handle would keep the Client from shutting down (see Core).
   AcquireOperation(const std::shared_ptr<Core>& core, AsyncRequest request, std::stop_source stop,
                    const std::stop_token& cancelled, const std::stop_token& aborted,
                    Continuation<GuardResult> continuation)
@@ -106,7 +113,8 @@ class AcquireOperation final : public Dispatcher::Operation {
       co_await builder_->acquire_name(dispatcher.queueing_delay());
       co_await loop.on_caller(advance);
     }
-    // A loop that has stopped must not keep the lease for ever.
+    // Give the program's loop one ttl to take the guard, and then let finish() release it. If that loop has stopped,
+    // the lease would otherwise be renewed for ever.
     const Cancellation delivery{loop.cached_now() + request_.options.ttl, delivery_ended_.get_token()};
     if (!grant_.expired()) co_await loop.sleep_until(delivery.deadline, delivery);
   }
@@ -130,7 +138,8 @@ class AcquireOperation final : public Dispatcher::Operation {
     auto posted = std::make_shared<PostedResult>(std::move(result), delivery_ended_);
     if (granted) grant_ = posted;
     completion_.post([owned = std::move(posted)](Receiver<GuardResult>& receiver) { owned->deliver(receiver); });
-    builder_.reset();  // only now, since ManualClock::advance waits for that
+    // ManualClock::advance waits for the builder to be destroyed, and promises that the result has been posted by then.
+    builder_.reset();
   }
 
   void complete_unknown(std::string_view why) noexcept {
@@ -144,11 +153,11 @@ class AcquireOperation final : public Dispatcher::Operation {
   const std::shared_ptr<Core> core_;
   const AsyncRequest request_;
   std::stop_source stop_;
-  std::stop_source delivery_ended_;      // the grant was delivered or dropped, or is to be revoked
+  std::stop_source delivery_ended_;      // stopped when the result was delivered or dropped, or its client is destroyed
   std::optional<GuardBuilder> builder_;  // empty once the result is posted
   std::weak_ptr<PostedResult> grant_;
   Completion<GuardResult> completion_;
-  const StopCallback on_cancel_, on_abort_;  // the last members: they use the others
+  const StopCallback on_cancel_, on_abort_;  // declared last, because the callbacks use the other members
 };
 
 class PostScheduler final : public Scheduler {
@@ -203,13 +212,15 @@ AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& opt
   if (const auto what = validate(request.options))
     throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));
   check_request(*state_->core, view_of(request.target), request.options);
-  (void)state_->core->full_name(request.target.keys().front().str());  // a lazy operation makes its Wait much later
+  // Check the first name now too. Its Wait would do that only when the operation is awaited, but it is this call that
+  // must throw.
+  (void)state_->core->full_name(request.target.keys().front().str());
   return request;
 }
 
 void AsyncScope::start_acquire(AsyncRequest request, std::stop_source stop, const std::stop_token& cancelled,
                                Continuation<GuardResult> continuation) const {
-  const std::shared_ptr<State> state = state_;  // an Observer may destroy this scope
+  const std::shared_ptr<State> state = state_;  // copied, because an Observer may destroy this scope during the call
   const std::shared_ptr<Core> core = state->core->shared_from_this();
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<AcquireOperation>(core, std::move(request), std::move(stop), cancelled,

@@ -1,3 +1,5 @@
+// Releases that the Dispatcher sends while the caller goes on: those of AsyncClient and AsioClient, and those of guards
+// whose destructors do not wait. The file ends with two helpers of AsioClient::async_run.
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -9,7 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The completion of one release call. It is posted when the releases of all names have dropped their references.
+// Collects the outcomes of an asynchronous release. The release of each of the guard's names holds a reference, so the
+// destructor runs after the last one, and posts the combined outcome.
 class ReleaseGroup {
  public:
   ReleaseGroup(Continuation<ReleaseOutcome> continuation, const std::stop_token& aborted) noexcept
@@ -39,6 +42,7 @@ class ReleaseOperation final : public Dispatcher::Operation {
   ReleaseOperation(std::unique_ptr<GuardState> name, const LeaseState::Releasing& releasing,
                    std::shared_ptr<ReleaseGroup> group) noexcept
       : name_(std::move(name)), releasing_(releasing), group_(std::move(group)) {
+    // run() overwrites this error, so it is reported only if the release could not run.
     releasing_.result.error = {Errc::not_ready, "no thread could be started for the release"};
   }
 
@@ -56,7 +60,7 @@ class ReleaseOperation final : public Dispatcher::Operation {
  private:
   const std::unique_ptr<GuardState> name_;
   LeaseState::Releasing releasing_;
-  const std::shared_ptr<ReleaseGroup> group_;  // null: nobody waits for it
+  const std::shared_ptr<ReleaseGroup> group_;  // null if a destructor has queued the release
 };
 
 }  // namespace
@@ -71,14 +75,15 @@ void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<Relea
     if (group) group->add(ReleaseOutcome::not_held);
     return;
   }
-  // The operation owns a plain pointer. If the guard had the last handle, the end of this function waits for it.
+  // An operation must not own a handle (see Core), so the lease's handle moves into this variable. If it is the last
+  // one, its destructor waits for the release at the end of this function.
   const std::shared_ptr<Core> core = std::exchange(name->lease.context.core, name->lease.core().shared_from_this());
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<ReleaseOperation>(std::move(name), *releasing, group);
   try {
     core->services.get().dispatcher.submit(operation);
   } catch (const std::system_error&) {
-    operation->finish();  // leaves the lease to the withdrawals
+    operation->finish();  // reports the release as failed, so that it is repeated in the background
   }
 }
 

@@ -1,3 +1,4 @@
+// Writes the message for an acquire that has found its lease busy. wait.hpp declares busy_error().
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -47,7 +48,7 @@ std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view
   }
   if (busy.remaining) text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
   if (busy.holder.substr(0, busy.holder.find(' ')) == this_process) {
-    // A restarted container has the same host name and pid.
+    // The holder need not be this very process, because a restarted container has the same host name and pid.
     text +=
         ". That is this process, or an earlier one with its host name and pid. Leases are not reentrant: if the caller "
         "holds it already, pass its guard on";

@@ -1,3 +1,4 @@
+// The members of the public class Client. They check their arguments, and then block while the backend does the work.
 #include "redlease/client.hpp"
 
 #include <stdexcept>
@@ -10,7 +11,8 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-// A program that sets these options relies on them, so ignoring them could let its work run without the lease.
+// Throws if the options ask a plain Lease for something that only a guard does. Ignoring such an option could let the
+// program's work run on without the lease.
 void refuse_guard_options(const LeaseOptions& options) {
   const auto refuse = [](std::string_view option) {
     throw std::invalid_argument(fmt::format(
@@ -45,7 +47,8 @@ BasicAcquireResult<Lease> Client::acquire_lease(TargetView target, const LeaseOp
   const Sleepers::Call call(wait.context().core->sleepers(), /*blocking=*/true);
   wait.block();
   if (!wait.is_granted()) return Access::refused<Lease>(wait.take_failure());
-  // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
+  // Unlike make_unique, `new` allocates before take_lease() runs. So if the allocation fails, the Wait still owns the
+  // grant and withdraws it.
   std::unique_ptr<LeaseState> lease(new LeaseState(wait.take_lease()));
   wait.report_grant(*lease);
   return LeaseState::make_lease(std::move(lease));

@@ -1,4 +1,6 @@
 #pragma once
+// Core is the state behind a Client: its options, its event loops with their backends, and its background services.
+// Every call of a Client, a lease or a guard reaches the server through it. It may be used from any thread.
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -18,17 +20,18 @@
 
 namespace redlease::inline v0::detail {
 
-// What a Client and all that was made from it share. There are two kinds of pointer to it:
+// A Client shares its Core with its copies, leases and guards. There are two kinds of shared_ptr to it, which are
+// counted separately:
 //
-// - A *handle* is what the program owns, through a Client, a lease, a guard or an AsyncClient. The end of the last
+// - A *handle* is what the program owns, through a Client, a lease, a guard or an AsyncClient. Destroying the last
 //   handle waits for the asynchronous operations, so that the process does not exit before their releases are sent.
-// - Those operations therefore own a plain pointer, from shared_from_this().
+// - Those operations therefore own a *plain pointer*, from shared_from_this(), which only keeps the Core alive.
 struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   Core(BackendFactory, const ClientOptions&);
 
-  // The options are valid.
+  // Creates a Core and its first handle. The caller must have validated the options.
   static Client make_client(BackendFactory, const ClientOptions&);
-  // A call copies this handle, since an Observer may destroy the Client during the call.
+  // Returns the Client's handle. Copy it for the length of a call, since an Observer may destroy the Client meanwhile.
   static const std::shared_ptr<Core>& of(const Client& client) noexcept { return client.core_; }
 
   Backend& backend() { return *engine.get().calls; }
@@ -40,8 +43,9 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   }
   Cancellation call_cancellation() const noexcept { return {deadline_in(call_timeout), {}}; }
 
-  // For a test's clock. With the real one there are no Sleepers.
+  // ManualClock::advance calls this. It blocks until the renewals, callbacks and waiters have reacted to the new time.
   void catch_up() override;
+  // Returns the list of waiting acquires that catch_up() has to wake, or null if the Client uses the real clock.
   Sleepers* sleepers() { return has_real_clock ? nullptr : &engine.get().sleepers; }
 
   // Joins the prefix and the name. Throws std::invalid_argument if the result is no valid name.
@@ -55,7 +59,8 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
            Millis(2);
   }
 
-  // The time for events. Without an observer the clock is not read.
+  // Returns the current time, for the durations in an event. Without an observer, it saves reading the clock and
+  // returns zero.
   Deadline reported_at() const noexcept { return observer ? clock.now() : Deadline(); }
   // Adds the server's name to the event, and passes it to the observer if there is one.
   void report(Event event) const noexcept {
@@ -65,14 +70,15 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   }
 
  private:
-  // The first member, so that all users of the pool have ended before it.
+  // Joins the idle helper threads when the Core is destroyed. It is the first member so that it is destroyed last,
+  // after all members that use those threads.
   struct HelperThreads {
     ~HelperThreads() { HelperPool::get().join_idle(); }
   } helper_threads_;
 
  public:
   const std::string server;
-  const std::shared_ptr<Observer> observer;  // stands for all of them; null if there is none
+  const std::shared_ptr<Observer> observer;  // forwards to all of the Client's observers; null if there are none
   const Clock& clock;
   const bool has_real_clock;
   const std::string prefix;
@@ -81,7 +87,7 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const Millis call_timeout;
   std::weak_ptr<Core> handle;                 // lets an asynchronous acquire give its guard a handle
   std::atomic<bool> is_shutting_down{false};  // set when the last handle is destroyed
-  PerProcess<std::string> holder;             // "host:pid"
+  PerProcess<std::string> holder;             // how this process is shown as a lease's holder: "host:pid"
   PerProcess<Engine> engine;
   PerProcess<Services> services;
 };

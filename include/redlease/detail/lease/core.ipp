@@ -1,3 +1,4 @@
+// Builds a Client's Core, and begins its shutdown when the last handle is destroyed.
 #include "redlease/detail/lease/core.hpp"
 
 #include <unistd.h>
@@ -17,7 +18,8 @@ std::string* host_and_pid() {
   if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown-host"};
   std::string text = fmt::format("{}:{}", host.data(), ::getpid());
   for (char& c : text) {
-    if (static_cast<unsigned char>(c) <= ' ') c = '_';  // a space ends the holder's name on the server
+    // The server stores "holder label" as one text, so the holder's name must not contain a space.
+    if (static_cast<unsigned char>(c) <= ' ') c = '_';
   }
   return new std::string(std::move(text));
 }
@@ -39,7 +41,8 @@ std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observer
   return observers.empty() ? nullptr : observers.front();
 }
 
-// What the handles of a Core own together.
+// All handles of a Core share the ownership of one HandleOwner. Its destructor therefore runs when the program has
+// destroyed its last Client, lease and guard, even if asynchronous operations still use the Core.
 struct HandleOwner {
   explicit HandleOwner(std::shared_ptr<Core> of) noexcept : core(std::move(of)) {}
   ~HandleOwner() {
@@ -79,7 +82,8 @@ Client Core::make_client(BackendFactory factory, const ClientOptions& options) {
   return Client(std::move(handle));
 }
 
-// Only tests call this, so it polls, and the parts need not signal that they are idle.
+// Only tests with a ManualClock get here, so polling is good enough. It saves the background services from having to
+// signal that they are idle.
 void Core::catch_up() {
   const auto wait_until = [](const auto& is_done) {
     while (!is_done()) std::this_thread::sleep_for(std::chrono::microseconds(50));

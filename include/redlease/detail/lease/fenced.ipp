@@ -1,3 +1,4 @@
+// fenced_set() and fenced_get(): they check their arguments and pass the call to the Client's backend.
 #include "redlease/fenced.hpp"
 
 #include <stdexcept>

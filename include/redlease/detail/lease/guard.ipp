@@ -1,3 +1,4 @@
+// The members of the public class Guard. Most of them walk its list of GuardState, which has one element for each name.
 #include "redlease/guard.hpp"
 
 #include <fmt/format.h>
@@ -13,6 +14,7 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
+// What a guard remembers if its constructor with std::try_to_lock has found the lease busy.
 struct Guard::FailedTry {
   LeaseKey key;
   Busy busy;
@@ -42,8 +44,9 @@ Guard::Guard(Guard&&) noexcept = default;
 
 Guard& Guard::operator=(Guard&& other) noexcept {
   if (&other == this) return *this;
-  stop_work(*this);                      // now, while the stop callbacks still find the old lease in this guard
-  const Guard before(std::move(*this));  // released on return
+  // The work is stopped before the move, so that stop callbacks still find the old lease in this guard.
+  stop_work(*this);
+  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
   first_ = std::move(other.first_);
   failed_try_ = std::move(other.failed_try_);
   return *this;
@@ -78,7 +81,7 @@ bool Guard::held() const& noexcept {
 }
 
 void Guard::ensure_held() const {
-  if (!first_) (void)fence_of(nullptr);  // it throws the reason
+  if (!first_) (void)fence_of(nullptr);  // throws a LeaseLost that says why this guard has no lease
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (!name->held()) throw LeaseLost({Errc::lost, with_sentence(name->not_held_error().detail, "Stop the work")});
   }

@@ -1,4 +1,6 @@
 #pragma once
+// GuardBuilder acquires the leases of a guard and starts their renewals. Blocking calls use it on the caller's thread,
+// and asynchronous ones on the Dispatcher's.
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -19,39 +21,43 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 // them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
-// Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. If an
-// earlier name is lost meanwhile, it releases all and starts again while the wait lasts. For each name, the caller runs
-// acquire_name() on the call loop, and then calls advance() without the loop's lock.
+// Acquires the names of a target one after the other, and gives a Guard with all of them or a failure. If an earlier
+// name is lost while it waits for a later one, it releases all and starts again, as long as the wait lasts. For each
+// name, the caller runs acquire_name() on the call loop, and then calls advance() without the loop's lock.
 class GuardBuilder {
  public:
   enum class Front : std::uint8_t { blocking, async };
 
-  // The request has passed check_request(). The target's names and the options outlive this object.
+  // Call check_request() first. The target's names and the options must outlive this object.
   GuardBuilder(std::shared_ptr<Core>, const TargetView&, const LeaseOptions&, Millis wait, const std::stop_token&,
                Front);
-  // Releases the names of a guard that it has not returned.
+  // If the acquire has failed, `guard_` releases the names acquired so far. No work has run, so min_hold does not
+  // apply.
   ~GuardBuilder() { waive_min_hold(guard_); }
 
-  // Waits for the next name, and starts its renewals if it is granted. `grace`: see Wait::run.
+  // Waits for the next name, and starts its renewals if it is granted. `grace` is passed on to Wait::run.
   Task<Unit> acquire_name(const LeaseClock::duration& grace);
-  // Call it when acquire_name() has ended. Returns nothing if another name must be acquired.
+  // Handles the result of acquire_name(). Returns the result of the whole acquire, or nothing if acquire_name() must
+  // run again.
   std::optional<BasicAcquireResult<Guard>> advance();
-  // Runs all waits on this thread.
+  // Acquires all names, and blocks until the result is known.
   BasicAcquireResult<Guard> block();
-  // The name of the latest wait.
+  // The name that is being acquired. After a failure, it is the one that was tried last.
   const LeaseKey& key() const noexcept { return target_.keys[index_]; }
 
  private:
-  // What only a guard with several names needs. Each start from the first name has a new one.
+  // The additional state for a guard with several names. It is made anew when the acquire starts again from the first
+  // name.
   struct SeveralNames {
     SeveralNames(std::stop_token stop, Deadline until);
 
     const std::stop_token caller;
     const Deadline give_up;
-    std::stop_source lost;       // all names share it
-    std::stop_source end_waits;  // after the caller's stop, or the loss of an earlier name
+    std::stop_source lost;       // stopped when any name is lost; the source of the guard's stop token
+    std::stop_source end_waits;  // stopped when the caller requests a stop or an earlier name is lost
     const StopCallback on_stop, on_loss;
-    // on_lost is called once, and only after all names were acquired.
+    // Set when all names are acquired, and cleared by the first loss. So on_lost is called at most once, and not for a
+    // guard that is still incomplete.
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
   };
 
@@ -71,12 +77,13 @@ class GuardBuilder {
   const Front front_;
   std::optional<SeveralNames> several_;
   Guard guard_{GuardState::make_guard(nullptr)};
-  GuardState* last_{nullptr};  // of the guard's list
+  GuardState* last_{nullptr};  // the last element in the list of `guard_`
   std::size_t index_{0};
   std::optional<Wait> wait_;
-  // For the name of the wait. It is made beforehand, since copying on_lost runs the program's code.
+  // The loss callback for the name that is being acquired. It is made before the wait, because copying on_lost runs the
+  // program's code, which must not happen under the loop's lock.
   std::shared_ptr<LossCallback> loss_callback_;
-  std::exception_ptr renewals_not_started_;  // of the granted name; advance() throws it
+  std::exception_ptr renewals_not_started_;  // what start_renewals() has thrown; advance() rethrows it
 };
 
 }  // namespace redlease::inline v0::detail

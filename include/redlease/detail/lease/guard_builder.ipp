@@ -1,3 +1,4 @@
+// Checking the arguments of an acquire, and acquiring a guard's names one after the other.
 #include "redlease/detail/lease/guard_builder.hpp"
 
 #include <fmt/format.h>
@@ -25,7 +26,8 @@ std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseO
 void check_request(Core& core, const TargetView& target, const LeaseOptions& options) {
   (void)checked(options);
   if (target.size == 0) throw std::invalid_argument("redlease: this Target has no name, since it was moved from");
-  // The Wait of the first name checks that one, before anything is sent.
+  // An invalid name must throw before anything is sent. The first name is skipped here, because its Wait checks it in
+  // time.
   for (std::size_t i = 1; i < target.size; ++i) (void)core.full_name(target.keys[i].str());
   if (target.share.kind == Share::Kind::exclusive) return;
   const std::string_view why = why_share_is_invalid(core, target.share.kind, options);
@@ -48,8 +50,8 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       options_(options),
       front_(front) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
-  // The services must exist before keep_granted_name() needs them. If two threads make them at the same moment, one
-  // destroys its copy, and that takes the call loop's lock.
+  // Create the background services now, because keep_granted_name() runs under the call loop's lock and could deadlock
+  // doing so: if two threads create them at once, one destroys its copy, which takes that lock.
   (void)core_->services.get();
   loss_callback_ = make_loss_callback();
   wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
@@ -83,7 +85,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   if (!several_) return std::move(guard_);
   if (index_ + 1 == target_.size) return on_last_name();
 
-  // Names are still tried after the end of the wait, but they share one op_timeout for that.
+  // When the wait is over, each remaining name still gets one try. All those tries together have one op_timeout.
   const Millis op_timeout = last_->lease.context.op_timeout;
   if (core_->clock.now() >= deadline_after(several_->give_up, op_timeout)) {
     return Unavailable{
@@ -103,7 +105,8 @@ void GuardBuilder::wait_for_name(std::size_t index) {
   wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
 }
 
-// Releases all names. Returns false if the wait is over by then.
+// Releases the names acquired so far, and prepares to acquire the first one again. Returns false instead if the wait is
+// over or a stop was requested.
 bool GuardBuilder::start_again() {
   waive_min_hold(guard_);
   guard_ = GuardState::make_guard(nullptr);
@@ -133,10 +136,11 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_failure(AcquireFailure
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
   std::optional<Unavailable> loss = earlier_loss();
   if (!loss) {
-    *several_->on_lost_armed = true;  // before the second check, so that no loss is missed
+    // A name that is lost just before on_lost is armed would never be reported, so check once more afterwards.
+    *several_->on_lost_armed = true;
     loss = earlier_loss();
     if (!loss) return std::move(guard_);
-    // If on_lost has been called, the program has given this guard up.
+    // Once on_lost has been called, the program considers this guard lost, so the acquire must not start again.
     const bool on_lost_was_called = !several_->on_lost_armed->exchange(false);
     if (on_lost_was_called) return *std::move(loss);
   }
@@ -144,10 +148,12 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
   return *std::move(loss);
 }
 
-// This runs under the call loop's lock, so it must neither release a lease nor call the program's code. It takes the
-// renewal loop's lock too. That cannot deadlock, because the renewal loop never takes the call loop's.
+// Adds the granted name to the guard, and starts its renewals. This runs under the call loop's lock, so it must neither
+// release a lease nor call the program's code. It takes the renewal loop's lock too. That cannot deadlock, because the
+// renewal loop never takes the call loop's.
 void GuardBuilder::keep_granted_name() {
-  // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
+  // Unlike make_unique, `new` allocates before take_lease() runs. So if the allocation fails, the Wait still owns the
+  // grant and withdraws it.
   std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, loss_callback_));
   name->queues_release = front_ == Front::async || !options_.await_release;
   name->entry.is_announced = false;
@@ -181,6 +187,7 @@ std::shared_ptr<LossCallback> GuardBuilder::make_loss_callback() const {
   return std::make_shared<LossCallback>(once, several_->lost);
 }
 
+// Returns the failure to report if one of the names acquired so far is lost, or has reached its stop_before.
 std::optional<Unavailable> GuardBuilder::earlier_loss() const {
   if (!several_) return std::nullopt;
   const GuardState* at_risk = nullptr;

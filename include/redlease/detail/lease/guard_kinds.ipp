@@ -1,4 +1,5 @@
-// What the kinds of guard add to Guard.
+// What LeaseGuard, SemaphoreGuard, SharedLeaseGuard and MultiLeaseGuard add to Guard: taking over a Lease, a
+// semaphore's slot, and the functions that make their targets.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -17,6 +18,7 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
+// Moves a Lease into a new guard, which renews it with these options from now on.
 Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options) {
   (void)checked(options);
   LeaseState* const state = LeaseState::of(lease).get();
@@ -41,16 +43,18 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
   if (!options.label.empty() && state->core().observer && !state->extras) state->need_extras().label = options.label;
 
-  // With less than stop_before left, the Renewer would ask the work to stop before it renews.
+  // An adopted lease is not held until it has been renewed, so renew it now. Do so too if less than stop_before is
+  // left, since the Renewer would otherwise ask the work to stop before its first renewal.
   if (!lease.held() || (options.renew.value_or(true) && lease.remaining() <= options.stop_before)) {
     const RenewOutcome renewed = lease.renew();
     if (renewed == RenewOutcome::lost || (renewed != RenewOutcome::renewed && !lease.held()))
       throw LeaseLost({Errc::lost, lease.last_error().detail});
-    // The observers have been told of that renewal, and a slow one may have used up the new ttl.
+    // renew() has called the observers, and a slow observer may have used up the new ttl.
     if (!lease.held()) throw LeaseLost(state->not_held_error());
   }
   auto loss_callback = options.on_lost ? std::make_shared<LossCallback>(options.on_lost) : nullptr;
-  // `new` allocates before the state leaves the Lease. So if memory is short, the Lease still releases it.
+  // Unlike make_unique, `new` allocates before the state is taken from the Lease. So if the allocation fails, the Lease
+  // still releases it.
   std::unique_ptr<GuardState> name(
       new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(loss_callback)));
   name->queues_release = !options.await_release;
@@ -58,7 +62,7 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   return GuardState::make_guard(std::move(name));
 }
 
-// The default options, with the times that the lease has.
+// Returns the default options, but with the lease's own ttl and op_timeout.
 LeaseOptions options_of(Lease& lease) {
   const LeaseState* const state = LeaseState::of(lease).get();
   if (state == nullptr) return {};
@@ -93,7 +97,8 @@ Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
   return Access::make_target<Target<SharedLeaseGuard>>(std::vector{key}, {Share::Kind::reader, 1, Share::max_limit});
 }
 
-// All names of a Client have the same prefix, so this is also the order of their keys, on which all Clients agree.
+// The names are sorted so that all Clients acquire them in the same order, and cannot deadlock. A Client gives all
+// names the same prefix, so sorting the names also sorts their keys.
 Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys) {
   if (keys.empty()) throw std::invalid_argument("redlease: a guard needs at least one name");
   std::ranges::sort(keys);

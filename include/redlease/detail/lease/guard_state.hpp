@@ -1,4 +1,6 @@
 #pragma once
+// The state behind a Guard: a linked list with one GuardState for each of its names. GuardBuilder makes the list, and
+// the members of Guard use it on the program's threads. The Renewer's thread updates only `entry`.
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,9 +10,10 @@
 
 namespace redlease::inline v0::detail {
 
-// One name of a Guard: a lease that the Renewer keeps. While it does, the deadline and the loss are those of `entry`.
+// One lease of a Guard. While the Renewer renews it, the current deadline and loss are in `entry`, and those in `lease`
+// are out of date.
 struct GuardState {
-  // `notice` is null if there is nothing to notify yet. Call start_renewals() next.
+  // `loss_callback` may be null if the guard has no on_lost. Call start_renewals() next.
   GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<LossCallback> loss_callback) noexcept;
   GuardState(const GuardState&) = delete;
   GuardState& operator=(const GuardState&) = delete;
@@ -18,7 +21,7 @@ struct GuardState {
   ~GuardState() { (void)release(ReleasedBy::destructor); }
 
   static Guard make_guard(std::unique_ptr<GuardState> first) noexcept { return Guard(std::move(first)); }
-  // The first of the guard's list; null if it has none.
+  // Returns the state of the guard's first name, or null if the guard has no leases.
   static GuardState* of(const Guard& guard) noexcept { return guard.first_.get(); }
   static std::unique_ptr<GuardState> take(Guard& guard) noexcept { return std::move(guard.first_); }
 
@@ -26,13 +29,13 @@ struct GuardState {
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
   bool held() const noexcept;
   std::optional<LossCause> loss() const noexcept;
-  // Why the lease is not held.
+  // Returns an error that tells the user why the lease is no longer held.
   Error not_held_error() const;
 
   // Hands the lease to the Renewer. Throws std::system_error if no thread can be started; the destructor still releases
   // the lease then.
   void start_renewals() { renewer().keep(entry); }
-  // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew.
+  // Ends the renewals, and copies the current deadline and loss from `entry` into `lease`.
   void unregister() noexcept;
   ReleaseOutcome release(ReleasedBy) noexcept;
 
@@ -47,26 +50,29 @@ struct GuardState {
   LossCause cause_at_deadline() const noexcept;
 };
 
-// Stops the tokens that the guard has handed out. Call it before the release, so that the work is told before anybody
-// else can have the lease. Returns false if a stop callback has released the guard, and may have destroyed it.
+// Requests a stop on the stop tokens that the guard has handed out. Call it before the release, so that the work is
+// told before anybody else can have the lease. Returns false if a stop callback has released the guard, and may have
+// destroyed it.
 bool stop_work(const Guard&) noexcept;
 
-// For work that has not begun: the release will free the guard's names at once.
+// Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
+// begun, so that another process can do it.
 void waive_min_hold(const Guard&) noexcept;
 
 // Releases `first` and the names behind it concurrently, so that one op_timeout covers them all. Returns the worst
 // outcome.
 ReleaseOutcome release_all(GuardState& first, ReleasedBy) noexcept;
 
-// The outcome of two releases together. A loss matters most.
+// Combines the outcomes of two releases. not_held outranks all others since it means a loss, and any failure outranks
+// released.
 constexpr ReleaseOutcome worse(ReleaseOutcome a, ReleaseOutcome b) noexcept {
   return a == ReleaseOutcome::released || b == ReleaseOutcome::not_held ? b : a;
 }
 
 class ReleaseGroup;
 
-// Ends the renewals of one name, and leaves its release to the Dispatcher. `group` learns the outcome, unless it is
-// null.
+// Ends the renewals of one name, and has the Dispatcher's thread send its release. The outcome is added to `group`. A
+// destructor passes null, since nobody waits for its outcome.
 void queue_release(std::unique_ptr<GuardState>, const std::shared_ptr<ReleaseGroup>& group) noexcept;
 
 }  // namespace redlease::inline v0::detail

@@ -1,3 +1,4 @@
+// Finding out whether a guard's lease is still held, and releasing one or all of a guard's names.
 #include "redlease/detail/lease/guard_state.hpp"
 
 #include <cstddef>
@@ -71,7 +72,9 @@ std::optional<LossCause> GuardState::loss() const noexcept {
   if (released || in_forked_child()) return lease.loss();
   if (const auto signalled = entry.loss.load()) return signalled;
   if (lease.now() < entry.deadline.load()) return std::nullopt;
-  renewer().settle();  // a renewal may have been answered at this moment
+  // The deadline seems to have passed, but the Renewer may be handling a successful renewal right now. Wait for that
+  // and look again, so that a lease that was reported as lost never becomes held again.
+  renewer().settle();
   if (const auto signalled = entry.loss.load()) return signalled;
   return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(cause_at_deadline());
 }
@@ -136,7 +139,8 @@ ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
 bool stop_work(const Guard& guard) noexcept {
   const GuardState* const first = GuardState::of(guard);
   if (first == nullptr || first->in_forked_child() || !first->entry.has_stop_source) return true;
-  const std::shared_ptr<LossCallback> loss_callback = first->entry.loss_callback;  // this copy outlives the guard
+  // The pointer is copied because a stop callback may destroy the guard.
+  const std::shared_ptr<LossCallback> loss_callback = first->entry.loss_callback;
   return loss_callback->stop_for_release();
 }
 

@@ -1,3 +1,5 @@
+// Leader election: run_as_leader(), current_leader() and watch_leader(). The leader is the holder of an ordinary lease,
+// and its term is the time for which it holds it.
 #include <chrono>
 #include <condition_variable>
 #include <functional>
@@ -17,7 +19,8 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-// A term that ends at once, for example because a resource refuses its fence, must not flood the server.
+// The least time between two acquires of one candidate. Without it, a leader whose work fails at once, for example
+// because a resource refuses its fence, would flood the server.
 constexpr Millis min_candidacy_interval{100};
 
 void sleep_until(Deadline deadline, const std::stop_token& stop) {
@@ -26,7 +29,8 @@ void sleep_until(Deadline deadline, const std::stop_token& stop) {
   std::condition_variable_any().wait_for(lock, stop, time_left(deadline, LeaseClock::now()), [] { return false; });
 }
 
-// True: the term has ended by a loss or a stop.
+// Runs the leader's work for one term. Returns true if a loss or a stop request has ended the term, and false if the
+// work has finished by itself.
 bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<void(const LeaseGuard&)>& work) {
   GuardState& state = *GuardState::of(guard);
   std::stop_source term = state.renewer().stop_source(state.entry);

@@ -1,3 +1,4 @@
+// The members of the public class Lease. They handle a Lease that was moved from, and leave the rest to LeaseState.
 #include "redlease/lease.hpp"
 
 #include <algorithm>
@@ -11,7 +12,8 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-// The constructors refuse an empty text, so only a move leaves one.
+// Holds an empty LeaseKey or OwnerToken. Their constructors reject an empty text, so the only way to get one is to move
+// from it.
 template <class Text>
 struct MovedFrom {
   MovedFrom() { [[maybe_unused]] const Text taken = std::move(value); }
@@ -28,7 +30,7 @@ Lease::Lease(Lease&&) noexcept = default;
 
 Lease& Lease::operator=(Lease&& other) noexcept {
   if (&other == this) return *this;
-  const Lease before(std::move(*this));  // released on return
+  const Lease before(std::move(*this));  // its destructor releases the old lease when this function returns
   state_ = std::move(other.state_);
   return *this;
 }

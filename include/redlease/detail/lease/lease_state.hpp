@@ -1,4 +1,6 @@
 #pragma once
+// What the client knows about one lease, and the code that renews it by hand and releases it. A Lease owns one
+// LeaseState, and a guard owns one for each of its names. Only one thread at a time may use it.
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -11,7 +13,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Durations of up to 24 h. They have 32 bits, since there may be very many leases.
+// A duration in 32 bits. That is enough for the longest ttl of 24 h, and saves memory in a program with very many
+// leases.
 using ShortMillis = std::chrono::duration<std::int32_t, std::milli>;
 
 // Who releases a lease. If the server hangs, an explicit call waits for it. A destructor saves time instead: it leaves
@@ -21,13 +24,14 @@ enum class ReleasedBy : std::uint8_t { call, destructor };
 
 // The part of a lease that is known before its grant.
 struct LeaseContext {
-  // The options are valid. Throws std::invalid_argument if prefix and name together are not.
+  // The caller must have validated the options. Throws std::invalid_argument if the Client's prefix and the name
+  // together are no valid key.
   LeaseContext(std::shared_ptr<Core>, const LeaseKey&, const LeaseOptions&);
 
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
   bool in_forked_child() const noexcept { return generation != static_cast<std::uint32_t>(fork_generation()); }
-  // Withdraws in the background what may be left of this token on the server. `release_hold`: see
-  // PendingWithdrawal::min_hold.
+  // Has the background remove the lease or queue entry that this token may have on the server. With a `release_hold`,
+  // the key remains until that long after its grant.
   void withdraw_later(const OwnerToken&, const InDoubtRequests&, std::optional<Millis> release_hold = {}) const;
   // A destructor calls this after its release has failed. It replaces the lease's handle by a plain pointer (see Core).
   // If the Client shuts down as a result, the shutdown retries withdrawals only until `shutdown_deadline`. Otherwise a
@@ -36,25 +40,26 @@ struct LeaseContext {
 
   std::shared_ptr<Core> core;
   LeaseKey key;
-  std::shared_ptr<const std::string> prefixed;  // null: there is no prefix
+  std::shared_ptr<const std::string> prefixed;  // the key with the Client's prefix; null if there is no prefix
   ShortMillis ttl, op_timeout, min_hold;
   std::uint32_t generation{static_cast<std::uint32_t>(fork_generation())};
 };
 
-// One lease, for a Lease or a guard. Lease documents the operations. Not thread-safe.
+// The state of one lease. The public class Lease documents what renew(), release() and abandon() do.
 struct LeaseState {
-  // A held lease whose deadline has passed is lost, but its phase stays `held`: see loss().
+  // The phase does not change by itself when the deadline passes. So a lease can be lost while its phase is still
+  // `held`: ask held() or loss().
   enum class Phase : std::uint8_t { adopted, held, lost, released };
 
-  // What only few leases need. It is allocated separately, since there may be very many leases.
+  // Members that most leases never need. They are allocated on first use, to keep each lease small.
   struct Extras {
-    Error error{};                        // of the latest renew() or release()
-    std::string last_failure{};           // of the latest renewal
-    std::string label{};                  // only if there is an observer
+    Error error{};                        // why the latest renew() or release() failed
+    std::string last_failure{};           // why the latest renewal failed, for the message of a later loss
+    std::string label{};                  // the label for events; stored only if there is an observer
     InDoubtRequests in_doubt_requests{};  // the acquire's requests that the server may still execute
   };
 
-  // A release between begin_release() and end_release().
+  // The state of a release in progress, which is passed from begin_release() to send_release() and end_release().
   struct Releasing {
     Releasing(Deadline at, bool held, bool late, bool overtakes, bool defers) noexcept
         : begun(at), was_held(held), too_late(late), may_overtake(overtakes), may_defer(defers) {}
@@ -63,29 +68,31 @@ struct LeaseState {
     Deadline begun;
     bool was_held;                // false for an adopted lease that was never renewed
     bool too_late;                // the lease's deadline had passed before the release began
-    bool may_overtake;            // an unanswered acquire of this token
-    bool may_defer;               // see Backend::is_silent
-    Cancellation cancellation{};  // once it is sent
+    bool may_overtake;            // the release may reach the server before an acquire of this token that is in doubt
+    bool may_defer;               // the release is left to the background if the server is known not to reply
+    Cancellation cancellation{};  // has no deadline until send_release() passes the request to the backend
     Released result{};
   };
 
-  // Makes an adopted lease.
+  // The lease starts in the phase `adopted`, as Client::adopt needs it. After an acquire, Wait::take_lease fills in the
+  // grant.
   LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions&);
 
   static Lease make_lease(std::unique_ptr<LeaseState> state) noexcept { return Lease(std::move(state)); }
-  // Null if the lease was moved from.
+  // Returns the state of a Lease, which is null if the Lease was moved from.
   static std::unique_ptr<LeaseState>& of(Lease& lease) noexcept { return lease.state_; }
 
   Core& core() const noexcept { return *context.core; }
   Deadline now() const noexcept { return core().clock.now(); }
   bool held() const noexcept { return phase == Phase::held && !context.in_forked_child() && now() < deadline; }
   std::optional<LossCause> loss() const noexcept;
-  // The fence that the program may see. A lease that is not fenced has one too if a script has granted it.
+  // Returns the fence that the program may see. A lease with `fenced = false` gets a fence too if a script has granted
+  // it, but that one is hidden.
   std::optional<FencingToken> public_fence() const noexcept {
     return fenced && fence != FencingToken{0} ? std::optional(fence) : std::nullopt;
   }
   const Error& error() const noexcept { return extras ? extras->error : no_error(); }
-  // Why the lease is not held.
+  // Returns an error that tells the user why the lease is no longer held.
   Error not_held_error() const;
   Extras& need_extras();
   // Adds the members that describe this lease to the event, and reports it.
@@ -95,23 +102,28 @@ struct LeaseState {
   ReleaseOutcome release(ReleasedBy) noexcept;
   void abandon() noexcept;
 
-  // The steps of release(), for a caller that runs the request itself. Empty: nothing is to be sent.
+  // The three steps of release(), for callers that release asynchronously or several leases at once. If begin_release()
+  // returns nothing, there is nothing to release, and the other two are skipped. Only send_release() runs on the call
+  // loop.
   std::optional<Releasing> begin_release(ReleasedBy) noexcept;
   Task<Released> send_release(Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
 
   LeaseContext context;
   OwnerToken token;
-  std::uint32_t slot{0};  // see Granted::slot
+  std::uint32_t slot{0};  // the slot number, if the lease is a single permit of a semaphore
   Phase phase{Phase::adopted};
   bool loss_reported : 1 {false};
-  bool contended : 1 {false};        // we waited for the lease, so others may be waiting too
-  bool partial : 1 {false};          // see Granted::partial
-  bool fenced : 1 {true};            // see LeaseOptions::fenced
-  bool knows_grant : 1 {false};      // see ReleaseRequest::fence
-  std::optional<LossCause> cause{};  // while held: the cause to report if the deadline passes
+  bool contended : 1 {false};  // we waited for the lease, so others may be waiting too
+  bool partial : 1 {false};    // some servers of a quorum lack the lease, so a guard renews it early
+  bool fenced : 1 {true};      // false if the program has asked for a lease without a fencing token
+  // The lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so that the
+  // server need not look them up.
+  bool knows_grant : 1 {false};
+  // How the lease was lost. In the phase `held`, it is the cause to report once the deadline has passed.
+  std::optional<LossCause> cause{};
   Deadline acquired{}, deadline{Deadline::min()};
-  FencingToken fence{0};  // 0: none
+  FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   std::unique_ptr<Extras> extras{};
 
  private:
@@ -121,15 +133,15 @@ struct LeaseState {
   void remember(Error) noexcept;
 };
 
-// Destroys a lease or a guard's name that a forked child has inherited. The state is leaked, since the parent's threads
-// may have held its locks during the fork. Only its handle is dropped, so that the child's Client can end.
+// Destroys a LeaseState or GuardState that a forked child has inherited. The state is leaked, since the parent's
+// threads may have held its locks during the fork. Only its handle is dropped, so that the child's Client can end.
 template <class State>
 void leak_inherited(std::unique_ptr<State> state, LeaseContext& context) noexcept {
   context.core.reset();
   (void)state.release();
 }
 
-// What key() and token() return if there is no lease.
+// The empty key and token that a Lease or guard returns if it has no lease, for example after a move.
 const LeaseKey& no_key() noexcept;
 const OwnerToken& no_token() noexcept;
 

@@ -1,3 +1,4 @@
+// Renewing a lease by hand, releasing it, and reporting the results to the observers.
 #include "redlease/detail/lease/lease_state.hpp"
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+// Fails without sending anything, so that end_release() leaves the release to the background.
 Task<Released> defer_release(Backend& backend, std::string_view key) {
   const Error error{
       Errc::timed_out,
@@ -25,12 +27,13 @@ LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, c
       ttl(options.ttl),
       op_timeout(options.op_timeout_or_default(core->on_disk)),
       min_hold(options.min_hold.value_or(Millis(0))) {
-  // A LeaseKey is valid by itself, unless it was moved from.
+  // full_name() also validates the key. Without a prefix, only a LeaseKey that was moved from can be invalid.
   if (!core->prefix.empty() || key.str().empty())
     prefixed = std::make_shared<const std::string>(core->full_name(key.str()));
 }
 
-// The token lasts on the server for the ttl or min_hold, whichever is longer, from now or from its last request.
+// The withdrawal is needed only until the key has expired by itself. That takes the ttl or min_hold, whichever is
+// longer, counted from the last moment at which the server could execute an acquire of this token.
 void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests& in_doubt_requests,
                                   std::optional<Millis> release_hold) const {
   const Deadline now = LeaseClock::now();
@@ -111,7 +114,8 @@ RenewOutcome LeaseState::renew() noexcept {
   if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
 
   const std::uint32_t number = plan.sent(begun);
-  // With a min_hold the key outlives its release, and this renewal may be executed after that.
+  // Two kinds of renewal must also read the helper key `meta`. An adopted lease learns its fence there. And with a
+  // min_hold the key remains after its release, so only `meta` can show a delayed renewal that its token is revoked.
   const bool needs_meta = fenced && (adopted || context.min_hold > Millis(0));
   RenewRequest request{context.full_key(), token.str(), context.ttl, needs_meta};
   if (!adopted) request.set_age(fence, acquired, deadline, begun);
@@ -171,10 +175,11 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
     phase = Phase::released;
     cause.reset();
   }
-  // Compared with the time before the release is sent: the release may overtake an older request that is refused only
-  // by the time of the release's reply.
+  // An acquire of this token that is in doubt could be executed after the release, and take the lease again. The server
+  // accepts it until `refused_after`. That is checked now, because it may have passed when the release's reply arrives.
   const bool may_overtake = extras && LeaseClock::now() < extras->in_doubt_requests.refused_after;
-  // The previous owner of an adopted lease may have released it already, with a min_hold.
+  // The release of an adopted lease always carries a min_hold, even one of zero. Its previous owner may have released
+  // it with a min_hold already, and a plain release would delete the key too early.
   std::optional<Millis> release_hold;
   if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
   const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
@@ -228,7 +233,8 @@ ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
   if (released.outcome == ReleaseOutcome::not_held && !too_late) {
     // After the deadline, a missing or taken key only shows that the lease has expired.
     cause = was_held && now() >= deadline ? LossCause::deadline : released.cause;
-    if (cause != LossCause::deadline) event.loss = cause;  // `deadline` would say that `lost` was reported before
+    // In the event of a release, the cause `deadline` means that a `lost` event came before it, and here none did.
+    if (cause != LossCause::deadline) event.loss = cause;
     released.error = not_held_error();
   }
   remember(std::move(released.error));

@@ -1,3 +1,4 @@
+// run_once(), last_run() and reset_last_run(). run_once() calls the steps of a OnceRun around the program's work.
 #include "redlease/once.hpp"
 
 #include <fmt/format.h>
@@ -55,7 +56,8 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   const bool interrupted = call.result().outcome == OnceOutcome::lost;
   const bool stopped_by_caller = interrupted && stop.stop_requested() && !guard->loss();
   if (stopped_by_caller) return call.result();
-  // The deadline does not count: it may have passed after the work, while the server was away.
+  // Finished work counts as lost only if the server has said that the lease was gone or taken. The deadline may have
+  // passed after the work, while the result was being sent to a server that did not reply.
   if (!interrupted && guard->loss() != LossCause::gone && guard->loss() != LossCause::taken) return call.result();
   const RunRecord& run = *call.result().last_run;
   std::string message = fmt::format("job {} lost its lease: {}", in_quotes(key.str()), run_text(run));

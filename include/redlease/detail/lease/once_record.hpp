@@ -1,5 +1,6 @@
 #pragma once
-// What OnceRun, last_run and reset_last_run share.
+// The server keeps a record of the last run of each once-per-period job. OnceRun, last_run() and reset_last_run()
+// access it with these helpers, which block the calling thread.
 #include <fmt/format.h>
 
 #include <stdexcept>
@@ -12,7 +13,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The lease's whole key. Throws if the backend keeps no records.
+// Returns the key of the job's lease, with the Client's prefix. Throws std::invalid_argument if the backend cannot keep
+// a job's record, as with a quorum.
 inline std::string job_key(Core& core, const LeaseKey& key) {
   if (const std::string_view reason = core.backend().refusal_of_records(); !reason.empty()) {
     throw std::invalid_argument(

@@ -1,5 +1,6 @@
 #pragma once
-// The rules of run_once for all backends, and the text of its record. No I/O.
+// The rules by which OnceRun decides whether a job may run, and the text format of the record that the server keeps of
+// its last run. These functions do no I/O and have no state, so any thread may call them.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,36 +12,42 @@ namespace redlease::inline v0::detail {
 
 struct Period {
   std::string name;
-  std::optional<ServerTime> start;  // none: it has an id. Not an index, so that the length may change
+  // When the period begins, or nothing if the program names it by OnceOptions::period_id. It is a time and not a serial
+  // number, so that periods can still be compared after their length was changed.
+  std::optional<ServerTime> start;
 };
 
-// The period of a caller that comes at this time. For an early caller it has not begun yet.
+// Returns the period that a call at this time belongs to. Within OnceOptions::tolerance of the next period, it is that
+// one, although it has not begun yet.
 Period period_at(ServerTime, const OnceOptions&);
 
+// A run as the server stores it, with the owner token of its lease.
 struct StoredRun : RunRecord {
   std::string token;
 };
 
-// What the server has about a job.
+// The record that the server keeps of a job.
 struct JobRecord {
   std::optional<StoredRun> last_run;
-  // The fence of a later start that was taken back, or 0. Without it, a waiter that saw that start would take its
-  // absence for a loss of data.
+  // The fence of a run that was recorded after `last_run` but cancelled before its work began, or 0. Without it, a
+  // waiter that had seen that run would conclude that the server has lost data.
   FencingToken cancelled{};
 };
 
 std::string encode_record(const JobRecord&);
-// Whether a later version of redlease has written it: see docs/protocol.md.
+// Whether a later version of redlease has written the record. docs/protocol.md describes the versions.
 bool has_newer_format(const RecordReply&) noexcept;
-// Empty if the text is malformed, or has a newer format.
+// Parses the record in a reply. Returns nothing if it is malformed, or has a newer format.
 std::optional<JobRecord> decode_record(const RecordReply&);
 
 // How long the server is to keep the record of this run.
 Millis retention_of(const std::optional<StoredRun>&, const OnceOptions&);
 
-// The number of the period's next run. Both periods must have an id, or neither.
+// Returns which attempt the period's next run would be, counted from 1. The period and that of `last` must be
+// comparable: either both are named by an id, or neither is.
 std::uint32_t next_attempt(const Period&, const std::optional<StoredRun>& last);
-// Why that run must not start, even with the lease. Empty: it may, or that depends on a run in progress.
+// Returns why the period's next run must not start, even if the caller gets the lease. Returns nothing if it may start,
+// or if that depends on how a run in progress ends.
 std::optional<OnceOutcome> reason_to_skip(const Period&, const std::optional<StoredRun>& last, ServerTime now,
                                           const OnceOptions&);
 // Whether the server has lost `seen`, a run of this period that the caller has read earlier.
@@ -48,11 +55,12 @@ bool has_forgotten(const JobRecord&, const StoredRun& seen, const Period&);
 // How long the attempt after `last` must still wait.
 Millis retry_delay_left(const StoredRun& last, ServerTime now, const OnceOptions&);
 
-// "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
+// Formats a time as "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
 std::string utc_text(ServerTime);
-// "period P succeeded (attempt 1, started at T by "host:pid label")"
+// Describes a run for messages: "period P succeeded (attempt 1, started at T by "host:pid label")"
 std::string run_text(const RunRecord&);
-// "period A is still running, for 24 h; B was not started (the run was started at T by "host:pid label")"
+// Describes a run that blocks a later period: "period A is still running, for 24 h; B was not started (the run was
+// started at T by "host:pid label")"
 std::string overrun_text(const RunRecord& running, const Period&, ServerTime now);
 
 }  // namespace redlease::inline v0::detail

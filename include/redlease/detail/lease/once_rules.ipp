@@ -1,3 +1,4 @@
+// The options, periods and retry rules of run_once(), and the encoding of a job's record.
 #include "redlease/detail/lease/once_rules.hpp"
 
 #include <fmt/format.h>
@@ -67,7 +68,8 @@ std::string_view to_string(OnceOutcome outcome) noexcept {
 namespace detail {
 namespace {
 
-// No whole number of minutes: a cron that fires just there would fall into either period by chance.
+// This is 4.5 minutes on purpose. cron fires on whole minutes, and a job that started exactly at the edge of the
+// tolerance would fall into either period by chance.
 constexpr Millis max_default_tolerance{270'000};
 constexpr Millis max_default_retry_delay{10'000};
 constexpr Millis long_retention = std::chrono::days(400);  // covers a job that runs once a year
@@ -121,7 +123,8 @@ std::optional<StoredRun> decode_run(const std::string_view whole, bool held) {
   } else {
     run.state = held ? RunState::running : RunState::interrupted;
   }
-  if (encode_run(run) != whole) return std::nullopt;  // a field is missing or malformed
+  // Encoding the run again gives another text if any field was missing or malformed.
+  if (encode_run(run) != whole) return std::nullopt;
   return run;
 }
 
@@ -153,7 +156,7 @@ std::uint32_t next_attempt(const Period& period, const std::optional<StoredRun>&
 
 std::optional<OnceOutcome> reason_to_skip(const Period& period, const std::optional<StoredRun>& last, ServerTime now,
                                           const OnceOptions& options) {
-  // After so long a wait, the record of this period may have expired.
+  // If the caller has waited for longer than results are kept, the period may have run and its record expired since.
   if (period.start && now >= *period.start + result_retention(options)) return OnceOutcome::superseded;
   if (!last || is_before(*last, period)) return std::nullopt;
   if (is_after(*last, period, options)) return OnceOutcome::superseded;
@@ -181,7 +184,8 @@ Millis retention_of(const std::optional<StoredRun>& run, const OnceOptions& opti
   return may_hang ? std::max(result_retention(options), long_retention) : result_retention(options);
 }
 
-// The version, then "cancelled=FENCE " after a cancelled start, then the last run, if any.
+// A record consists of the format's version, then "cancelled=FENCE " if a run was cancelled, and then the last run if
+// there is one.
 std::string encode_record(const JobRecord& record) {
   std::string text(version_tag);
   if (record.cancelled != FencingToken{}) text += fmt::format("{}{} ", cancelled_tag, to_integer(record.cancelled));

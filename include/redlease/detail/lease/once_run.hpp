@@ -1,4 +1,6 @@
 #pragma once
+// OnceRun is one call of a once-per-period job, divided into steps. run_once() calls them in order. So does the tool's
+// `once` command, which acquires the lease and runs the work in its own way.
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -8,25 +10,25 @@
 
 namespace redlease::inline v0::detail {
 
-// The steps of run_once(). The tool uses them too, since its jobs acquire their leases themselves. Call
-// prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns false,
-// the job must not run, and result() says why.
+// Call prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns
+// false, the job must not run, and result() says why.
 //
 // The steps block. The object is neither copied nor moved, and not thread-safe.
 class REDLEASE_EXPORT OnceRun {
  public:
-  // A step calls it on its own thread before it sleeps, and says for people what it is waiting for. It may be empty.
+  // An optional callback that a step calls on the caller's thread before it sleeps. `what` tells the user what the step
+  // is waiting for.
   using OnWait = std::function<void(std::string_view what)>;
-  // Acquires the exclusive lease of the job's name, with this wait and this stop token. It keeps the guard, and
-  // returns BasicAcquireResult::error().
+  // The caller's function for acquiring the job's exclusive lease, with this wait and this stop token. It must keep the
+  // guard, and return the error of the acquire, which has no code after a success.
   using Request = std::function<Error(Millis wait, const std::stop_token& stop)>;
 
   // Sends nothing. Throws std::invalid_argument as run_once() does.
   OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
   ~OnceRun();
 
-  // Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
-  // this took off `wait`.
+  // Reads the record and the server's time, determines the period, and sleeps if that has not begun yet. It waits for
+  // the server for up to `wait`, and subtracts the time spent on that from `wait`.
   [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
   // Waits for the lease for up to `wait`, by calling `request` once on this thread.
   //
@@ -41,18 +43,18 @@ class REDLEASE_EXPORT OnceRun {
   [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
   // A temporary releases its lease before the work begins.
   bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;
-  // Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
-  // not confirmed that. It does nothing before begin() and after finish().
+  // Undoes begin() if the work has not started, so that the run uses up no attempt. Returns false if the server has not
+  // confirmed that. It does nothing before begin() and after finish().
   bool cancel();
   // Records the result, where 0 means success. Call it before the release, or the next holder finds the run
-  // interrupted. If the server is away, the request is repeated for up to 30 s, within the ttl. A stop ends these
-  // retries, but the result is sent at least once. Throws std::logic_error unless begin() has returned true.
+  // interrupted. If the server cannot be reached, the request is repeated for up to 30 s, within the ttl. A stop ends
+  // these retries, but the result is sent at least once. Throws std::logic_error unless begin() has returned true.
   void finish(const Guard&, int exit_code, const std::stop_token& = {}, const OnWait& = {});
   // Ends a run that was told to stop. Whatever the work has returned, it may have left something undone, so the run
   // keeps no result and counts as interrupted. Sends nothing. Throws as finish() does.
   void interrupt();
 
-  // What is known so far. After begin(), OnceResult::last_run is this run.
+  // Returns the result of the steps so far. After begin(), OnceResult::last_run is this caller's own run.
   const OnceResult& result() const noexcept;
 
  private:

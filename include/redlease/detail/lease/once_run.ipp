@@ -1,3 +1,4 @@
+// The steps of OnceRun: reading a job's record, waiting for its lease, and recording the start and the result of a run.
 #include "redlease/detail/lease/once_run_state.hpp"
 
 #include <fmt/format.h>
@@ -21,7 +22,7 @@ constexpr Millis max_finish_retries{30'000};
 constexpr Millis first_reread{1'000};
 constexpr Millis max_reread_interval{4'000};
 
-// Returns false after a stop request.
+// Sleeps for `time`, but not beyond the cancellation's deadline. Returns false if a stop was requested.
 Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Cancellation& cancellation) {
   co_await loop.sleep_until(loop.now() + time, cancellation);
   co_return !cancellation.stop.stop_requested();
@@ -56,7 +57,8 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
   }
 }
 
-// Repeats the request while that may help. The error is unknown_outcome if any try may have changed the record.
+// Reads or replaces the job's record. After a temporary failure it tries again, until the deadline of `retries` or a
+// stop request. The error is unknown_outcome if any try may have changed the record.
 Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Cancellation& retries,
                                          const OnWait& on_wait) {
   // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.
@@ -204,7 +206,7 @@ bool OnceRun::State::acquire(Millis wait, const Request& request, const std::sto
   watcher.request_stop();
   join(watcher);
 
-  // With the lease, begin() reads the record again and decides.
+  // If the lease was acquired, begin() reads the record again and decides whether the job runs.
   if (!error.code) return true;
   if (!may_start) return false;
   // These errors come from a server that replies, so it can also say what has become of the period meanwhile.
@@ -213,7 +215,7 @@ bool OnceRun::State::acquire(Millis wait, const Request& request, const std::sto
   return not_acquired(error);
 }
 
-// Sleeps with the lease, so that the other waiters stay queued.
+// Sleeps until the next attempt may start. The caller holds the lease meanwhile, so that the other waiters stay queued.
 bool OnceRun::State::await_retry_delay(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
   Millis delay = has_started() ? retry_delay_left(*last_, found_.now, options_) : Millis(0);
   if (may_still_run_) delay = std::max<Millis>(delay, GuardState::of(guard)->lease.context.ttl);
@@ -236,7 +238,7 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
         fmt::format("redlease: job {} needs the exclusive lease of its name, and this guard has none",
                     in_quotes(name_under(core_->prefix, key_))));
   }
-  // Another may have run it while this caller waited.
+  // Read the record again, since another process may have run the job while this one waited for the lease.
   if (!read_record(few_retries())) return false;
   if (!await_retry_delay(guard, stop, on_wait)) return false;
   if (stop.stop_requested()) return not_started({Errc::cancelled, "a stop was requested"});
@@ -269,7 +271,8 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
   }
   Error error{Errc::lost, fmt::format("its lease or its record at {} changed hands. Try again", core_->server)};
   if (!reply.has_value()) error = reply.error();
-  // A start in doubt stays in doubt, since it may arrive after its cancellation.
+  // The work will not run, so remove its start from the record. If the write of the start got no reply, the outcome
+  // stays unknown even then, since that write may still arrive after the removal.
   if (recorded || error.code == Errc::unknown_outcome) {
     const bool is_cancelled = cancel();
     if (!is_cancelled) error.code = Errc::unknown_outcome;
@@ -313,10 +316,11 @@ void OnceRun::State::finish(const Guard& guard, int exit_code, const std::stop_t
   run.duration = std::chrono::floor<Millis>(core_->clock.now() - begun_);
   result_.last_run = run;
   const std::string finished = encode_record({run});
-  // The last try and the release must fit into the lease, or finished work would look like a loss.
+  // Stop retrying two op_timeouts before the lease's deadline, which leaves time for the last try and the release.
+  // Otherwise the lease of finished work would be reported as lost.
   const auto spare = time_left(guard.deadline(), core_->clock.now() + 2 * op_timeout_);
   const Cancellation retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), stop};
-  // It needs no lease: the result is true as long as no other run has started.
+  // This write does not require the lease. The result is valid as long as the record still shows this run's start.
   const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries, on_wait);
   Error error;
   if (!reply.has_value()) {

@@ -1,4 +1,6 @@
 #pragma once
+// The private state of a OnceRun, which only once_run.ipp uses. It belongs to the caller's thread, except during
+// acquire(), when the thread that watches the job's record uses it.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,7 +14,7 @@
 
 namespace redlease::inline v0::detail {
 
-// OnceRun documents the steps.
+// The public members implement the steps of the same names, which once_run.hpp describes.
 struct OnceRun::State {
   State(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&);
 
@@ -33,7 +35,8 @@ struct OnceRun::State {
   bool watch_record(const std::stop_token& wait_has_ended);
   bool on_record(RecordReply);
   bool await_retry_delay(const Guard&, const std::stop_token&, const OnWait&);
-  // These set the result, and return false.
+  // These four set the result of the call. They always return false, so that a step can end with `return
+  // skip(reason);`.
   bool conclude(OnceOutcome, std::string_view text, std::error_code = {});
   bool skip(OnceOutcome);
   bool not_acquired(const Error&);
@@ -48,10 +51,14 @@ struct OnceRun::State {
   const OnceOptions options_;
   const Millis op_timeout_;
   Period period_;
-  RecordReply found_;              // by the latest read
-  std::optional<StoredRun> last_;  // the run in that record, or the later one that the server has lost
-  bool may_still_run_{false};      // the server has forgotten a run, which learns that only within its ttl
-  std::optional<StoredRun> own_;   // from begin() until the run ends or is cancelled
+  RecordReply found_;  // the reply to the latest read of the record
+  // The latest run that is known. It comes from `found_`, unless the server has forgotten a later run that this caller
+  // had already seen.
+  std::optional<StoredRun> last_;
+  // The server has forgotten a run that was in progress. Its holder may need one ttl to notice the loss, so the next
+  // attempt waits for that long.
+  bool may_still_run_{false};
+  std::optional<StoredRun> own_;  // this caller's run, from begin() until it ends or is cancelled
   Deadline begun_{};
   OnceResult result_;
 };

@@ -1,4 +1,6 @@
 #pragma once
+// Wait acquires one name, from the first request to the grant or the failure. Every acquire uses it, blocking or
+// asynchronous and with any backend. Its coroutines run on the call loop.
 #include <cstdint>
 #include <stop_token>
 
@@ -7,14 +9,15 @@
 
 namespace redlease::inline v0::detail {
 
-// The acquire of one name, for every front and topology. It carries out the steps of a WaitPlan, and reports their
-// results to the plan. A try is a wait of zero.
+// A WaitPlan decides when to send a request, subscribe, sleep or give up. Wait carries out those steps, and tells the
+// plan their results. A single try is a wait with a limit of zero.
 //
 // The caller runs run() on the call loop. Then it calls either take_lease() and report_grant(), or take_failure(). If
-// an exception comes between, the destructor withdraws whatever the requests may have got.
+// an exception prevents that, the destructor withdraws the owner token, in case a request has got the lease.
 class Wait {
  public:
-  // The options are valid, and outlive this object. Throws as LeaseContext does.
+  // The options must be valid and outlive this object. Throws std::invalid_argument if the Client's prefix and the name
+  // together are no valid key.
   Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token);
   Wait(const Wait&) = delete;
   Wait& operator=(const Wait&) = delete;
@@ -22,17 +25,20 @@ class Wait {
 
   const LeaseContext& context() const noexcept { return context_; }
 
-  // `grace`: how much later than the wait's end its last request may end. It is read at the time of that request.
+  // Tries until the lease is granted or the wait is over. The last request may outlast the wait by `grace`, since many
+  // asynchronous operations may queue in front of it. That time changes during the wait, so it is passed by reference.
   Task<Unit> run(const LeaseClock::duration& grace);
-  // Runs run() without grace, and blocks until it has ended.
+  // Executes run() on the call loop with a `grace` of zero, and blocks until it has ended.
   void block();
 
   bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
-  // Runs none of the program's code, so it may be called with the loop's lock.
+  // Returns the granted lease, which the caller must release from now on. It calls no observer, so it may run under the
+  // loop's lock.
   LeaseState take_lease();
   // Tells the observers about the lease from take_lease(). Call it without the loop's lock.
   void report_grant(const LeaseState&) const noexcept;
-  // Call it without the loop's lock.
+  // Returns why the lease was not acquired, and has requests in doubt withdrawn in the background. Call it without the
+  // loop's lock.
   AcquireFailure take_failure();
 
  private:
@@ -60,20 +66,22 @@ class Wait {
   const std::stop_token stop_;
   const Deadline begun_, give_up_;
   Backend& backend_;
-  // The releases that the Client has queued before this call are among so many of the Dispatcher's operations.
+  // How many operations the Dispatcher had been given when this acquire began. Any of them may be a release of this
+  // name, which the acquire must not overtake.
   const std::uint64_t queued_before_;
   OwnerToken token_;
   InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   Deadline step_begun_{};
-  LeaseClock::duration grant_took_{};  // the last step, for the observers
-  Deadline left_at_{Deadline::min()};  // by the loop's clock
+  LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
+  Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock
   unsigned attempts_{0};
   bool contended_{false};  // at least one request has not got the lease
   bool is_taken_{false};   // the caller has taken the result, so the destructor has nothing to withdraw
 };
 
-// Says who holds the lease, and why the request does not fit beside that holder.
+// Makes the error for a busy lease. It says who holds the lease and, if that is a semaphore or readers, why the request
+// was not admitted.
 Error busy_error(const Busy&, const LeaseContext&, const Share& wanted);
 
 }  // namespace redlease::inline v0::detail

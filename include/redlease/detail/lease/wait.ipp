@@ -1,3 +1,4 @@
+// The steps of one acquire: sending requests, listening for a hand-over, and withdrawing the token after a failure.
 #include "redlease/detail/lease/wait.hpp"
 
 #include <fmt/format.h>
@@ -16,7 +17,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// A stop request must take effect within 50 ms, even on a slow link.
+// How long a waiter waits for its withdrawal after a stop request. Client::try_acquire promises to return within 50 ms
+// of the stop, even on a slow link.
 constexpr Millis max_leave_after_stop{40};
 
 // The time that a withdrawal is allowed on top of its round trips.
@@ -52,12 +54,14 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
 
 Wait::~Wait() {
   try {
-    // After an exception, any request may have been sent.
+    // If nobody has taken the result, an exception has interrupted the acquire. It is then unknown which requests were
+    // sent, so assume that the server may execute one at any time.
     in_doubt_requests_.refused_after = Deadline::max();
     in_doubt_requests_.unordered_until = Deadline::max();
     if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, in_doubt_requests_);
   } catch (const std::bad_alloc&) {
-    // The caller is about to get an exception for the same reason. Nothing renews the lease, so it ends with its ttl.
+    // There is no memory for the withdrawal, and the caller is getting an exception already. Nothing renews the lease,
+    // so it expires after its ttl.
   }
   if (!may_wait() || !context_.core->observer) return;
   context_.core->report(
@@ -78,7 +82,8 @@ LeaseState Wait::take_lease() {
   LeaseState lease(context_, no_token(), options_);
   if (in_doubt_requests_.refused_after != Deadline::min() && in_doubt_requests_.refused_after > LeaseClock::now())
     lease.need_extras().in_doubt_requests = in_doubt_requests_;
-  lease.token = std::move(token_);  // only now, since the destructor needs it after an exception
+  // The token is moved only after all that can throw, because the destructor needs it to withdraw the grant.
+  lease.token = std::move(token_);
   lease.phase = LeaseState::Phase::held;
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
@@ -158,6 +163,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
       } else {
         done = co_await on_not_granted(reply, plan, timeout, cancellation.deadline);
       }
+      // If the waiter got the lease without having been notified, its subscription may be dead, so that is tested.
       if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
       listened = false;
       notified = false;
@@ -188,7 +194,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
   co_return Unit{};
 }
 
-// Returns when to wake, by the loop's clock, for a time of the Client's clock. A test may move that, so it is polled.
+// Converts a wake-up time from the Client's clock to the loop's. If the program has supplied its own clock, that may
+// jump at any moment, so the waiter wakes at least every 5 ms to read it.
 Deadline Wait::prepare_sleep(Waiter& waiter, Deadline at) const noexcept {
   Sleepers* const sleepers = context_.core->sleepers();
   if (sleepers == nullptr) return at;
@@ -197,7 +204,8 @@ Deadline Wait::prepare_sleep(Waiter& waiter, Deadline at) const noexcept {
   return backend_.loop().now() + std::min<LeaseClock::duration>(time_left(at, now()), Millis(5));
 }
 
-// Waits in the process. If its turn does not come, the waiter still sends one request, to report who holds the lease.
+// A quorum has no queue on its servers, so the waiters of one Client take turns. This waits for the waiter's turn. It
+// returns shortly before the wait ends at the latest, so that one request can still find out who holds the lease.
 Task<void> Wait::await_turn(Waiter& waiter) {
   const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known()));
   while (!stop_.stop_requested() && now() < last) {
@@ -207,20 +215,21 @@ Task<void> Wait::await_turn(Waiter& waiter) {
   }
 }
 
-// Counts a request, and returns its timeout. A wait lasts at least one op_timeout for its first request; later ones end
-// with the wait.
+// Counts a request, and returns its timeout. The first request may run until one op_timeout after the call began, even
+// if the wait is shorter. Later requests must end when the wait does.
 LeaseClock::duration Wait::next_timeout(LeaseClock::duration grace) noexcept {
   const LeaseClock::duration whole = context_.op_timeout;
   const auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
   ++attempts_;
   if (attempts_ > 1) return timeout;
-  // The first request gets some time even if it is late. That is at most half, since a try may have spent the other
-  // half behind a queued release.
+  // The first request gets a minimum of time even if it starts late. That minimum is at most half an op_timeout,
+  // because the call may have spent the other half waiting for a queued release.
   const LeaseClock::duration least = std::min(whole / 2, leave_timeout(/*round_trip=*/{}));
   return std::max({timeout, whole - (step_begun_ - begun_), least});
 }
 
-// A request with this timeout and deadline has not got the lease. True: the wait is over.
+// Handles the result of a request that has not got the lease. `timeout` and `deadline` are those of the request.
+// Returns true if trying again cannot help.
 Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout, Deadline deadline) {
   contended_ = true;
   const bool is_late = backend_.loop().cached_now() >= deadline;
@@ -235,11 +244,13 @@ Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::du
   } else if (busy != nullptr) {
     plan.on_busy(now(), busy->remaining);
   } else {
-    // A refusal inside the script may have left the queue entry.
+    // A script that has failed halfway may have queued the waiter already, so an error reply counts as possibly
+    // executed.
     plan.on_failure(now(), {.maybe_executed = !is_timeout, .timed_out = is_timeout || (error == nullptr && is_late)});
   }
   const bool final = error != nullptr && error->is_final();
-  // If the wait ended before this request was sent, its error says nothing about the lease.
+  // A request that timed out only because the wait was ending says nothing about the lease. The caller learns more from
+  // the previous result, such as who holds it.
   const bool cut_short = is_timeout && timeout < context_.op_timeout && attempts_ > 1;
   if (!cut_short || std::holds_alternative<InDoubt>(latest_)) latest_ = std::move(reply.outcome);
   co_return final;
@@ -269,7 +280,8 @@ Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
   }
 }
 
-// True: the lease is granted.
+// Passes a notification from the waiter's subscription to the plan. Returns true if it has handed the lease to this
+// waiter.
 bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   const Deadline at = now();
   if (notification.kind == Notification::Kind::subscription_lost) plan.on_unsubscribed(at);
@@ -309,6 +321,8 @@ Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseCl
   return {left_at_ + brief, stop_if_long};
 }
 
+// Withdraws the waiter's token, which removes its queue entry or its lease. If the server does not confirm that, the
+// outcome of the acquire becomes unknown.
 Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
   left_at_ = backend_.loop().now();
   const Cancellation cancellation = leave_cancellation(waiter, why, grace);
@@ -324,7 +338,8 @@ Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) 
   latest_ = InDoubt{std::move(left.error)};
 }
 
-// The process was paused between the request and its reply, or the reply took too long.
+// Releases a grant that had already expired when it was read, because the process was paused or the reply took too
+// long.
 Task<void> Wait::release_late_grant(Waiter& waiter, LeaseClock::duration grace) {
   latest_ = Error{Errc::timed_out,
                   fmt::format("acquire {} at {}: the lease was granted, but it had expired when the reply was read, "
