@@ -172,6 +172,16 @@ TEST(SeveralNamesFaults, OneTimeoutCoversTheReleaseOfAllNames) {
   }
 }
 
+TEST(SeveralNamesFaults, OneTimeoutCoversTheLastGuardAndItsClient) {
+  Store cluster("cluster");
+  std::optional<MultiLeaseGuard> guard(std::in_place, Client(cluster.url), many_names(3));
+  for (sim::Node& node : cluster.servers.nodes()) node.host().pause();
+  const auto begin = sim::now();
+  guard.reset();
+  EXPECT_EQ(std::chrono::round<std::chrono::seconds>(sim::now() - begin), 1s);
+  for (sim::Node& node : cluster.servers.nodes()) node.host().resume();
+}
+
 TEST(SeveralNamesFaults, OneTimeoutCoversTheTriesOfAllNames) {
   struct SlowGrants : Observer {
     void on_event(const Event& event) noexcept override {
