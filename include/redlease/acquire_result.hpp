@@ -1,4 +1,5 @@
 #pragma once
+// The result of try_acquire: a guard or lease, or one of three reasons why there is none.
 #include <concepts>
 #include <optional>
 #include <type_traits>
@@ -25,9 +26,9 @@ struct Unknown {
   Error error;  ///< what happened; its code is Errc::unknown_outcome
 };
 
-/// Nothing of ours is on the server: the request was not executed, or its grant was released.
+/// The acquire has failed and left nothing on the server: the request was not executed, or its grant was released.
 struct Unavailable {
-  Error error;  ///< why, and what to do
+  Error error;  ///< why the acquire has failed, and what to do
 };
 
 namespace detail {
@@ -35,14 +36,15 @@ namespace detail {
 // The three outcomes of an acquire that give no lease.
 struct AcquireFailure {
   AcquireOutcome outcome{AcquireOutcome::unavailable};
-  Unavailable reason{};  // holds the error of all three
+  Unavailable reason{};  // holds the error, also if the outcome is busy or unknown
   Busy busy{};
 };
 
 // Lets the library use the private constructors of public types.
 struct Access;
 
-// Selects the constructors that give a Guard the type of its kind. The caller has checked the kind.
+// A tag for the constructors that turn a plain Guard into a LeaseGuard, a SemaphoreGuard and so on. They do not check
+// that the Guard holds that kind of lease.
 struct OfKind {};
 
 // A std::optional that warns if a temporary one is asked whether it has a lease.
@@ -66,9 +68,9 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
 ///     if (auto result = client.try_acquire("lock:invoices")) send_invoices(*result);
 ///
 /// A result must be tested before the work begins. With -Wall, g++ and clang warn of one that is stored and never used.
-/// g++ does not count `if (auto result = …)` alone as a use. If the work does not mention the result, write
-/// `if (auto result = …; result)`. Questions to a temporary result give a warning or do not compile, since its lease
-/// ends with the statement.
+/// g++ does not count `if (auto result = …)` alone as a use. If the work does not mention the result, write `if (auto
+/// result = …; result)`. Testing a temporary result gives a warning or does not compile, since its lease ends with the
+/// statement.
 ///
 /// Move-only, and not thread-safe.
 template <class Holder>
@@ -91,7 +93,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   AcquireOutcome outcome() const& noexcept {
     return failure() != nullptr ? failure()->outcome : AcquireOutcome::acquired;
   }
-  /// The same for a temporary, with a warning.
+  /// The outcome of a temporary result. The compiler warns, because its lease is released at the end of the statement.
   REDLEASE_NEEDS_A_VARIABLE AcquireOutcome outcome() const&& noexcept { return outcome(); }
   /// Whether the outcome is acquired.
   explicit operator bool() const& noexcept { return failure() == nullptr; }
@@ -122,7 +124,8 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
     if (holder == nullptr) return std::nullopt;
     return std::move(*holder);
   }
-  /// The same under the name that suits a guard.
+  /// Moves the guard out, into a std::optional that is empty if the outcome is not acquired. It is another name for
+  /// lease().
   detail::OptionalHolder<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) {
     return std::move(*this).lease();
   }
@@ -150,13 +153,15 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
 
   /// Who holds the lease if the outcome is busy, else null. The pointer lives as long as this result.
   const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr; }
-  /// The same for a temporary, with a warning.
+  /// Who holds the lease if a temporary result is busy, else null. The compiler warns, because the result and its lease
+  /// end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Busy* busy() const&& noexcept { return busy(); }
   /// Why the lease is unavailable if that is the outcome, else null. The pointer lives as long as this result.
   const Unavailable* unavailable() const& noexcept {
     return outcome() == AcquireOutcome::unavailable ? &failure()->reason : nullptr;
   }
-  /// The same for a temporary, with a warning.
+  /// Why a temporary result is unavailable, or null if it is not. The compiler warns, because the result and its lease
+  /// end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
   const Error& error() const& noexcept { return failure() != nullptr ? failure()->reason.error : detail::no_error(); }
@@ -184,7 +189,7 @@ struct detail::Access {
     return BasicAcquireResult<Holder>(std::move(failure));
   }
 
-  // Gives the Guard in a result the type of its kind, which the caller has checked.
+  // Converts the plain Guard in a result to the guard type `Kind`. The caller knows that it holds that kind of lease.
   template <class Kind, class Plain>
   static BasicAcquireResult<Kind> of_kind(BasicAcquireResult<Plain>&& result) noexcept {
     if (Plain* const guard = std::get_if<Plain>(&result.value_)) return Kind(OfKind{}, std::move(*guard));

@@ -1,8 +1,8 @@
 #pragma once
 // AsioClient for standalone Asio 1.22 or newer.
-#include <utility>  // before Asio: some versions lack it
+#include <utility>  // some versions of Asio use this header without including it
 //
-#include "redlease/export.hpp"  // before Asio, to say so if C++20 is missing
+#include "redlease/export.hpp"  // comes before Asio, so that a missing -std=c++20 gives a clear error
 //
 #include <asio/any_io_executor.hpp>
 #include <asio/associated_cancellation_slot.hpp>

@@ -1,4 +1,5 @@
 #pragma once
+// AsyncClient, which acquires and releases leases for a program with any event loop, without blocking that loop.
 #include <concepts>
 #include <functional>
 #include <memory>
@@ -18,24 +19,27 @@ namespace redlease::inline v0 {
 /// server. For Asio, use AsioClient.
 ///
 /// Each operation completes once, through `post`. If `post` throws, or the loop destroys the function without calling
-/// it, there is no completion and the lease is released. So is a grant that the loop has not taken within one ttl: it
-/// then arrives as unavailable.
+/// it, there is no completion and the lease is released. The lease is also released if the loop has not called the
+/// function within one ttl, and the result is then unavailable.
 ///
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending ones and posts their
-/// completions at once, as unknown. `post` is never called after that, so destroy it before the loop. Guards are not
-/// affected. An AsyncClient keeps its Client alive, and as the last owner its destructor waits as that of a Client
-/// does.
+/// completions at once, as unknown. `post` is never called after that, so destroy the AsyncClient before the loop.
+/// Guards are not affected. An AsyncClient keeps its Client alive, and as the last owner its destructor waits as that
+/// of a Client does.
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.
   using Post = std::function<void(std::function<void()>)>;
 
-  /// Throws std::invalid_argument if `post` is empty.
+  /// Makes an AsyncClient that uses the Client's connections, and delivers its results through `post`. Throws
+  /// std::invalid_argument if `post` is empty.
   AsyncClient(const Client&, Post post);
-  AsyncClient(const AsyncClient&) = default;             ///< a move copies too
-  AsyncClient& operator=(const AsyncClient&) = default;  ///< a move copies too
+  /// Makes a copy that shares the pending operations. A move copies too, so no AsyncClient is ever empty.
+  AsyncClient(const AsyncClient&) = default;
+  /// Shares the other's operations from now on. If this was the last copy, its own pending ones are cancelled.
+  AsyncClient& operator=(const AsyncClient&) = default;
 
   /// Acquires as Client::try_acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The
   /// handler may be move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one
@@ -47,13 +51,14 @@ class REDLEASE_EXPORT AsyncClient {
   void try_acquire(const Key& key, const AsyncOptions& options, const std::stop_token& stop, Handler handler) const {
     scope_.acquire(scope_.prepare(key, options), {}, stop, callback<detail::ResultFor<Key>>(std::move(handler)));
   }
-  /// The same without a stop token.
+  /// Starts an acquire that has no stop token, returns at once, and calls `handler(AsyncResult)` on the loop.
   template <class Key = LeaseKey, std::invocable<detail::ResultFor<Key>> Handler>
   void try_acquire(const Key& key, const AsyncOptions& options, Handler handler) const {
     try_acquire(key, options, std::stop_token(), std::move(handler));
   }
-  /// The same for `co_await`, which starts it and returns the AsyncResult on the loop. Destroying the suspended
-  /// coroutine cancels it; that must not run concurrently with the functions given to `post`.
+  /// Returns an acquire for a coroutine to `co_await`. It starts when it is awaited, and resumes the coroutine on the
+  /// loop with the AsyncResult. Destroying the suspended coroutine cancels it; that must not run concurrently with the
+  /// functions given to `post`.
   template <class Key = LeaseKey>
   auto try_acquire(const Key& key, const AsyncOptions& options = {}, const std::stop_token& stop = {}) const {
     auto start = [self = *this, request = scope_.prepare(key, options), token = stop](auto receiver,
@@ -69,7 +74,7 @@ class REDLEASE_EXPORT AsyncClient {
   void release(Guard guard, Handler handler) const {
     scope_.release(std::move(guard), callback<ReleaseOutcome>(std::move(handler)));
   }
-  /// The same for `co_await`, which returns the ReleaseOutcome.
+  /// Returns a release for a coroutine to `co_await`. It resumes the coroutine on the loop with the ReleaseOutcome.
   auto release(Guard guard) const {
     auto start = [self = *this, owned = std::move(guard)](auto receiver, const auto&) mutable {
       self.scope_.release(std::move(owned), {self.scheduler_, std::move(receiver)});
@@ -80,7 +85,7 @@ class REDLEASE_EXPORT AsyncClient {
  private:
   template <class Result, class Handler>
   detail::Continuation<Result> callback(Handler handler) const {
-    // This may throw, and g++ 11 would then leak an earlier member of the braces.
+    // The receiver is made first: if it threw inside the braces below, g++ 11 would leak the copy of `scheduler_`.
     auto receiver = std::make_shared<detail::CallbackReceiver<Result, Handler>>(std::move(handler));
     return {scheduler_, std::move(receiver)};
   }

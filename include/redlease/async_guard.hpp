@@ -40,26 +40,39 @@ class InlineLabel {
 ///
 /// This type exists because it has no destructor: g++ 12 would run that twice in `co_await f({.ttl = 5s})`.
 struct AsyncOptions {
-  Millis ttl{30'000};                         ///< see LeaseOptions::ttl
-  std::chrono::nanoseconds wait{0};           ///< see LeaseOptions::wait
-  std::optional<Millis> op_timeout{};         ///< see LeaseOptions::op_timeout
-  bool renew{true};                           ///< see LeaseOptions::renew
-  std::optional<Millis> max_hold{};           ///< see LeaseOptions::max_hold
-  std::optional<Millis> min_hold{};           ///< see LeaseOptions::min_hold
-  Millis stop_before{0};                      ///< see LeaseOptions::stop_before
-  std::optional<FencingToken> fence_floor{};  ///< see LeaseOptions::fence_floor
-  bool fenced{true};                          ///< see LeaseOptions::fenced
-  detail::InlineLabel label{};                ///< see LeaseOptions::label. It takes any text, and keeps a copy
+  /// How long the server keeps the lease without a renewal; 10 ms to 24 h.
+  Millis ttl{30'000};
+  /// How long the acquire keeps trying, such as `5s` or `forever`. Zero or less means one try.
+  std::chrono::nanoseconds wait{0};
+  /// The timeout of one request, connecting included; 1 ms to ttl/3. By default ttl/3, but at most 1 s, or 3 s with
+  /// ClientOptions::on_disk.
+  std::optional<Millis> op_timeout{};
+  /// Whether the guard is renewed in the background. With false, it holds the lease for one ttl.
+  bool renew{true};
+  /// The longest time that the guard holds the lease, however often it is renewed; positive.
+  std::optional<Millis> max_hold{};
+  /// How long after the grant the lease stays busy for others, even if it is released earlier; positive, at most 24 h.
+  std::optional<Millis> min_hold{};
+  /// How long before the deadline the guard's stop_token() stops; 0 to ttl/2, and less than max_hold.
+  Millis stop_before{0};
+  /// The grant gets a fencing token above this number, which must be below 2^52.
+  std::optional<FencingToken> fence_floor{};
+  /// Whether the lease has a fencing token. LeaseOptions::fenced explains what false saves and gives up.
+  bool fenced{true};
+  /// A text of up to 256 bytes that is shown to whoever inspects the lease. It takes any kind of string, and keeps a
+  /// copy.
+  detail::InlineLabel label{};
 };
 static_assert(std::is_trivially_destructible_v<AsyncOptions>);
 
 /// The guard of an asynchronous acquire. It is the guard `Kind`, without the members that wait for the server. So work
-/// that takes a `const LeaseGuard&` or a `const Guard&` runs under both. The Client renews it from the grant on, even
-/// while the program's loop is blocked. At a loss, callbacks on stop_token() run on a thread of the Client.
+/// that takes a `const LeaseGuard&` or a `const Guard&` accepts blocking and asynchronous guards alike. The Client
+/// renews it from the grant on, even while the program's loop is blocked. At a loss, callbacks on stop_token() run on a
+/// thread of the Client.
 ///
 /// The destructor queues the release, also after a move into a plain `Kind`. A later acquire of the same name and
-/// Client goes behind that release. Only if this guard was the last owner of its Client does the destructor
-/// wait, so that the process does not exit before the release is sent.
+/// Client waits for that release. Only if this guard was the last owner of its Client does the destructor wait, so that
+/// the process does not exit before the release is sent.
 template <std::derived_from<Guard> Kind>
 class [[nodiscard]] Async : public Kind {
  public:
@@ -73,7 +86,7 @@ class [[nodiscard]] Async : public Kind {
 
 /// The guard that an asynchronous acquire of a name gives.
 using AsyncGuard = Async<LeaseGuard>;
-/// The result of that acquire.
+/// The result of an asynchronous acquire of a name. It owns an AsyncGuard if the lease was acquired.
 using AsyncResult = BasicAcquireResult<AsyncGuard>;
 
 }  // namespace redlease::inline v0

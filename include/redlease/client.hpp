@@ -1,4 +1,5 @@
 #pragma once
+// Client, the entry point of the library. It connects to the servers, and acquires, inspects and breaks leases.
 #include <concepts>
 #include <cstddef>
 #include <memory>
@@ -55,13 +56,16 @@ class REDLEASE_EXPORT Client {
   /// the timeout of a call. That has no time limit, and can take a second in a process with little CPU time. If the
   /// files cannot be loaded, it does not throw: the first call tries again, and fails with Errc::tls_failed.
   explicit Client(std::string_view url, const ClientOptions& = {});
-  /// The same. Throws std::invalid_argument for null, which std::getenv() returns if the variable is not set.
+  /// Makes a Client for the URL in a C string. Throws std::invalid_argument for null, which std::getenv() returns if
+  /// the variable is not set.
   explicit Client(const char* url, const ClientOptions& options = {})
       : Client(std::string_view(url != nullptr ? url : ""), options) {}
   explicit Client(std::nullptr_t, const ClientOptions& = {}) = delete;
 
-  Client(const Client&) = default;             ///< a move copies too, so no Client is ever empty
-  Client& operator=(const Client&) = default;  ///< a move copies too
+  /// Makes a copy that shares the connections and threads. A move copies too, so no Client is ever empty.
+  Client(const Client&) = default;
+  /// Shares the other Client's connections and threads from now on. Leases that were acquired before are not affected.
+  Client& operator=(const Client&) = default;
 
   /// Acquires the exclusive lease of a name, and returns its guard. Throws AcquireError if the lease was not acquired:
   ///
@@ -106,8 +110,9 @@ class REDLEASE_EXPORT Client {
                                          const std::stop_token& stop = {}) const {
     return acquire_as<Holder>({&key}, options, stop);
   }
-  /// Acquires any Target in the same way. The result owns the guard of its kind, or the `Holder` that the call names.
-  /// MultiLeaseGuard says how long several names may take.
+  /// Acquires any Target, and returns a result that says whether that worked. It waits and throws as the overload for a
+  /// name does. The result owns the guard of its kind, or the `Holder` that the call names. MultiLeaseGuard says how
+  /// long several names may take.
   template <class Holder = void, detail::CanBeHeldBy<Holder> Kind>
   BasicAcquireResult<detail::HolderFor<Holder, Kind>> try_acquire(const Target<Kind>& target,
                                                                   const LeaseOptions& options = {},
@@ -127,16 +132,16 @@ class REDLEASE_EXPORT Client {
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
-  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. Takes as
-  /// long and throws as inspect() does.
+  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. Takes at
+  /// most ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   ///
   /// A name is a Redis key, so it may hold the application's data. If its value is not one of our tokens, the call
   /// therefore leaves it alone and fails with Errc::not_a_lease. To remove another library's lock, pass
   /// BreakMode::force. Even that never deletes an empty string, a string of more than 256 bytes, or a foreign key of
   /// another type, such as a hash or a list.
   Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
-  /// The same for the one holder with this LeaseInfo::Holder::fence. Other holders of shares keep theirs. A quorum
-  /// fails with Errc::unsupported.
+  /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was one. Other
+  /// holders of shares keep theirs. A quorum fails with Errc::unsupported.
   Result<bool> break_lease(const LeaseKey&, FencingToken) const;
 
   /// Checks that the server replies: in a cluster all nodes that have slots, and at a quorum a majority. Takes at most
@@ -167,5 +172,6 @@ class REDLEASE_EXPORT Client {
 
 }  // namespace redlease::inline v0
 
-// Whoever calls acquire() needs its guard. That header needs Client, so it comes last.
+// acquire() returns a LeaseGuard, so users of this header need that class too. It depends on Client, so it is included
+// last.
 #include "redlease/lease_guard.hpp"

@@ -1,4 +1,5 @@
 #pragma once
+// The library's types for durations and deadlines, and the Clock interface through which a test controls the time.
 #include <chrono>
 #include <memory>
 #include <type_traits>
@@ -18,14 +19,15 @@ using Millis = std::chrono::milliseconds;
 inline constexpr Millis forever = std::chrono::floor<Millis>(std::chrono::nanoseconds::max());
 #pragma pop_macro("forever")
 
-/// The clock of all deadlines. On Linux (CLOCK_BOOTTIME) and macOS it counts a suspend, as the server's ttl does.
-/// CLOCK_MONOTONIC, which std::chrono::steady_clock reads, stops. Setting the wall clock does not change it.
+/// The clock of all deadlines. On Linux (CLOCK_BOOTTIME) and macOS it keeps running while the machine is suspended, as
+/// the server's ttl does. Linux's CLOCK_MONOTONIC, which std::chrono::steady_clock reads, would stop. Setting the wall
+/// clock does not change a LeaseClock.
 struct REDLEASE_EXPORT LeaseClock {
-  using duration = std::chrono::nanoseconds;               ///< as std::chrono asks of a clock
-  using rep = duration::rep;                               ///< as std::chrono asks of a clock
-  using period = duration::period;                         ///< as std::chrono asks of a clock
-  using time_point = std::chrono::time_point<LeaseClock>;  ///< a Deadline
-  static constexpr bool is_steady = true;                  ///< it never goes back
+  using duration = std::chrono::nanoseconds;               ///< the clock counts in nanoseconds
+  using rep = duration::rep;                               ///< the integer type of a number of ticks
+  using period = duration::period;                         ///< the length of a tick, in seconds
+  using time_point = std::chrono::time_point<LeaseClock>;  ///< a time of this clock, also called Deadline
+  static constexpr bool is_steady = true;                  ///< the clock never goes back
   static time_point now() noexcept;                        ///< the time since the machine was started
 };
 /// A point in time of LeaseClock, in nanoseconds.
@@ -33,13 +35,16 @@ using Deadline = LeaseClock::time_point;
 
 namespace detail {
 
-// `from + d`, saturating as deadline_in() does.
+// Returns `from + d`, or Deadline::max() or Deadline::min() if the sum would overflow.
 template <class R, class P>
 constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) noexcept {
-  using D = std::chrono::duration<std::common_type_t<R, LeaseClock::rep>, P>;  // a narrow R could not hold `capacity`
+  // D has the unit of `d`, but is wide enough for `capacity`, the most that can be added or subtracted without
+  // overflow.
+  using D = std::chrono::duration<std::common_type_t<R, LeaseClock::rep>, P>;
   using std::chrono::duration_cast;
   if (d < D::zero()) {
-    // Compared in D, which is mostly the coarser unit: converting Millis::min() to nanoseconds would overflow.
+    // The comparison is made in the unit of `d`, because converting a value like Millis::min() to nanoseconds would
+    // overflow.
     const auto capacity =
         from.time_since_epoch() < LeaseClock::duration::zero() ? from - Deadline::min() : LeaseClock::duration::max();
     return d > -duration_cast<D>(capacity) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::min();
@@ -49,11 +54,11 @@ constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) 
   return d < duration_cast<D>(capacity) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::max();
 }
 
-// A Client, as a clock that a test moves sees it.
+// The interface through which a ManualClock tells a Client that the time has moved.
 class ClockUser {
  public:
   virtual ~ClockUser() = default;
-  // Returns when what is due at the clock's time has happened.
+  // Blocks until the Client has done everything that is due at the clock's new time.
   virtual void catch_up() = 0;
 };
 
@@ -72,7 +77,7 @@ class REDLEASE_EXPORT Clock {
  public:
   virtual ~Clock() = default;
   virtual Deadline now() const noexcept = 0;  ///< the time; called by several threads at once
-  /// LeaseClock itself. Lives until the process ends.
+  /// Returns the default clock, which reads LeaseClock. It lives until the process ends.
   static const Clock& real() noexcept;
   /// \cond
   virtual void add_user(const std::weak_ptr<detail::ClockUser>&) const {}

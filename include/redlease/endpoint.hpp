@@ -1,4 +1,5 @@
 #pragma once
+// The address and login of one server, and the function that reads them from a URL.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,20 +10,21 @@
 
 namespace redlease::inline v0 {
 
-/// Where a server is, and the login that its URL gives. ClientOptions::credentials is asked with one.
+/// Where a server is, and the login that its URL gives. The function in ClientOptions::credentials gets one as its
+/// argument.
 struct Endpoint {
-  /// The way to the server.
+  /// How the server is reached.
   enum class Kind : std::uint8_t {
-    tcp,          ///< redis://
-    tls,          ///< rediss://
-    unix_socket,  ///< unix://
+    tcp,          ///< plain TCP, for redis://
+    tls,          ///< TCP with TLS, for rediss://
+    unix_socket,  ///< a Unix socket, for unix://
   };
   Kind kind{Kind::tcp};                   ///< decides which of `host` with `port`, and `path`, is used
-  std::string host{};                     ///< tcp, tls: a name, or an IPv4 or IPv6 literal without brackets
-  std::uint16_t port{6379};               ///< tcp, tls
-  std::string path{};                     ///< unix_socket
-  std::string user{};                     ///< empty: the default user
-  std::optional<std::string> password{};  ///< none: no login
+  std::string host{};                     ///< a host name, or an IPv4 or IPv6 address without brackets
+  std::uint16_t port{6379};               ///< the TCP port; not used for a Unix socket
+  std::string path{};                     ///< the path of the Unix socket
+  std::string user{};                     ///< the user to log in as; empty for the default user
+  std::optional<std::string> password{};  ///< the password, if the URL has one
   unsigned db{0};                         ///< the number of the database
   std::string display{};                  ///< for messages: "redis://host:6379/0", without user and password
   std::string primary{};                  ///< the name under which sentinels know the server; empty without sentinels

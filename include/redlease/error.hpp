@@ -1,4 +1,5 @@
 #pragma once
+// How the library reports failures: error codes, Error and Result, and the exceptions AcquireError and LeaseLost.
 #include <concepts>
 #include <string>
 #include <string_view>
@@ -14,20 +15,22 @@ namespace redlease::inline v0 {
 
 /// What can go wrong. docs/errors.md says what to do about each.
 enum class Errc {
-  busy = 1,           ///< another holds it (as an exception's code)
-  unknown_outcome,    ///< the request left, no reply came
+  busy = 1,           ///< somebody else holds the lease
+  unknown_outcome,    ///< the request was sent and got no reply, so it may have been executed
   lost,               ///< the lease is no longer ours
   timed_out,          ///< the deadline passed with the outcome known: nothing was executed, or it was undone
   cancelled,          ///< a stop was requested
   resolve_failed,     ///< the host name has no address
   connect_failed,     ///< no address of the host accepted a connection
-  connection_closed,  ///< the server, or something on the way, closed it
-  tls_failed,         ///< certificate, handshake, or no TLS at the other end
-  denied,             ///< NOAUTH, WRONGPASS, NOPERM; the detail names the rule
-  not_ready,     ///< LOADING, READONLY, OOM, NOREPLICAS, MASTERDOWN, CLUSTERDOWN, MISCONF, BUSY, TRYAGAIN: it may pass
-  not_a_lease,   ///< the key holds another type
+  connection_closed,  ///< the server, or something on the way, has closed the connection
+  tls_failed,         ///< a certificate or the handshake has failed, or the server does not speak TLS
+  denied,             ///< the server has refused the login or a command: NOAUTH, WRONGPASS or NOPERM
+  /// The server cannot serve the request now, but may later. For example, it has replied LOADING, READONLY, OOM,
+  /// NOREPLICAS, MASTERDOWN, CLUSTERDOWN, MISCONF, BUSY or TRYAGAIN.
+  not_ready,
+  not_a_lease,   ///< the key holds other data than the call expects
   no_quorum,     ///< fewer than a majority of the servers agreed
-  too_few_acks,  ///< fewer replicas than asked for have it, or it is not on disk
+  too_few_acks,  ///< too few replicas have confirmed the write, or it has not reached the disk
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
@@ -83,11 +86,11 @@ REDLEASE_EXPORT const Error& no_error() noexcept;
 template <class T>
 class [[nodiscard]] Result {
  public:
-  /// Has a value.
+  /// Makes a result that holds a value.
   template <class U>
   requires std::same_as<std::remove_cvref_t<U>, T> Result(U&& value)
       : v_(std::in_place_index<0>, std::forward<U>(value)) {}
-  /// Has an error.
+  /// Makes a result that holds an error.
   Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
 
   /// Whether there is a value. If not, there is an error.
@@ -98,12 +101,13 @@ class [[nodiscard]] Result {
     check();
     return std::get<0>(v_);
   }
-  /// The same.
+  /// The value of a const result. Throws std::system_error if there is an error instead.
   const T& value() const& {
     check();
     return std::get<0>(v_);
   }
-  /// The same, moved out. So `for (auto& w : client.inspect(key).value().waiting)` is safe.
+  /// Moves the value out, or throws std::system_error if there is none. It returns no reference, so `for (auto& w :
+  /// client.inspect(key).value().waiting)` is safe.
   T value() && {
     check();
     return std::get<0>(std::move(v_));
@@ -126,24 +130,24 @@ struct Unit {};
 /// Errc::unknown_outcome, or the reason why nothing was executed.
 class REDLEASE_EXPORT AcquireError : public std::system_error {
  public:
-  /// The library makes it. Yours may, to test what catches it.
+  /// Makes the exception for a failed acquire. Your tests may throw one, to check the code that catches it.
   AcquireError(AcquireOutcome, Error);
-  /// busy, unknown or unavailable.
+  /// How the acquire has ended: busy, unknown or unavailable.
   AcquireOutcome outcome() const noexcept { return outcome_; }
-  /// The Error's detail; the code's own message would say it twice.
+  /// Says for people why the lease was not acquired. The text is Error::detail.
   const char* what() const noexcept override { return detail_.what(); }
 
  private:
   AcquireOutcome outcome_;
-  std::runtime_error detail_;  // a text whose copies share it
+  std::runtime_error detail_;  // holds the message; unlike a std::string, it is copied without throwing
 };
 
 /// The lease is no longer ours: stop the work. `code()` is Errc::lost.
 class REDLEASE_EXPORT LeaseLost : public std::system_error {
  public:
-  /// The library makes it. Yours may, to test what catches it.
+  /// Makes the exception for a lost lease. Your tests may throw one, to check the code that catches it.
   explicit LeaseLost(Error);
-  /// As AcquireError::what.
+  /// Says for people which lease was lost, and how. The text is Error::detail.
   const char* what() const noexcept override { return detail_.what(); }
 
  private:

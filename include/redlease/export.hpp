@@ -4,5 +4,5 @@
 #error "redlease needs C++20: compile with -std=c++20, and g++ 11 or clang++ 14 or newer"
 #endif
 
-// Names what the shared library shows; everything else in it is hidden.
+// Marks the classes and functions that the shared library exports. All other symbols are hidden.
 #define REDLEASE_EXPORT [[gnu::visibility("default")]]

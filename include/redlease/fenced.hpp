@@ -24,7 +24,8 @@ REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resour
                                           FencingToken);
 
 /// Reads the value that fenced_set() has written last, of up to 15 MiB. Returns nothing if the key does not exist, and
-/// not_a_lease if it holds anything else. Takes as long and throws as fenced_set() does.
+/// not_a_lease if it holds anything else. Takes at most ClientOptions::call_timeout. Throws std::invalid_argument for a
+/// name that is no LeaseKey.
 ///
 /// It stores no fence, so a former holder can still write after this read, until a newer fence has written.
 ///

@@ -1,4 +1,6 @@
 #pragma once
+// Guard, the base class of all guards. It has the members for checking that the leases are held, and for releasing
+// them.
 #include <concepts>
 #include <cstdint>
 #include <memory>
@@ -64,7 +66,8 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// Whether the leases were acquired and not released. It stays true when a lease is lost; held() tells that.
   bool owns() const& noexcept;
-  /// The same as owns(), for `if (LeaseGuard lease{client, "job", std::try_to_lock}) work();`.
+  /// Whether the leases were acquired and not released, like owns(). It allows `if (LeaseGuard lease{client, "job",
+  /// std::try_to_lock}) work();`.
   explicit operator bool() const& noexcept { return owns(); }
   /// Whether each lease is owned, not lost and before its deadline. It does not ask the server.
   bool held() const& noexcept;
@@ -95,7 +98,8 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// How a lease was lost, if one was.
   std::optional<LossCause> loss() const noexcept;
 
-  /// The name: of several the first, and after a failed try the one that was busy. It is empty after a move.
+  /// The lease's name. With several names it is the first in sorted order, and after a failed try the one that was
+  /// busy. It is empty after a move.
   const LeaseKey& key() const noexcept;
   /// The owner token of key(), or an empty one if this guard never owned a lease. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
@@ -105,12 +109,14 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// The state of one name at one moment.
   struct Grant {
-    LeaseKey key;                       ///< the name
-    OwnerToken token;                   ///< see token()
-    std::uint64_t fence{};              ///< a FencingToken if the lease is exclusive, else a SharedFence; 0: none
-    std::optional<std::uint32_t> slot;  ///< of a semaphore's single permit
-    Deadline deadline;                  ///< see deadline()
-    std::optional<LossCause> loss;      ///< see loss()
+    LeaseKey key;      ///< the name
+    OwnerToken token;  ///< the owner token, by which the server knows this holder
+    /// The number of the FencingToken, or of the SharedFence if the lease is not exclusive. It is 0 for a lease without
+    /// a fence.
+    std::uint64_t fence{};
+    std::optional<std::uint32_t> slot;  ///< the slot number, if the lease is a single permit of a semaphore
+    Deadline deadline;                  ///< until when the lease is held if no more renewal succeeds
+    std::optional<LossCause> loss;      ///< how the lease was lost, if it was
   };
   /// The state of each name, sorted by name. The list is empty if this guard never owned a lease.
   std::vector<Grant> grants() const;
@@ -121,7 +127,8 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   ///
   /// Returns released if all leases were, and not_held if any was not held, as after a loss or a second release.
   ReleaseOutcome release() noexcept;
-  /// The same for work that has not begun: LeaseOptions::min_hold does not apply, so another process can do the work.
+  /// Releases the leases like release(), but ignores LeaseOptions::min_hold. Call it if the work has not begun, so that
+  /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
   /// Why the release, or the try of the constructor, did not succeed. The error has no code if it did.
   const Error& last_error() const noexcept;

@@ -26,14 +26,15 @@ REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions,
 
 /// Who led when the server replied.
 struct Leader {
-  std::string label;    ///< its LeaseOptions::label
-  std::string holder;   ///< "host:pid"; empty if it does not use this library
-  FencingToken term{};  ///< higher than that of each earlier leader; 0 if it does not use this library
+  std::string label;    ///< the leader's LeaseOptions::label, such as its address
+  std::string holder;   ///< the leader's "host:pid"; empty if it does not use this library
+  FencingToken term{};  ///< its fence, which is above that of each earlier leader; 0 if it uses another library
   /// Compares all members.
   friend bool operator==(const Leader&, const Leader&) = default;
 };
 
-/// The leader, or none. Takes as long and throws as Client::inspect.
+/// Asks the server who leads now, and returns an empty optional if nobody does. Takes at most
+/// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
 REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(const Client&, const LeaseKey&);
 
 /// Calls `on_change` on this thread with the leader or none: first at the start, then after each change, until `stop`.

@@ -1,4 +1,5 @@
 #pragma once
+// Lease, for programs that renew a lease by hand or pass it to another process.
 #include <memory>
 #include <optional>
 
@@ -23,10 +24,11 @@ struct LeaseState;
 /// | released | false  | lost, nothing is sent  | not_held            | released               |
 ///
 /// Move-only. A moved-from Lease counts as released, and its key() and token() are empty. A Lease keeps its Client
-/// alive. It is not tied to a thread, and not thread-safe. In a forked child nothing is held and the verbs do nothing.
+/// alive. It is not tied to a thread, and not thread-safe. In a forked child nothing is held and renew(), release() and
+/// abandon() send nothing.
 class [[nodiscard]] REDLEASE_EXPORT Lease {
  public:
-  Lease(Lease&&) noexcept;             ///< leaves the other released; sends nothing
+  Lease(Lease&&) noexcept;             ///< takes over the lease, and sends nothing; the other counts as released
   Lease& operator=(Lease&&) noexcept;  ///< releases what was held before
 
   /// Releases the lease. Sends nothing if it was released or abandoned, if the server said that it is gone or taken, or
@@ -38,15 +40,15 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   bool held() const& noexcept;
   bool held() const&& = delete;  // a temporary releases its lease before the work begins
 
-  /// The time before the request's first byte left, plus the ttl, less the margin for drift. Deadline::min() if this
-  /// Lease was moved from, or adopted and never renewed.
+  /// Until when the lease is held without another renewal. That is the time before the request's first byte left, plus
+  /// the ttl, less the margin for drift. Deadline::min() if this Lease was moved from, or adopted and never renewed.
   Deadline deadline() const noexcept;
 
-  /// Until the deadline, rounded down; 0 if not held.
+  /// The time left until the deadline, rounded down. It is 0 if the lease is not held.
   Millis remaining() const noexcept;
 
-  const LeaseKey& key() const noexcept;      ///< as it was given, without ClientOptions::key_prefix
-  const OwnerToken& token() const noexcept;  ///< to hand the lease to another process: see abandon()
+  const LeaseKey& key() const noexcept;      ///< the lease's name, without ClientOptions::key_prefix
+  const OwnerToken& token() const noexcept;  ///< the owner token, which another process needs for Client::adopt
 
   /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. The
   /// fence of a share has the limits of a SharedFence.

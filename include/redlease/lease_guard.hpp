@@ -1,4 +1,5 @@
 #pragma once
+// LeaseGuard, the guard that Client::acquire returns for a name.
 #include <concepts>
 #include <mutex>
 #include <stop_token>
@@ -29,7 +30,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
       : Guard(client, detail::TargetView{&key}, tag, options) {}
 
   /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
-  /// lease is renewed at once. Throws as the next constructor does.
+  /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
+  /// std::invalid_argument for a share or the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
   /// Takes over a Lease of this Client, and renews it from now on with other options. These replace those of the Lease,
   /// so name the ttl here too, or it becomes the default of 30 s.

@@ -1,4 +1,5 @@
 #pragma once
+// What the server reports about a lease: who holds it, who waits for it, and whether a fenced write was accepted.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,20 +11,22 @@
 
 namespace redlease::inline v0 {
 
-/// How much of a name a holder has, or a waiter asks for. A request is granted if no waiter is ahead of it, the holders
-/// are of its kind, and its permits and theirs fit into the lowest limit of them all.
+/// The kind of lock and the number of permits that a holder has, or that a waiter asks for. A request is granted if no
+/// waiter is ahead of it, the holders are of its kind, and its permits and theirs fit into the lowest limit of them
+/// all.
 struct Share {
-  static constexpr std::uint32_t max_limit = 1'000'000;  ///< of a semaphore, and of a name's readers
+  /// The highest limit of a semaphore, and the most readers that a name can have.
+  static constexpr std::uint32_t max_limit = 1'000'000;
 
-  /// Which guard it is.
+  /// The kinds of lock.
   enum class Kind : std::uint8_t {
-    exclusive,  ///< LeaseGuard: 1 of 1
-    semaphore,  ///< SemaphoreGuard
-    reader,     ///< SharedLeaseGuard: 1 of max_limit
+    exclusive,  ///< the only holder, as with a LeaseGuard: one permit, with a limit of 1
+    semaphore,  ///< permits of a semaphore, as with a SemaphoreGuard
+    reader,     ///< one of many readers, as with a SharedLeaseGuard: one permit, with a limit of max_limit
   };
-  Kind kind{Kind::exclusive};  ///< which guard it is
-  std::uint32_t permits{1};    ///< 1 to `limit`
-  std::uint32_t limit{1};      ///< 1 to max_limit
+  Kind kind{Kind::exclusive};  ///< the kind of lock
+  std::uint32_t permits{1};    ///< how many permits are held or asked for; 1 to `limit`
+  std::uint32_t limit{1};      ///< how many permits all holders may have together; 1 to max_limit
 };
 
 /// The enumerator's name, for logs; "?" for any other value.
@@ -33,17 +36,19 @@ inline constexpr bool detail::is_named_enum<Share::Kind> = true;
 
 /// The reply if somebody else holds the lease.
 struct Busy {
-  std::optional<Millis> remaining;  ///< until it ends if nobody renews it; none: never
-  std::string holder;               ///< "host:pid label", if it is one of ours and has a fence
+  std::optional<Millis> remaining;  ///< the time until the lease expires unless renewed; empty if it never does
+  std::string holder;               ///< the holder's "host:pid label", if it uses redlease with a fence
   bool released{false};             ///< its holder has released it, but its LeaseOptions::min_hold is not over
 
   /// How many hold shares of the name; 0 if the lease is exclusive. With shares, `holder` is the one with the lowest
   /// limit, and `remaining` the time until enough of them have expired. From 16 shares on, the server does not read
   /// them all: `holder` is then empty, and `remaining` is the time until the first may expire.
   std::uint32_t shares{0};
-  std::uint32_t permits_held{1};  ///< by all holders. If the request would fit beside them, waiters are ahead of it
-  std::uint32_t limit{1};         ///< the lowest among the holders. The request's own limit applies too
-  Share::Kind kind{};             ///< of the holders
+  /// How many permits all holders have together. If the request would fit beside them, it was refused because waiters
+  /// are ahead of it.
+  std::uint32_t permits_held{1};
+  std::uint32_t limit{1};  ///< the lowest limit among the holders. The request's own limit applies too
+  Share::Kind kind{};      ///< the kind of lock that the holders have
 
   /// The key's value is not one of our tokens and never expires. So the name is probably that of the application's own
   /// data, and waiting will not help. Choose another name, or set ClientOptions::key_prefix.
@@ -55,38 +60,40 @@ struct LeaseInfo {
   /// One who holds the lease, or a share of it.
   struct Holder {
     std::string holder{};                 ///< "host:pid"; empty if it has no fence or uses another library
-    std::string label{};                  ///< LeaseOptions::label
-    Share share{};                        ///< what it holds
-    std::optional<std::uint32_t> slot{};  ///< of a semaphore's single permit
-    FencingToken fence{};                 ///< of its grant; 0: unknown
-    std::optional<Millis> remaining{};    ///< none: it never expires
-    std::optional<Millis> held_for{};     ///< since the grant, by the server's clock
+    std::string label{};                  ///< the LeaseOptions::label that it has given
+    Share share{};                        ///< its kind of lock, and its permits
+    std::optional<std::uint32_t> slot{};  ///< its slot number, if it holds a single permit of a semaphore
+    FencingToken fence{};                 ///< the fence of its grant, or 0 if that is unknown
+    std::optional<Millis> remaining{};    ///< the time until its lease expires; empty if it never does
+    std::optional<Millis> held_for{};     ///< the time since its grant, by the server's clock
   };
   /// One who waits for the lease.
   struct Waiter {
-    std::string holder{};  ///< "host:pid"
+    std::string holder{};  ///< the waiting process, as "host:pid"
     std::string label{};   ///< LeaseOptions::label
-    Millis waited{};       ///< since it came, by the server's clock
-    Share share{};         ///< what it asks for
+    Millis waited{};       ///< how long it has waited, by the server's clock
+    Share share{};         ///< the kind of lock and the permits that it asks for
   };
   /// The client that was last granted a name which is now free.
   struct LastHolder {
-    std::string holder{};   ///< "host:pid"
+    std::string holder{};   ///< the process that held the lease, as "host:pid"
     std::string label{};    ///< LeaseOptions::label
     Millis acquired_ago{};  ///< the time since its grant, by the server's clock
   };
 
-  bool held{};                        ///< nobody else can acquire it exclusively now
-  bool released{};                    ///< its holder has released it, but its LeaseOptions::min_hold is not over
-  std::optional<Millis> remaining{};  ///< the longest among the holders; none: free, or a key that never expires
-  FencingToken fence{};               ///< of the last grant that is still remembered; 0: none is
-  std::vector<Holder> holders{};      ///< oldest first; exactly one if an exclusive lease is held
-  std::size_t waiters{};              ///< how many are in the queue; may include some whose process has died
-  std::vector<Waiter> waiting{};      ///< the first 100 of them, in order
+  bool held{};      ///< nobody else can acquire it exclusively now
+  bool released{};  ///< its holder has released it, but its LeaseOptions::min_hold is not over
+  /// The time until the last holder's lease expires. It is empty if the name is free, or if its key never expires.
+  std::optional<Millis> remaining{};
+  FencingToken fence{};           ///< the fence of the last grant, or 0 if the server remembers none
+  std::vector<Holder> holders{};  ///< the holders, oldest first; exactly one if an exclusive lease is held
+  std::size_t waiters{};          ///< how many are in the queue; may include some whose process has died
+  std::vector<Waiter> waiting{};  ///< the first 100 waiters, in the order of the queue
 
   /// The key's value is not one of our tokens, so it is another library's lock, or data. Such a key counts as held.
   bool foreign{};
-  /// The key is `foreign` and never expires. See Busy::may_be_data.
+  /// The key is `foreign` and never expires. So it is probably the application's own data, and waiting for it will not
+  /// help.
   bool may_be_data{};
   /// If the name is free, the client that was granted `fence`. The server forgets it together with the fence: see
   /// ClientOptions::fence_retention. A lease without a fence leaves no such trace on a server.
@@ -95,8 +102,8 @@ struct LeaseInfo {
 
 /// What a fenced resource replied.
 struct [[nodiscard]] Fenced {
-  bool accepted{};              ///< false: a newer fence has written, and nothing was changed
-  FencingToken highest_seen{};  ///< this one included if it was accepted
+  bool accepted{};              ///< whether the value was written; false if a newer fence had written before
+  FencingToken highest_seen{};  ///< the highest fence that has written the value, including this write
 };
 
 }  // namespace redlease::inline v0

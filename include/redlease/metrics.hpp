@@ -1,4 +1,5 @@
 #pragma once
+// Metrics, an Observer that counts a Client's events for Prometheus, and the snapshots of its numbers.
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -22,41 +23,41 @@ struct LeaseMetrics {
     /// The durations up to one bound.
     struct Bucket {
       std::chrono::nanoseconds le{};  ///< its upper bound, inclusive
-      std::uint64_t count{};          ///< of all durations up to it: buckets are cumulative
+      std::uint64_t count{};          ///< how many durations were at most `le`, including lower buckets
     };
-    std::vector<Bucket> buckets{};   ///< with the bounds ascending
-    std::uint64_t count{};           ///< of all, those above the last bound too
-    std::chrono::nanoseconds sum{};  ///< of all durations
+    std::vector<Bucket> buckets{};   ///< the buckets, by ascending bound
+    std::uint64_t count{};           ///< how many durations there were, including those above the last bound
+    std::chrono::nanoseconds sum{};  ///< the sum of all durations
   };
 
-  std::uint64_t acquired{};     ///< tries to acquire with this outcome
-  std::uint64_t busy{};         ///< tries to acquire with this outcome
-  std::uint64_t unknown{};      ///< tries to acquire with this outcome
-  std::uint64_t unavailable{};  ///< tries to acquire with this outcome
-  Histogram acquire_time{};     ///< of each try
+  std::uint64_t acquired{};     ///< attempts to acquire that got the lease
+  std::uint64_t busy{};         ///< attempts that found another holder
+  std::uint64_t unknown{};      ///< attempts that got no reply
+  std::uint64_t unavailable{};  ///< attempts that failed and left nothing on the server
+  Histogram acquire_time{};     ///< how long each attempt took
 
-  std::uint64_t waiting{};        ///< acquires with a wait that go on now
-  Histogram wait_time{};          ///< of each such acquire that has ended
-  std::uint64_t wait_attempts{};  ///< tries that finished waits have taken
+  std::uint64_t waiting{};        ///< acquires with a LeaseOptions::wait that are in progress now
+  Histogram wait_time{};          ///< how long each finished wait took
+  std::uint64_t wait_attempts{};  ///< how many attempts the finished waits have made in all
 
   std::uint64_t held{};   ///< leases that are ours now
-  Histogram hold_time{};  ///< from the grant to the release or the loss
+  Histogram hold_time{};  ///< how long each lease was held, from its grant to its release or loss
 
   std::uint64_t renewed{};       ///< renewals that moved a deadline
-  std::uint64_t renew_failed{};  ///< unknown or unavailable
+  std::uint64_t renew_failed{};  ///< renewals whose outcome was unknown or unavailable
   Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 
-  std::uint64_t lost_by_deadline{};                  ///< LossCause::deadline
-  std::uint64_t lost_gone{};                         ///< LossCause::gone
-  std::uint64_t lost_taken{};                        ///< LossCause::taken
-  std::uint64_t lost_by_max_hold{};                  ///< LossCause::max_hold
-  std::chrono::sys_seconds last_lost_by_deadline{};  ///< by the system's clock; the epoch if it has never happened
+  std::uint64_t lost_by_deadline{};                  ///< leases whose deadline passed without a renewal
+  std::uint64_t lost_gone{};                         ///< leases whose key had disappeared from the server
+  std::uint64_t lost_taken{};                        ///< leases whose key had another holder's token
+  std::uint64_t lost_by_max_hold{};                  ///< leases that LeaseOptions::max_hold has ended
+  std::chrono::sys_seconds last_lost_by_deadline{};  ///< when a lease last passed its deadline, or the epoch
   std::chrono::sys_seconds last_lost_gone{};         ///< when a lease was last found gone, or the epoch
   std::chrono::sys_seconds last_lost_taken{};        ///< when a lease was last found taken, or the epoch
   std::chrono::sys_seconds last_lost_by_max_hold{};  ///< when max_hold last ended a lease, or the epoch
 
   std::uint64_t released{};        ///< releases that the server confirmed
-  std::uint64_t release_failed{};  ///< not held any more, unknown or unavailable
+  std::uint64_t release_failed{};  ///< releases whose outcome was not_held, unknown or unavailable
 
   /// Acquires, renewals and releases whose request left and whose reply did not come.
   std::uint64_t unknown_outcomes{};
@@ -66,8 +67,8 @@ struct LeaseMetrics {
   std::uint64_t withdraw_failed{};
 
   std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0
-  std::uint64_t runs_failed{};       ///< those that ended with another code, or threw
-  std::uint64_t runs_interrupted{};  ///< those that were told to stop, or lost their lease
+  std::uint64_t runs_failed{};       ///< runs that ended with another code, or threw
+  std::uint64_t runs_interrupted{};  ///< runs that were told to stop, or lost their lease
 };
 
 /// What a Metrics has counted so far. The members of LeaseMetrics are the totals over all leases.
@@ -81,7 +82,7 @@ struct MetricsSnapshot : LeaseMetrics {
   struct ServerConnects {
     std::string server{};       ///< as in Event::server: "redis://host:6379/0"
     std::uint64_t connected{};  ///< attempts that succeeded
-    std::uint64_t failed{};     ///< attempts that did not
+    std::uint64_t failed{};     ///< attempts that failed
   };
 
   /// The groups, sorted by name. It is empty if the Metrics has no function for groups, and always has "other" if it
@@ -89,13 +90,13 @@ struct MetricsSnapshot : LeaseMetrics {
   std::vector<Group> groups{};
 
   std::uint64_t connected{};                ///< connections made
-  std::uint64_t connect_failed{};           ///< attempts that failed
-  std::vector<ServerConnects> servers{};    ///< the same by server, for the first 32 that were seen
-  std::uint64_t polling{};                  ///< Clients whose waiters cannot be woken; see Event::Kind::polling
+  std::uint64_t connect_failed{};           ///< attempts to connect that failed
+  std::vector<ServerConnects> servers{};    ///< the attempts to connect by server, for the first 32 servers seen
+  std::uint64_t polling{};                  ///< Clients whose waiters poll, because the server cannot wake them
   std::uint64_t eviction_risks{};           ///< Clients that have found a server which may evict their leases
   std::uint64_t stalls{};                   ///< times that this process did not run, although it should have
-  std::chrono::nanoseconds stalled_time{};  ///< their total length
-  std::uint64_t dropped_events{};           ///< not counted here, because the observers were too slow
+  std::chrono::nanoseconds stalled_time{};  ///< the total length of those stalls
+  std::uint64_t dropped_events{};           ///< events that were not counted, because the observers were too slow
 };
 
 /// Counts what happens, for Prometheus or for reading it in the program. Hand one to ClientOptions::observer, the same
@@ -127,8 +128,8 @@ class REDLEASE_EXPORT Metrics : public Observer {
 
   ~Metrics() override;
 
-  /// Events may be counted while the snapshot is taken, so two numbers may differ by a few events. Within a histogram,
-  /// `count` and the buckets always agree.
+  /// Returns the current numbers. Events may be counted while the snapshot is taken, so two numbers may differ by a few
+  /// events. Within a histogram, `count` and the buckets always agree.
   MetricsSnapshot snapshot() const;
 
   /// The snapshot in Prometheus' text exposition format (version 0.0.4), whatever the locale. No label names a lease:

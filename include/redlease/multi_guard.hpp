@@ -1,4 +1,5 @@
 #pragma once
+// MultiLeaseGuard and multi_lease(), for work that needs the leases of several names at once.
 #include <concepts>
 #include <mutex>
 #include <stop_token>
@@ -28,12 +29,12 @@ std::vector<LeaseKey> keys_of(Range&& names) {
 /// Returns the target for the exclusive leases of all these names. Throws std::invalid_argument for no name, and for
 /// the same name twice.
 REDLEASE_EXPORT Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys);
-/// Returns that target for any range of names, such as a std::set of std::string, or a view.
+/// Returns the target for the exclusive leases of any range of names, such as a std::set of std::string, or a view.
 template <detail::RangeOfNames Range>
 Target<MultiLeaseGuard> multi_lease(Range&& names) {
   return multi_lease(detail::keys_of(names));
 }
-/// Returns that target for names that are written out:
+/// Returns the target for the exclusive leases of names that are written out:
 ///
 ///     auto both = client.acquire(multi_lease("lock:account:7", "lock:account:3"), {.wait = 5s});
 template <std::convertible_to<LeaseKey>... Keys>

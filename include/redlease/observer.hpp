@@ -1,4 +1,5 @@
 #pragma once
+// How a program watches what its Client does: the events, the Observer interface that receives them, and a Logger.
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -30,7 +31,7 @@ struct Event {
     release_failed,   ///< a release was not_held, unknown or unavailable
     abandoned,        ///< the program has given up a held lease without releasing it
     withdrawn,        ///< the Client has removed what an unanswered call may have left on the server
-    withdraw_failed,  ///< the Client has left that to its ttl
+    withdraw_failed,  ///< the Client has given up a withdrawal, so the name may be busy until its ttl ends
     connected,        ///< a connection was made
     connect_failed,   ///< an attempt to connect has failed
     polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once
@@ -41,14 +42,14 @@ struct Event {
     stalled,          ///< this process did not run for `elapsed`, although it should have
     dropped,          ///< `count` events were not reported, because the observers are too slow
     run_succeeded,    ///< a run of run_once() has ended with 0
-    run_failed,       ///< it has ended with another code, or has thrown
-    run_interrupted,  ///< it was told to stop or has lost its lease, and has no result
+    run_failed,       ///< a run has ended with another code than 0, or has thrown
+    run_interrupted,  ///< a run was told to stop or has lost its lease, and has no result
   };
 
   Kind kind{};                          ///< what has happened
   std::string_view key{};               ///< the name of the lease, without ClientOptions::key_prefix
   std::string_view server{};            ///< "redis://host:6379/0", without user and password
-  std::optional<FencingToken> fence{};  ///< of a lease that is or was ours
+  std::optional<FencingToken> fence{};  ///< the fencing token, if this process holds or has held the lease
   std::string_view holder{};            ///< "host:pid": this process, and for `busy` the other holder, if it is known
   std::string_view label{};             ///< the LeaseOptions::label of that holder
   std::chrono::nanoseconds elapsed{};   ///< how long the call, the wait or the run took
@@ -59,8 +60,8 @@ struct Event {
   unsigned attempts{};          ///< for wait_ended: how many attempts it took; for a run: RunRecord::attempt
   std::uint64_t count{};        ///< for dropped: how many events
   const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
-  /// For lost: how. For a release: `deadline` or `max_hold` if `lost` was reported before, and `gone` or `taken` if the
-  /// release has found the loss.
+  /// For lost: how the lease was lost. For a release: `deadline` or `max_hold` if `lost` was reported before, and
+  /// `gone` or `taken` if the release has found the loss.
   std::optional<LossCause> loss{};
 };
 

@@ -1,4 +1,5 @@
 #pragma once
+// run_once(), which runs a job once per period however many machines start it, and the record of the job's last run.
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -42,7 +43,8 @@ struct OnceOptions {
   std::optional<Millis> retention{};
 };
 
-/// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
+/// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
+/// long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const OnceOptions&) noexcept;
 
 /// What has become of a run.
@@ -56,14 +58,14 @@ enum class RunState : std::uint8_t {
 /// One run of a job.
 struct RunRecord {
   std::string period;                        ///< OnceOptions::period_id, or its start: "2027-03-28T03:00:00Z"
-  RunState state{};                          ///< when the record was read
-  std::uint32_t attempt{};                   ///< in its period, from 1
-  FencingToken fence{};                      ///< of its lease
-  std::string holder;                        ///< "host:pid"
-  std::string label;                         ///< LeaseOptions::label
-  std::chrono::sys_time<Millis> started_at;  ///< by the server's clock
-  std::optional<Millis> duration;            ///< if it has succeeded or failed
-  std::optional<int> exit_code;              ///< likewise
+  RunState state{};                          ///< the state of the run when the record was read
+  std::uint32_t attempt{};                   ///< which attempt of its period it was, counted from 1
+  FencingToken fence{};                      ///< the fencing token of its lease
+  std::string holder;                        ///< the process that ran it, as "host:pid"
+  std::string label;                         ///< the LeaseOptions::label of that process
+  std::chrono::sys_time<Millis> started_at;  ///< when it started, by the server's clock
+  std::optional<Millis> duration;            ///< how long it took, if it has succeeded or failed
+  std::optional<int> exit_code;              ///< the work's exit code, if it has succeeded or failed
   /// The latest period that had succeeded when this run started, so that the work can catch up from there. Empty if the
   /// server remembered none.
   std::string previous_success;
@@ -80,7 +82,7 @@ struct RunRecord {
 /// How run_once() ended. It has called the work only in the first three cases.
 enum class OnceOutcome : std::uint8_t {
   succeeded,            ///< the work returned 0
-  failed,               ///< it returned another code
+  failed,               ///< the work returned another code than 0
   lost,                 ///< the lease was lost while it ran, or its stop token stopped
   succeeded_earlier,    ///< this period is done
   failed_earlier,       ///< the period's last attempt failed
@@ -89,12 +91,12 @@ enum class OnceOutcome : std::uint8_t {
   overrun,              ///< an earlier period is still running, so this one was not started. Does it hang?
   busy,                 ///< another holds the lease, probably to run the job
   unknown,              ///< a request got no reply. The server may count an interrupted attempt
-  unavailable,          ///< no attempt was used up
+  unavailable,          ///< an error or a stop request prevented the start, and no attempt was used up
 };
 
 /// For logs: the enumerator's name; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(RunState) noexcept;
-/// The same.
+/// For logs: the outcome's name, such as "succeeded_earlier"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(OnceOutcome) noexcept;
 template <>
 inline constexpr bool detail::is_named_enum<RunState> = true;
@@ -107,9 +109,9 @@ struct [[nodiscard]] OnceResult {
   bool done() const noexcept { return outcome == OnceOutcome::succeeded || outcome == OnceOutcome::succeeded_earlier; }
 
   OnceOutcome outcome{OnceOutcome::unavailable};  ///< what happened
-  std::string message;                            ///< the same for people: who ran it, when, with which result
-  std::string period;                             ///< of this call; empty if the server was not reached
-  std::optional<RunRecord> last_run;              ///< the latest that this call knows of, which may be its own
+  std::string message;                            ///< for people: who ran the job, when, and with which result
+  std::string period;                             ///< this call's period; empty if the server was not reached
+  std::optional<RunRecord> last_run;              ///< the latest run that this call knows of, perhaps its own
   /// The reason for lost, overrun, busy, unknown and unavailable. After succeeded and failed, it is set if the server
   /// has not confirmed the result: later callers may then find the run interrupted.
   std::error_code error;
@@ -134,7 +136,8 @@ REDLEASE_EXPORT OnceResult run_once(const Client&, const LeaseKey&, const OnceOp
                                     const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
                                     const std::stop_token& stop = {});
 
-/// The same with the default LeaseOptions.
+/// Calls `work` under the lease, unless this period has had its run. It uses the default LeaseOptions, so it does not
+/// wait for a busy lease.
 inline OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
                            const std::function<int(const LeaseGuard&, const RunRecord&)>& work) {
   return run_once(client, key, options, {}, work);
@@ -175,7 +178,7 @@ OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, Work&&) 
 REDLEASE_EXPORT Result<std::optional<RunRecord>> last_run(const Client&, const LeaseKey&);
 
 /// Forgets the job's latest run, so that any period can run again. Returns whether there was one. Fails with Errc::busy
-/// while it is running. Takes at most twice ClientOptions::call_timeout. Throws as last_run() does.
+/// while it is running. Takes at most twice ClientOptions::call_timeout. Throws std::invalid_argument for a quorum.
 REDLEASE_EXPORT Result<bool> reset_last_run(const Client&, const LeaseKey&);
 
 }  // namespace redlease::inline v0

@@ -1,4 +1,5 @@
 #pragma once
+// The options of one lease (LeaseOptions) and of a Client (ClientOptions), with their defaults and bounds.
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -47,13 +48,15 @@ struct ObserverList : std::vector<std::shared_ptr<Observer>> {
 /// How one lease is acquired and kept. Options that fail validate() make a call throw std::invalid_argument before it
 /// sends anything.
 struct REDLEASE_EXPORT LeaseOptions {
-  /// Returns op_timeout, or its default. `on_disk`: see ClientOptions.
+  /// Returns op_timeout if it is set, and otherwise its default. Pass ClientOptions::on_disk, which allows a longer
+  /// default.
   Millis op_timeout_or_default(bool on_disk = false) const noexcept;
 
-  /// The same options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument if
-  /// on_lost is set, since an asynchronous guard has only its stop_token().
+  /// Converts the options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument
+  /// if on_lost is set, since an asynchronous guard has only its stop_token().
   operator AsyncOptions() const&;
-  /// The same for a temporary. g++ 11 and 12 get a warning here, since they would corrupt memory inside `co_await`.
+  /// Converts temporary options for an asynchronous call. g++ 11 and 12 get a warning here, since they would corrupt
+  /// memory inside `co_await`.
   REDLEASE_UNSAFE_IN_CO_AWAIT operator AsyncOptions() const&&;
 
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
@@ -80,8 +83,9 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// How long before the deadline a guard's stop_token() stops, so that the work can end in time; 0 to ttl/2, and
   /// less than max_hold.
   Millis stop_before{0};
-  /// This grant gets a higher fence than this; below 2^52. If a resource refuses fence 17 because it has seen 23,
-  /// acquire again with 23. After a loss of data, use a higher floor than before, or two grants may get the same fence.
+  /// The grant gets a fencing token above this number, which must be below 2^52. If a resource refuses fence 17 because
+  /// it has seen 23, acquire again with 23. After a loss of data, use a higher floor than before, or two grants may get
+  /// the same fence.
   std::optional<FencingToken> fence_floor{};
   /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less than
   /// half as much, and nothing of the name is left after the release. The lease then has no fencing token, nobody is
@@ -107,14 +111,16 @@ struct REDLEASE_EXPORT LeaseOptions {
   std::function<void(LossCause)> on_lost{};
 };
 
-/// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
+/// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
+/// long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const LeaseOptions&) noexcept;
 
-/// A login at a server: see ClientOptions::credentials.
+/// A login at a server, as the function in ClientOptions::credentials returns it.
 struct Credentials {
-  std::string user{};      ///< empty: the URL's user, or else the default user
-  std::string password{};  ///< or a cloud's access token. If it is empty and there is no user, no AUTH is sent
-  /// How long the server accepts them, from now. None: until it refuses them.
+  std::string user{};  ///< the user name; if it is empty, the URL's user or else the default user
+  /// The password, or a cloud's access token. If it is empty and there is no user, no AUTH is sent.
+  std::string password{};
+  /// How long the server accepts this login, from now. Without a value, it is used until the server refuses it.
   std::optional<Millis> valid_for{};
 };
 
@@ -127,7 +133,7 @@ struct Credentials {
 struct TlsOptions {
   std::string ca_file{};      ///< the certificates that are trusted
   std::string cert_file{};    ///< the client's certificate
-  std::string key_file{};     ///< and its private key
+  std::string key_file{};     ///< the private key of the client's certificate
   std::string server_name{};  ///< the name that the server's certificate must have
   /// If false, any certificate is accepted: the connection is encrypted, but anybody may be at the other end. For
   /// tests.
@@ -143,12 +149,17 @@ struct TlsOptions {
 
 /// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.
 struct ClientOptions {
-  std::string name{"redlease"};  ///< CLIENT SETNAME: printable, no spaces; empty: none is set
-  std::string key_prefix{};      ///< put before every name, so end it with a colon; up to 511 bytes
-  double drift{0.01};            ///< a lease ends ttl * drift + 2 ms early for its holder; in [0, 0.5)
-  /// quorum: how long a server that has started grants nothing, since it may have forgotten leases that are held. All
-  /// clients must use the same value. A longer ttl is refused. 0: off, for tests. A server with `appendonly yes`,
-  /// `appendfsync always` and `no-appendfsync-on-rewrite no` forgets nothing and has no quarantine.
+  /// The name that the connections get with CLIENT SETNAME: printable characters without spaces. If it is empty, they
+  /// get none.
+  std::string name{"redlease"};
+  std::string key_prefix{};  ///< put before every name, so end it with a colon; up to 511 bytes
+  /// By what fraction the clocks of client and server may differ in speed; at least 0, and below 0.5. The holder counts
+  /// its lease as ended ttl * drift + 2 ms before the server does.
+  double drift{0.01};
+  /// How long a quorum's server that has just started grants nothing, since it may have forgotten leases that are held.
+  /// All clients must use the same value. A longer ttl is refused. Tests can turn the quarantine off with 0. A server
+  /// with `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` forgets nothing and has no
+  /// quarantine.
   Millis quarantine{60'000};
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
   /// error is too_few_acks: a new lease is released, and a renewal is unknown and does not move the deadline. A
@@ -159,12 +170,12 @@ struct ClientOptions {
   /// `appendonly yes`, and Valkey or Redis 7.2 or newer. With `appendfsync everysec` each call takes up to two seconds,
   /// so use it for a ttl of at least 9 s. Must be false for quorum: and memory:.
   bool on_disk{false};
-  TlsOptions tls{};  ///< for URLs with rediss
+  TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.
   detail::ObserverList observer{};
-  /// The clock for lease deadlines, and for the expiries of `memory:`. Null: Clock::real(). It must outlive the Client
-  /// and its leases. The thread that renews calls now() too, so now() must not block.
+  /// The clock for lease deadlines, and for the expiries of `memory:`. Null means Clock::real(). It must outlive the
+  /// Client and its leases. The thread that renews calls now() too, so now() must not block.
   const Clock* clock{nullptr};
   /// How long the server remembers a name's last fencing token after its release: 1 s to 365 days. Then nothing of the
   /// name is left, and the next fence comes from the server's clock. So clocks must go back, or differ, by less than
@@ -185,7 +196,8 @@ struct ClientOptions {
   Millis call_timeout{1'000};
 };
 
-/// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
+/// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
+/// long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
 
 #undef REDLEASE_UNSAFE_IN_CO_AWAIT

@@ -41,12 +41,12 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
  public:
   /// One of a semaphore's places, which has one holder at a time.
   struct Slot {
-    unsigned index{};      ///< below the limit: the lowest that was free
-    FencingToken fence{};  ///< for the resource of this slot alone; higher than that of its former holders
+    unsigned index{};      ///< the slot's number: the lowest that was free, and below the limit
+    FencingToken fence{};  ///< protects this slot's resource only; higher than for the slot's earlier holders
   };
 
-  /// Acquires the permits, and waits for up to LeaseOptions::wait or until `stop`. Throws as semaphore() and the
-  /// constructor of Guard.
+  /// Acquires the permits, and waits for up to LeaseOptions::wait or until `stop`. Throws AcquireError if they were not
+  /// acquired, and otherwise as semaphore() and the constructor of Guard.
   [[nodiscard]] SemaphoreGuard(const Client& client, const LeaseKey& key, SemaphoreOptions permits,
                                const LeaseOptions& options = {}, const std::stop_token& stop = {})
       : Guard(client, detail::view_of(semaphore(key, permits)), options, stop) {}
@@ -59,7 +59,8 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
   /// The slot, if this holder has exactly one permit. Throws LeaseLost if this guard never owned any.
   std::optional<Slot> slot() const&;
   std::optional<Slot> slot() const&& = delete;  // a temporary releases its lease before the work begins
-  /// Identifies this grant. To protect a resource, use the fence of slot(). Throws as slot() does.
+  /// Identifies this grant. To protect a resource, use the fence of slot(). Throws LeaseLost if this guard never owned
+  /// a permit.
   SharedFence fencing_token() const& { return SharedFence{fence_of(nullptr)}; }
   SharedFence fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 
@@ -77,7 +78,8 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
 /// upgrade and no downgrade. Readers and the holders of a semaphore exclude each other, so give them different names.
 class [[nodiscard]] SharedLeaseGuard : public Guard {
  public:
-  /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws as the constructor of Guard.
+  /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws AcquireError if it was not
+  /// acquired, and otherwise as the constructor of Guard.
   [[nodiscard]] SharedLeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                                  const std::stop_token& stop = {})
       : Guard(client, detail::view_of(shared_lease(key)), options, stop) {}

@@ -1,4 +1,5 @@
 #pragma once
+// Target, which tells an acquire which names to lock, and with what kind of lock.
 #include <concepts>
 #include <cstddef>
 #include <type_traits>
@@ -19,14 +20,14 @@ namespace detail {
 
 struct Access;
 
-// A target without its type. It refers to the names, so that a call for one name allocates nothing for it.
+// A view of a Target of any type. It does not own the names, so acquiring a single name needs no vector.
 struct TargetView {
-  const LeaseKey* keys;  // sorted
+  const LeaseKey* keys;  // points to `size` names in sorted order
   std::size_t size{1};
   Share share{};
 };
 
-// A Guard can hold every kind of target, and a Lease each that has one name.
+// A Guard can hold every kind of target. A Lease can hold only the kinds that always have a single name.
 template <class Holder, class Kind>
 concept CanHold = std::same_as<Holder, Kind> || std::same_as<Holder, Guard> ||
     (std::same_as<Holder, Lease> && !std::same_as<Kind, MultiLeaseGuard> && !std::same_as<Kind, Guard>);
@@ -50,13 +51,13 @@ class Target {
   /// The exclusive lease of a name.
   template <std::convertible_to<LeaseKey> Name>
   requires detail::CanHold<Holder, LeaseGuard> Target(const Name& name) : keys_{LeaseKey(name)} {}
-  /// The same target for another type of holder.
+  /// Converts a target, so that acquiring it gives a plain Guard or a Lease.
   template <class Kind>
   requires detail::CanHold<Holder, Kind> Target(const Target<Kind>& other)
       : keys_(other.keys()), share_(other.share()) {}
 
   const std::vector<LeaseKey>& keys() const noexcept { return keys_; }  ///< the names, sorted
-  const Share& share() const noexcept { return share_; }                ///< how much of each name it asks for
+  const Share& share() const noexcept { return share_; }                ///< the kind of lock, and the permits
 
  private:
   friend struct detail::Access;

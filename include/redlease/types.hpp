@@ -1,4 +1,5 @@
 #pragma once
+// The small value types of the library: a lease's name, its owner token and fencing token, and the outcomes of calls.
 #include <compare>
 #include <concepts>
 #include <cstddef>
@@ -47,18 +48,21 @@ class REDLEASE_EXPORT LeaseKey {
 /// The secret by which the server knows a lease's holder: the value of its key. Each acquisition has a new one.
 class REDLEASE_EXPORT OwnerToken {
  public:
-  static constexpr std::size_t max_size = 256;  ///< in bytes
+  static constexpr std::size_t max_size = 256;  ///< the length of the longest token, in bytes
 
   /// A new token: 16 hexadecimal digits for the process, a dot, and 32 for the token, all from the kernel. A forked
   /// child has other digits than its parent. Throws std::system_error if the kernel gives no randomness.
   static OwnerToken generate();
 
-  /// A token that was handed over, as printed by the other side: 1 to 256 bytes, else std::invalid_argument.
+  /// Makes a token from the text that another process has passed on, for Client::adopt. Throws std::invalid_argument
+  /// unless it has 1 to 256 bytes.
   explicit OwnerToken(std::string);
-  /// The same. Null, which std::getenv() returns if the variable is not set, is std::invalid_argument too.
+  /// Makes a token from a C string of 1 to 256 bytes. Throws std::invalid_argument for other lengths and for null,
+  /// which std::getenv() returns if the variable is not set.
   explicit OwnerToken(const char* text) : OwnerToken(std::string(text != nullptr ? text : "")) {}
 
-  const std::string& str() const noexcept { return value_; }  ///< a secret: who knows it can release the lease
+  /// The token's text. Keep it secret, since whoever knows it can release the lease.
+  const std::string& str() const noexcept { return value_; }
   /// Compares all bytes.
   friend bool operator==(const OwnerToken&, const OwnerToken&) = default;
 
@@ -75,9 +79,9 @@ enum class FencingToken : std::uint64_t {};
 /// convert to one: a resource that refuses all below the highest would refuse rightful holders.
 enum class SharedFence : std::uint64_t {};
 
-/// The number itself: for a database's column, a header, a log.
+/// Returns the fencing token as a plain number, for a database column, an HTTP header or a log.
 constexpr std::uint64_t to_integer(FencingToken fence) noexcept { return static_cast<std::uint64_t>(fence); }
-/// The same.
+/// Returns the fence of a reader or of a semaphore's holder as a plain number.
 constexpr std::uint64_t to_integer(SharedFence fence) noexcept { return static_cast<std::uint64_t>(fence); }
 
 /// What Client::break_lease() may delete.
@@ -89,16 +93,16 @@ enum class BreakMode : std::uint8_t {
 /// How a lease was lost.
 enum class LossCause : std::uint8_t {
   deadline,  ///< the local deadline has passed
-  gone,      ///< the server said before that: the key does not exist
-  taken,     ///< the server said before that: another's token is there
+  gone,      ///< before the deadline, the server reported that the key does not exist
+  taken,     ///< before the deadline, the server reported that the key has another holder's token
   max_hold,  ///< LeaseOptions::max_hold ended it
 };
 
 /// What is known after an acquire.
 enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
-    acquired,     ///< held from now on
-    busy,         ///< another holds it
-    unknown,      ///< the request left and no reply came; the Client withdraws it in the background
+    acquired,     ///< the lease is held from now on
+    busy,         ///< somebody else holds the lease
+    unknown,      ///< the request was sent and no reply came; the Client withdraws it in the background
     unavailable,  ///< nothing of ours is on the server: the request was not executed, or was undone
 };
 
@@ -106,16 +110,16 @@ enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
 enum class RenewOutcome : std::uint8_t {
   renewed,      ///< there is a new deadline
   lost,         ///< the lease cannot be renewed any more
-  unknown,      ///< the request left and no reply came; the deadline has not changed
-  unavailable,  ///< proved not executed; the deadline has not changed
+  unknown,      ///< the request was sent and no reply came; the deadline has not changed
+  unavailable,  ///< the request was certainly not executed; the deadline has not changed
 };
 
 /// What is known after a release.
 enum class ReleaseOutcome : std::uint8_t {
-  released,     ///< it was ours until now
-  not_held,     ///< it was not ours
-  unknown,      ///< the request left and no reply came; the server may still hold the lease, until its ttl
-  unavailable,  ///< proved not executed; the server holds the lease until its ttl
+  released,     ///< the lease was held until now, and the server has released it
+  not_held,     ///< the lease had been lost or released before
+  unknown,      ///< the request was sent and no reply came; the server may still hold the lease, until its ttl
+  unavailable,  ///< the request was certainly not executed; the server holds the lease until its ttl
 };
 
 /// For logs: "acquired", "busy", "unknown" or "unavailable"; "?" for any other value.

@@ -19,7 +19,7 @@ struct Scheme {
   bool tls;
 };
 
-// Empty for an unknown scheme.
+// Parses the part of a URL before "://". Returns nothing for an unknown scheme.
 inline std::optional<Scheme> parse_scheme(std::string_view text) noexcept {
   if (text == "unix") return Scheme{Scheme::Target::unix_socket, /*tls=*/false};
   if (text == "tcp") return Scheme{Scheme::Target::host, /*tls=*/false};  // as redis-plus-plus writes it
@@ -50,12 +50,12 @@ inline HostAndPort split_host(std::string_view text) noexcept {
 struct Url {
   // One `key=value` of the query.
   struct Parameter {
-    std::string key;                   // before the `=`
-    std::optional<std::string> value;  // none: there is no `=`
+    std::string key;
+    std::optional<std::string> value;  // has no value if the parameter has no `=`
   };
   std::string scheme;                   // "redis", "rediss+sentinel"
-  std::string user;                     // empty: none
-  std::optional<std::string> password;  // none: there is no `:` before the `@`
+  std::string user;                     // empty if the URL names no user
+  std::optional<std::string> password;  // has no value unless there is a `:` before the `@`
   std::string hosts;                    // "a:1,b:2"; empty for a unix socket
   std::string path;                     // with its leading '/'
   std::vector<Parameter> query;         // in the order of the URL
@@ -141,8 +141,8 @@ struct Url {
     return out;
   }
 
-  // Removes the first URL from a list with commas between them, and returns it. A comma may also stand in a password.
-  // The one that ends a URL has the next URL behind it.
+  // Removes the first URL from a list with commas between them, and returns it. A password may contain commas too, so a
+  // comma ends the URL only if a known scheme and "://" follow it.
   static std::string_view take_first(std::string_view& list) noexcept {
     const auto begins_url = [](std::string_view text) {
       const auto end = text.find("://");

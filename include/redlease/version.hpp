@@ -1,5 +1,5 @@
 #pragma once
-// The one place where the version stands: CMake reads it from here.
+// The library's version. It is defined only here, and CMake reads it from this file.
 #define REDLEASE_VERSION_MAJOR 0
 #define REDLEASE_VERSION_MINOR 1
 #define REDLEASE_VERSION_PATCH 0

@@ -1,4 +1,5 @@
 #pragma once
+// FaultProxy, with which a test puts network faults between a Client and its server.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -14,8 +15,8 @@ namespace redlease::inline v0 {
 struct DirectionFaults {
   bool withhold{};        ///< nothing is passed on until this is lifted, not even the end of the connection
   Millis delay{0};        ///< bytes, and the end of the connection, are passed on this much later; at most a day
-  std::size_t dribble{};  ///< this many bytes at a time (0: all) …
-  Millis every{1};        ///< … with this pause in between
+  std::size_t dribble{};  ///< if not 0, only this many bytes are passed on at a time
+  Millis every{1};        ///< the pause between two portions of `dribble` bytes
   std::optional<std::uint64_t> cut_after{};  ///< of all bytes since the connection began, this many are delivered
 };
 
@@ -24,8 +25,8 @@ struct DirectionFaults {
 /// A connection is cut when every `cut_after` that is set has been reached: exactly these bytes are delivered, then it
 /// is closed towards both sides. The server reads all that was delivered, and acts on it, before it sees the end.
 struct Faults {
-  DirectionFaults up{};    ///< requests, from the client to the server
-  DirectionFaults down{};  ///< replies
+  DirectionFaults up{};    ///< the faults of requests, from the client to the server
+  DirectionFaults down{};  ///< the faults of replies, from the server to the client
   bool reset{};            ///< if it is cut, the client gets a reset (RST) instead of an orderly end; TCP only
   /// Names of commands, as the client writes them, at which the connection is cut. The server sees neither them nor
   /// what arrived together with them.
@@ -55,28 +56,34 @@ class FaultProxy {
   /// and database stay. With rediss://, set `ClientOptions::tls.server_name` if the certificate does not name
   /// 127.0.0.1.
   const std::string& url() const noexcept;
-  std::uint16_t port() const noexcept;  ///< 0 for unix://
+  std::uint16_t port() const noexcept;  ///< the port on which the proxy listens; 0 for a Unix socket
 
-  // On all connections, open ones and new ones, until heal().
-  void delay(Millis each_way);                                ///< a slow network
-  void dribble(std::size_t bytes, Millis every = Millis{1});  ///< a few bytes at a time, both ways
-  void stall(bool = true);  ///< nothing passes either way: a network that is gone. stall(false) delivers what was kept
+  // The next three faults apply to all connections, open ones and new ones, until heal().
+  /// Delays requests and replies by this time each, like a slow network.
+  void delay(Millis each_way);
+  /// Passes on only `bytes` bytes at a time in both directions, with a pause of `every` in between.
+  void dribble(std::size_t bytes, Millis every = Millis{1});
+  /// Lets nothing pass in either direction, like a network that is down. stall(false) delivers what was held back.
+  void stall(bool = true);
 
   /// Nobody listens at the proxy's address, until refuse(false). Open connections stay.
   void refuse(bool = true);
 
-  // On the connections that are open now. New ones work.
-  void cut_all();                       ///< closes them
+  // The next three faults apply only to the connections that are open now. New ones work.
+  void cut_all();                       ///< closes all open connections
   void withhold_requests(bool = true);  ///< the server receives nothing more
   void withhold_replies(bool = true);   ///< the server acts on requests, and the client never learns of it
 
   /// Ends all faults but refuse(), on open connections and new ones. Delivers what was withheld.
   void heal();
 
-  // Exact faults. They replace those that a connection has.
-  void on_new(const Faults&);   ///< every connection from now on
-  void on_next(const Faults&);  ///< the next connection only. Several calls are for several connections, in this order
-  void on_newest(const Faults&);  ///< the connection that was opened last. Throws std::logic_error if there was none
+  // The next three calls set faults in full detail, and replace those that a connection has.
+  /// Gives these faults to every connection that is opened from now on.
+  void on_new(const Faults&);
+  /// Gives these faults to the next connection only. Several calls are for several connections, in that order.
+  void on_next(const Faults&);
+  /// Gives these faults to the connection that was opened last. Throws std::logic_error if there was none.
+  void on_newest(const Faults&);
 
   /// Cuts the connection that was opened last after this many more bytes. Throws std::logic_error if there was none.
   void cut_after(std::uint64_t more_up, std::uint64_t more_down, bool reset = false);
@@ -93,9 +100,12 @@ class FaultProxy {
     bool open;                    ///< not cut, and neither side has closed it
     bool server_done;             ///< the server has closed its side: it has acted on all that was delivered
   };
-  std::size_t connections() const;            ///< how many there have been
-  Stats stats(std::size_t connection) const;  ///< numbered from 0. Throws std::out_of_range if there was none
-  Stats newest() const;                       ///< of the last. Throws std::logic_error if there was none
+  /// How many connections the proxy has accepted so far.
+  std::size_t connections() const;
+  /// What a connection has carried. They are numbered from 0. Throws std::out_of_range if there was no such connection.
+  Stats stats(std::size_t connection) const;
+  /// What the connection that was opened last has carried. Throws std::logic_error if there was none.
+  Stats newest() const;
 
   /// Waits until the server has finished with every connection that is no longer open. Then its data shows what it did
   /// with the last bytes before a cut. Returns false if that takes longer than `limit`.

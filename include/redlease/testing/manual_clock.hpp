@@ -1,4 +1,5 @@
 #pragma once
+// ManualClock, with which a test lets leases expire and renew without waiting.
 #include <atomic>
 #include <chrono>
 #include <memory>

@@ -1,4 +1,5 @@
 #pragma once
+// RedisServer, with which a test starts, pauses and kills a real server of its own.
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -14,10 +15,11 @@ namespace redlease::inline v0 {
 struct RedisServerOptions {
   /// Lines for the end of redis.conf, where they override others: `requirepass secret`.
   std::vector<std::string> config{};
-  /// A name on PATH, or a path. Empty: what the environment variable REDLEASE_TEST_SERVER says, else `redis-server`,
-  /// else `valkey-server`. Several words are the command line of a wrapper, which must end by exec.
+  /// The server's program, as a name on PATH or a path. By default it is what the environment variable
+  /// REDLEASE_TEST_SERVER says, else `redis-server`, else `valkey-server`. Several words are the command line of a
+  /// wrapper, which must end by exec.
   std::string program{};
-  /// For the command line, after the configuration file: `--sentinel`.
+  /// Arguments for the server's command line, after the configuration file, such as `--sentinel`.
   std::vector<std::string> arguments{};
 };
 
@@ -38,12 +40,12 @@ struct RedisServerOptions {
 /// it. Your process gets SIGCHLD when it ends; do not collect it with wait().
 class RedisServer {
  public:
-  explicit RedisServer(const RedisServerOptions& = {});  ///< starts it, and waits until it replies
-  /// The same with only these lines of redis.conf: `RedisServer server{{"requirepass secret"}}`.
-  template <std::size_t count>  // not a vector: g++ 12 would convert {.config = …} to one too
+  explicit RedisServer(const RedisServerOptions& = {});  ///< starts the server, and waits until it replies
+  /// Starts the server with these lines added to redis.conf: `RedisServer server{{"requirepass secret"}}`.
+  template <std::size_t count>  // takes an array, since g++ 12 would also convert {.config = …} to a vector
   explicit RedisServer(const std::string (&config)[count])
       : RedisServer(RedisServerOptions{.config = {config, config + count}}) {}
-  /// The same with the lines in a vector.
+  /// Starts the server with the lines of this vector added to redis.conf.
   template <std::same_as<std::vector<std::string>> Lines>
   explicit RedisServer(const Lines& config) : RedisServer(RedisServerOptions{.config = config}) {}
   ~RedisServer();
@@ -51,22 +53,25 @@ class RedisServer {
   RedisServer& operator=(const RedisServer&) = delete;
 
   std::string url() const;                  ///< redis://127.0.0.1:port. It stays the same when the server is restarted
-  std::string unix_url() const;             ///< unix:///… of the same server
-  std::uint16_t port() const noexcept;      ///< from 20000 to 32000
-  std::string socket_path() const;          ///< of the unix socket
+  std::string unix_url() const;             ///< the URL of the server's Unix socket
+  std::uint16_t port() const noexcept;      ///< the server's TCP port, from 20000 to 32000
+  std::string socket_path() const;          ///< the path of the server's Unix socket
   const std::string& dir() const noexcept;  ///< its folder, also for a test's own files: removed at the end
-  int pid() const noexcept;                 ///< -1 while it is down, also if it has ended by itself
-  std::string log() const;                  ///< all that it has written until now
+  int pid() const noexcept;                 ///< the server's process ID, or -1 while it is down for any reason
+  std::string log() const;                  ///< all that the server has logged until now
 
   /// Stops the process as it is (SIGSTOP): a server that hangs. Connections are still accepted, by the kernel. Throws
   /// std::logic_error if the server is down.
   void pause();
-  /// After pause(): it goes on (SIGCONT) and answers what has come meanwhile. Nothing happens if it is down.
+  /// Lets a paused server go on (SIGCONT), so that it answers the requests that came meanwhile. Nothing happens if it
+  /// is down.
   void resume();
-  void kill();       ///< SIGKILL: a crash. What it has not saved is lost. Nothing happens if it is down
-  void shut_down();  ///< SIGTERM: it saves its data first. Nothing happens if it is down
+  /// Crashes the server with SIGKILL, so that it loses what it has not saved. Nothing happens if it is down.
+  void kill();
+  /// Ends the server with SIGTERM. It saves its data first. Nothing happens if it is down.
+  void shut_down();
 
-  /// When a restarted server is up.
+  /// What restart_with_data() waits for before it returns.
   enum class Await : bool {
     answer,  ///< it replies, even if only with LOADING
     loaded,  ///< it has loaded its data
