@@ -1,4 +1,4 @@
-// What kind of server the URL leads to.
+// The checks topology.*, which find out what kind of server the URL leads to, and whether it is ready for clients.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -38,8 +38,9 @@ Verdict product(Probe& probe) {
     return fail(
         "Garnet " + *version + ", whose scripts are not atomic by default",
         "other commands may run inside a script: a release can remove the next holder's lease, and fences can repeat",
-        "start it with --lua-transaction-mode, which doctor does not check, then --accept topology.product; better, " +
-            std::string(one_master));
+        std::string(one_master) +
+            ". If you must use Garnet, start it with --lua-transaction-mode; doctor does not check that option, and "
+            "will still report this failure");
   }
   constexpr std::array<std::string_view, 4> others{"dragonfly_version", "kvrocks_version", "rlec_version",
                                                    "keydb_version"};
@@ -62,13 +63,13 @@ Verdict product(Probe& probe) {
   return ok("Redis " + *version);
 }
 
-// Like the URL that was given, for another server.
+// Returns a URL for another server, with the same use of TLS and the same database as the user's URL.
 std::string url_at(const Probe& probe, const std::string& host, const std::string& port) {
   const bool tls = probe.endpoint().kind == ServerConfig::Kind::tls;
   return fmt::format("{}://{}/{}", tls ? "rediss" : "redis", host_and_port(host, port), probe.endpoint().db);
 }
 
-// A URL for each primary that this sentinel watches, with all sentinels that it knows.
+// Returns a URL for each primary that this sentinel monitors. Each URL lists all known sentinels of that primary.
 std::vector<std::string> watched(Probe& probe) {
   const ServerConfig& here = probe.endpoint();
   const std::string first = here.kind == ServerConfig::Kind::unix_socket
@@ -103,7 +104,7 @@ Verdict sentinel(Probe& probe) {
 
 Verdict mode(Probe& probe) {
   auto kind = probe.info("redis_mode");
-  if (!kind) kind = probe.info("server_mode");  // its name in Valkey 8.1
+  if (!kind) kind = probe.info("server_mode");  // Valkey 8.1 has this name for the field
   if (kind == "sentinel") {
     probe.wrong_server = "topology.mode";
     return sentinel(probe);
@@ -125,7 +126,8 @@ Verdict role(Probe& probe) {
   if (!role) {
     const auto reply = probe.ask_for(Reply::Kind::array, {"ROLE"});
     if (!reply || reply->elements == 0) {
-      probe.info("role");  // whose error is the one to report: INFO reports more
+      // Both have failed. Make last_error() name the problem with INFO, since more checks depend on that command.
+      probe.info("role");
       return probe.unknown();
     }
     role = reply->items[0].text;
