@@ -1,4 +1,4 @@
-// The server's clock against this host's.
+// The checks clock.*, which compare the time and the rate of the server's clock with those of this host's clock.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,11 +16,12 @@ namespace {
 using namespace std::chrono_literals;
 using std::chrono::microseconds;
 
-constexpr double drift = 0.01;  // ClientOptions::drift
+constexpr double drift = 0.01;  // the default of ClientOptions::drift
 constexpr std::string_view managed_rate =
     "check this host's clock. If that is right, raise ClientOptions::drift and report the difference to your provider";
 
-// Over which the rate is measured: long enough to tell a quarter of the drift, if that can be had.
+// Returns for how long to measure the clock's rate. The measurement may be off by one round trip, so 400 round trips
+// keep the error to a quarter of the allowed drift. Doctor never waits more than 5 s for that.
 LeaseClock::duration window(LeaseClock::duration round_trip) {
   return std::clamp<LeaseClock::duration>(round_trip * 400, 1s, 5s);
 }
@@ -32,7 +33,7 @@ Verdict offset(Probe& probe) {
   if (!sample) return probe.unknown();
   const double off = static_cast<double>(sample->server - sample->here), error = micros(sample->round_trip()) / 2;
   const auto size = [](double us) {
-    const double unit = std::abs(us) < 60e6 ? 1e3 : 1e6;  // in full seconds where milliseconds say nothing
+    const double unit = std::abs(us) < 60e6 ? 1e3 : 1e6;  // from a minute on, round to whole seconds
     return show(Millis(std::llround(std::abs(us) / unit) * std::llround(unit / 1e3)));
   };
   if (std::abs(off) - error < 1e6) {
@@ -47,10 +48,14 @@ Verdict offset(Probe& probe) {
                    "run chrony or ntpd on this host, and report an offset that remains to your provider"));
 }
 
-// Behind everything else, so that much time has passed since the first sample.
+// Compares how far the two clocks have advanced since the Probe connected. This is the last check of a server, so that
+// the time which the other checks took counts towards the measurement.
 Verdict rate(Probe& probe) {
   const auto& first = probe.first_time();
-  if (!first) return probe.time(), probe.unknown();
+  if (!first) {
+    probe.time();  // asks again, so that last_error() says why TIME fails
+    return probe.unknown();
+  }
   if (micros(first->round_trip()) / micros(window(first->round_trip())) > drift / 2) {
     return unknown(
         fmt::format("a round trip takes {}: too long to measure the rate", show(Micros(first->round_trip()))));

@@ -1,4 +1,4 @@
-// What concerns the nodes of a cluster together.
+// Finds the primaries of a cluster, and has the checks cluster.*, which judge its nodes together.
 #include "cli/doctor/cluster.hpp"
 
 #include <fmt/format.h>
@@ -24,7 +24,7 @@ constexpr std::string_view managed_repair =
     "wait for any scaling, failover or maintenance to end, and report it to your provider if this lasts";
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
-  // By node ID: two clusters may list the same address, if it was reused.
+  // Primaries are compared by node ID where there is one, because two clusters may list the same reused address.
   return std::ranges::any_of(one.slots, [&](const SlotRange& range) {
     return std::ranges::any_of(other.slots, [&](const SlotRange& known) {
       return range.primary_id.empty() ? range.primary == known.primary : range.primary_id == known.primary_id;
@@ -32,7 +32,8 @@ bool share_a_primary(const NodeView& one, const NodeView& other) {
   });
 }
 
-// A name that begins like this one and is in one of these slots. Empty: the braces in it put all such names elsewhere.
+// Returns a lease name that starts with `begin` and, with the prefix, hashes to one of the slots. Returns an empty
+// string if there is none, because a hash tag ("{...}") sends all such names to another slot.
 std::string name_in(const std::vector<SlotRange>& slots, const std::string& prefix, const std::string& begin) {
   const auto fits = [&](const std::string& name) {
     const auto slot = slot_of(prefix + name);
@@ -46,7 +47,7 @@ std::string name_in(const std::vector<SlotRange>& slots, const std::string& pref
   }
 }
 
-// The rules that let the user of this cluster ask.
+// Returns the verdict for a CLUSTER subcommand that no node answers. Its fix names the ACL rules that allow it.
 Verdict refused(const Cluster& cluster, std::string_view command) {
   Verdict verdict = unknown(fmt::format("no node answers CLUSTER {}", command));
   verdict.fix = fmt::format("`ACL SETUSER {} +cluster|info +cluster|nodes` on each node, to allow this check",
@@ -180,7 +181,7 @@ Verdict primaries(Cluster& cluster) {
                              "with --accept cluster.primaries"));
 }
 
-// The replicas that are connected to a primary, as its INFO says.
+// Counts the replicas that a primary's INFO lists as online.
 std::size_t replicas_online(const std::map<std::string, std::string>& info) {
   return static_cast<std::size_t>(std::ranges::count_if(info, [](const auto& field) {
     return field.first.starts_with("slave") && field.second.find("state=online") != std::string::npos;
@@ -200,16 +201,21 @@ Verdict replicas(Cluster& cluster) {
     for (const KnownNode& node : view.nodes) {
       if (node.primary != primary->id) continue;
       ++all;
-      if (!node.able) unfit.push_back(node.address);
+      if (!node.can_take_over) unfit.push_back(node.address);
     }
     Probe* const probe = cluster.members[i].probe.get();
     const std::size_t online = probe != nullptr && probe->info("role") ? replicas_online(probe->info()) : all;
     const std::size_t able = std::min(all - unfit.size(), online);
     if (able == all && all > 0) continue;
-    const std::string what = all == 0 ? view.at.display
-                                      : fmt::format("{} ({} of {} connected{})", view.at.display, able, all,
-                                                    unfit.empty() ? "" : "; not " + listed(unfit));
-    (able == 0 ? without : fewer).push_back(what);
+    std::string what = view.at.display;
+    if (all > 0) {
+      what += fmt::format(" ({} of {} connected{})", able, all, unfit.empty() ? "" : "; not " + listed(unfit));
+    }
+    if (able == 0) {
+      without.push_back(what);
+    } else {
+      fewer.push_back(what);
+    }
   }
   if (!reported) return refused(cluster, "NODES");
   if (!without.empty()) {
@@ -231,13 +237,13 @@ Verdict hosts(Cluster& cluster) {
   std::vector<ServerConfig> all;
   for (const NodeView& node : cluster.primaries) all.push_back(node.at);
   const auto [host, colocated] = largest_host_group(all);
-  const std::string cure =
+  const std::string fix =
       cluster.advise("run each primary on its own host, and each replica on a different host from its primary",
                      "one address may lead to several hosts: check that the nodes are in several zones, and then run "
                      "doctor with --accept cluster.hosts");
   if (all.size() > 1 && 2 * colocated.size() >= all.size()) {
     return warn(fmt::format("{} of {} primaries are on {}", colocated.size(), all.size(), host),
-                "if that host fails, no majority of the primaries is left, and no failover is possible", cure);
+                "if that host fails, no majority of the primaries is left, and no failover is possible", fix);
   }
   Names together;
   bool reported = false;
@@ -245,19 +251,21 @@ Verdict hosts(Cluster& cluster) {
     const KnownNode* const primary = node.itself();
     if (primary == nullptr) continue;
     reported = true;
-    const auto its = [&](const KnownNode& other) { return other.primary == primary->id; };
-    const auto here = [&](const KnownNode& other) { return !its(other) || other.host == primary->host; };
-    if (std::ranges::any_of(node.nodes, its) && std::ranges::all_of(node.nodes, here)) {
+    const auto is_its_replica = [&](const KnownNode& other) { return other.primary == primary->id; };
+    const auto is_remote_replica = [&](const KnownNode& other) {
+      return is_its_replica(other) && other.host != primary->host;
+    };
+    if (std::ranges::any_of(node.nodes, is_its_replica) && std::ranges::none_of(node.nodes, is_remote_replica)) {
       together.push_back(node.at.display);
     }
   }
   if (!reported) return refused(cluster, "NODES");
   if (together.empty()) return ok("no host has a majority of the primaries, or a primary and all its replicas");
   return warn("on one host with all their replicas: " + listed(together),
-              "if that host fails, no replica can take over from them", cure);
+              "if that host fails, no replica can take over from them", fix);
 }
 
-// The setting at each primary that reports it.
+// Reads a setting at every primary. Returns each value that was found, with the primaries that have it.
 std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) {
   std::map<std::string, Names> values;
   for (const Member& member : cluster.members) {
@@ -267,18 +275,18 @@ std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) 
   return values;
 }
 
-// Null if no primary was examined.
-Probe* first_exam(Cluster& cluster) {
+// Returns the Probe of the first primary that was examined, or null if none was.
+Probe* first_probe(Cluster& cluster) {
   const auto found =
       std::ranges::find_if(cluster.members, [](const Member& member) { return member.probe != nullptr; });
   return found == cluster.members.end() ? nullptr : found->probe.get();
 }
 
 Verdict no_setting(Cluster& cluster) {
-  const Probe* const probe = first_exam(cluster);
+  const Probe* const probe = first_probe(cluster);
   if (probe == nullptr) return unknown("no primary can be reached");
   Verdict verdict = probe->unknown();
-  verdict.rule.clear();  // the fix names it
+  verdict.rule.clear();  // so that the report prints this verdict's own fix, which names the ACL rule
   return verdict;
 }
 
@@ -290,7 +298,7 @@ Verdict coverage(Cluster& cluster) {
   return warn("cluster-require-full-coverage is yes at " + listed(values["yes"]),
               "when one primary fails, all nodes refuse all requests until its replica has taken over: short leases "
               "expire in the whole cluster",
-              "on every node, " + first_exam(cluster)->advise_settings({"cluster-require-full-coverage no"}));
+              "on every node, " + first_probe(cluster)->advise_settings({"cluster-require-full-coverage no"}));
 }
 
 Verdict failover(Cluster& cluster) {
@@ -301,7 +309,8 @@ Verdict failover(Cluster& cluster) {
   if (longest == 0ms) return no_setting(cluster);
   // Nodes suspect a primary after the timeout, and need up to half of it again to tell each other.
   const Millis ttl = cluster.options.ttl, lasts = longest * 3 / 2 + election_time;
-  // Guards renew after a third of the ttl, and up to a tenth of that later. The drift margin takes 1 %.
+  // Only about 62 % of the ttl may be left when the primary fails: guards renew after a third of the ttl, and up to a
+  // tenth of that later, and the margin for clock drift takes 1 %.
   const Millis needed = lasts * 100 / 62 + 1ms;
   const std::string found =
       fmt::format("can take {} (cluster-node-timeout {}); the ttl is {}", show(lasts), show(longest), show(ttl));
@@ -327,7 +336,7 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
       deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
   cluster.seeds = ask_nodes(at, cancellation);
   for (const NodeView& seed : cluster.seeds) {
-    // One that has been cut off or reset knows fewer primaries.
+    // Trust the node that knows the most primaries, since a node that has been cut off or reset knows fewer.
     if (!seed.error && (cluster.map == nullptr || seed.primaries().size() > cluster.map->primaries().size())) {
       cluster.map = &seed;
     }

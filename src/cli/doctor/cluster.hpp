@@ -1,4 +1,6 @@
 #pragma once
+// What doctor knows about a Redis Cluster. On the main thread, doctor.cpp calls explore() to find the primaries, has
+// each of them examined, and then runs cluster_checks() on the cluster as a whole.
 #include <span>
 #include <stop_token>
 #include <vector>
@@ -9,15 +11,15 @@
 
 namespace redlease::cli::doctor {
 
-/// The primaries of a cluster are the members.
+/// A Group whose members are the primaries of a cluster.
 struct Cluster : Group {
-  std::vector<NodeView> seeds{};      ///< what each node of the URL says
-  const NodeView* map{nullptr};       ///< the one of them by which the primaries are known
-  std::vector<NodeView> primaries{};  ///< what each member says
+  std::vector<NodeView> seeds{};      ///< what each node in the URL says about the cluster
+  const NodeView* map{nullptr};       ///< the seed whose slot map is used to find the primaries
+  std::vector<NodeView> primaries{};  ///< what each primary says about the cluster, in the order of `members`
 };
 
-/// Asks the nodes of the URL for the primaries, and examines none yet. Throws the Failure of the first if none of them
-/// tells.
+/// Asks the nodes in the URL for the primaries, and adds a member for each primary without examining it yet. If no node
+/// reports its slot map, this throws a Failure with the first node's error.
 void explore(Cluster&, const std::stop_token&);
 
 std::span<const CheckOf<Cluster>> cluster_checks();

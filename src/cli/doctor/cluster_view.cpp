@@ -1,4 +1,3 @@
-// What the nodes of a cluster say about it.
 #include "cli/doctor/cluster_view.hpp"
 
 #include <fmt/format.h>
@@ -14,7 +13,7 @@
 namespace redlease::cli::doctor {
 namespace {
 
-Error refusal(const std::string& node, const Reply& reply) {
+Error slots_error(const std::string& node, const Reply& reply) {
   if (!reply.is_error()) return {Errc::bad_reply, node + " did not answer CLUSTER SLOTS with slots"};
   const std::string result = fmt::format("{} answered CLUSTER SLOTS with {}", node, reply.text);
   if (reply.first_word() == "NOPERM") {
@@ -30,10 +29,16 @@ NodeView ask(const ServerConfig& at, const Cancellation& cancellation) {
     for (const auto* what : {"INFO", "NODES", "SLOTS"}) out.command({"CLUSTER", what});
   };
   const auto replies = BlockingConnection(at, BlockingConnection::ReplySize::large).call(encode, cancellation);
-  if (!replies.has_value()) return view.error = replies.error(), view;
+  if (!replies.has_value()) {
+    view.error = replies.error();
+    return view;
+  }
   const Reply &info = replies.value()[0], &nodes = replies.value()[1], &slots = replies.value()[2];
   auto map = slot_map(slots);
-  if (!map) return view.error = refusal(at.display, slots), view;
+  if (!map) {
+    view.error = slots_error(at.display, slots);
+    return view;
+  }
   view.slots = std::move(map->ranges);
   for (SlotRange& range : view.slots) {
     if (range.primary.host.empty()) range.primary.host = at.host;
@@ -45,8 +50,8 @@ NodeView ask(const ServerConfig& at, const Cancellation& cancellation) {
 
 }  // namespace
 
-// "id host:port@bus,name flags primary ping pong epoch link slot slot-slot [slot->-id]". Old and new servers have fewer
-// or more parts behind the port.
+// Each line has the form "id host:port@bus,name flags primary ping pong epoch link slot slot-slot [slot->-id]". What
+// follows the port depends on the server's version, so it is ignored.
 std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
   std::vector<KnownNode> nodes;
   std::istringstream lines{std::string(cluster_nodes)};
@@ -56,10 +61,10 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
     if (!(words >> id >> address >> flags >> primary >> ping >> pong >> epoch >> link)) continue;
     address = address.substr(0, address.find('@'));
     const auto has = [all = "," + flags + ","](const char* flag) { return all.find(flag) != all.npos; };
-    const bool able = link == "connected" && !has(",fail,") && !has(",fail?,") && !has(",noaddr,") &&
-                      !has(",handshake,") && !has(",nofailover,");
+    const bool can_take_over = link == "connected" && !has(",fail,") && !has(",fail?,") && !has(",noaddr,") &&
+                               !has(",handshake,") && !has(",nofailover,");
     KnownNode& node = nodes.emplace_back(
-        KnownNode{id, primary, address.substr(0, address.rfind(':')), address, has(",myself,"), able, {}});
+        KnownNode{id, primary, address.substr(0, address.rfind(':')), address, has(",myself,"), can_take_over, {}});
     for (std::string slots; words >> slots;) {
       if (slots.starts_with('[')) node.open_slots.push_back(slots.substr(1, slots.find(']') - 1));
     }

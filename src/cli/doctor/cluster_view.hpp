@@ -1,4 +1,6 @@
 #pragma once
+// Asks the nodes of a cluster what they know about it, with CLUSTER INFO, NODES and SLOTS. Nodes can disagree, so the
+// checks in cluster.cpp get a separate view from each node. They use the views on the main thread.
 #include <map>
 #include <optional>
 #include <string>
@@ -14,32 +16,35 @@
 namespace redlease::cli::doctor {
 using namespace detail;
 
-/// A line of CLUSTER NODES.
+/// A node as one line of the reply to CLUSTER NODES describes it.
 struct KnownNode {
-  std::string id, primary;  ///< `primary`: the id of a replica's primary, else "-"
+  std::string id;
+  std::string primary;  ///< the ID of this replica's primary, or "-" if the node is no replica
   std::string host, address;
-  bool myself, able;                    ///< `able`: connected, not failed, and a replica of it may take over
-  std::vector<std::string> open_slots;  ///< only of the node itself: "93->-<id>", "77-<-<id>"
+  bool myself;         ///< whether this is the node that was asked
+  bool can_take_over;  ///< whether the node is connected, has not failed, and may be promoted in a failover
+  /// The slots that are migrating from the node ("93->-<id>") or to it ("77-<-<id>"). A node lists only its own.
+  std::vector<std::string> open_slots;
 };
 std::vector<KnownNode> known_nodes(std::string_view cluster_nodes);
 
 /// What one node says about its cluster.
 struct NodeView {
   ServerConfig at;
-  std::optional<Error> error{};  ///< why it does not report the slots; the rest is empty then
+  std::optional<Error> error{};  ///< why the node did not report the slots; the fields below are empty then
   std::vector<SlotRange> slots{};
-  std::vector<KnownNode> nodes{};             ///< empty: refused
-  std::map<std::string, std::string> info{};  ///< CLUSTER INFO; empty: refused
+  std::vector<KnownNode> nodes{};             ///< the reply to CLUSTER NODES, or empty if the node refused it
+  std::map<std::string, std::string> info{};  ///< the reply to CLUSTER INFO, or empty if the node refused it
 
-  /// The endpoints of the primaries that have one, each once, as this node tells them to clients.
+  /// Returns each primary once, with the address that this node gives clients. Those without an address are left out.
   std::vector<ServerConfig> primaries() const;
-  /// The slots of one of them.
+  /// Returns the slots that this primary serves.
   std::vector<SlotRange> slots_of(const ServerConfig& primary) const;
-  /// The node itself; null: not told.
+  /// Returns the node's own entry in `nodes`, or null if there is none.
   const KnownNode* itself() const;
 };
 
-/// Asks all of them at the same time.
+/// Asks all nodes at the same time, each on its own thread. Returns their views in the order of the nodes.
 std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>&, const Cancellation&);
 
 }  // namespace redlease::cli::doctor

@@ -1,4 +1,5 @@
-// doctor: audits a deployment for lease use. It changes nothing; what it writes is a scratch key that it removes.
+// The command `doctor`, which checks whether a deployment is safe for leases. This file reads its options, chooses the
+// checks and runs them. Doctor changes no settings. It writes only the keys of a test lease, and removes them again.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -33,47 +34,59 @@ std::vector<Check> joined(std::initializer_list<std::span<const Check>> groups) 
   return all;
 }
 
-std::vector<Check> checks_of_server(bool several, bool sentinels, bool cluster) {
+// Says which of the checks that apply only to some deployments are wanted.
+struct OptionalChecks {
+  bool nodes;
+  bool sentinels;
+  bool cluster;
+};
+
+std::vector<Check> checks_of_server(OptionalChecks with) {
   constexpr std::span<const Check> none;
   return joined({topology_checks(), memory_checks(), durability_checks(), replica_checks(),
-                 sentinels ? sentinel_checks() : none, several ? node_checks() : none, permission_checks(),
-                 cluster ? cluster_permission_checks() : none, lease_checks(), key_checks(), clock_checks()});
+                 with.sentinels ? sentinel_checks() : none, with.nodes ? node_checks() : none, permission_checks(),
+                 with.cluster ? cluster_permission_checks() : none, lease_checks(), key_checks(), clock_checks()});
 }
 
-// "memory.policy", or "memory" for all of them.
-bool is_meant(std::string_view id, std::string_view accepted) {
+// Whether a value of --accept names this check, either by its id ("memory.policy") or by its group ("memory").
+bool names_check(std::string_view id, std::string_view accepted) {
   return id == accepted || (id.starts_with(accepted) && id.substr(accepted.size()).starts_with('.'));
 }
 
-void insist_on_checks(const std::vector<std::string>& accepted) {
+// Throws a usage error if a value of --accept names no check.
+void validate_accepted(const std::vector<std::string>& accepted) {
   std::vector<std::string_view> ids;
-  for (const Check& check : joined({checks_of_server(false, true, true), host_checks()})) ids.push_back(check.id);
+  // The check for --node has the same id as one of the quorum's checks, and must not be listed twice.
+  const std::vector<Check> of_server = checks_of_server({.nodes = false, .sentinels = true, .cluster = true});
+  for (const Check& check : joined({of_server, host_checks()})) ids.push_back(check.id);
   for (const auto& check : quorum_checks()) ids.push_back(check.id);
   for (const auto& check : cluster_checks()) ids.push_back(check.id);
   for (const std::string& name : accepted) {
-    if (std::ranges::any_of(ids, [&](std::string_view id) { return is_meant(id, name); })) continue;
+    if (std::ranges::any_of(ids, [&](std::string_view id) { return names_check(id, name); })) continue;
     throw Failure(
         Exit::usage, "usage",
         fmt::format("--accept: '{}' is not a check. The checks are {}", without_secret(name), fmt::join(ids, ", ")));
   }
 }
 
-Finding finding_of(std::string_view id, std::string_view stake, Verdict verdict, const DoctorOptions& options) {
-  if (verdict.status == Status::unknown && verdict.risk.empty()) verdict.risk = stake;
-  const auto accepts = [&](const std::string& name) { return is_meant(id, name); };
+Finding finding_of(std::string_view id, std::string_view risk_if_unknown, Verdict verdict,
+                   const DoctorOptions& options) {
+  if (verdict.status == Status::unknown && verdict.risk.empty()) verdict.risk = risk_if_unknown;
+  const auto accepts = [&](const std::string& name) { return names_check(id, name); };
   const bool accepted = verdict.status != Status::fail && std::ranges::any_of(options.accepted, accepts);
-  return {id, std::move(verdict), !stake.empty(), accepted};
+  return {id, std::move(verdict), !risk_if_unknown.empty(), accepted};
 }
 
-// Checks of one server that mean nothing at a quorum. It has no queue, and other servers and the quarantine make up for
-// one that forgets: see quorum.persistence.
+// These checks are skipped for the servers of a quorum. A quorum has no queue. It also tolerates a server that loses
+// its leases in a restart, by ignoring that server for a while (the quarantine), which quorum.persistence checks.
 constexpr std::array<std::string_view, 4> not_at_quorums{"acl.queue", "durability.persistence", "durability.restart",
                                                          "lease.handover"};
 
 Report examined(Probe& probe, const StopOnSignal& signals, StatusLine* progress) {
   const DoctorOptions& options = probe.options();
-  std::vector<Check> of_server =
-      checks_of_server(!options.nodes.empty(), !probe.endpoint().sentinels.empty(), options.cluster != nullptr);
+  std::vector<Check> of_server = checks_of_server({.nodes = !options.nodes.empty(),
+                                                   .sentinels = !probe.endpoint().sentinels.empty(),
+                                                   .cluster = options.cluster != nullptr});
   if (options.in_quorum) {
     std::erase_if(of_server, [](const Check& check) {
       return std::ranges::find(not_at_quorums, check.id) != not_at_quorums.end();
@@ -82,36 +95,36 @@ Report examined(Probe& probe, const StopOnSignal& signals, StatusLine* progress)
   const std::span<const Check> of_host = options.server_only ? std::span<const Check>() : host_checks();
   const std::size_t all = of_server.size() + of_host.size();
   Report report;
-  const auto look = [&](const Check& check, bool in_time) {
+  const auto run_check = [&](const Check& check, bool in_time) {
     if (signals.signal() != 0) return;
     if (progress != nullptr) {
       progress->draw(fmt::format("checking {} ({} of {})", check.id, report.findings.size() + 1, all));
     }
-    Verdict verdict = in_time ? check.look(probe)
+    Verdict verdict = in_time ? check.run(probe)
                               : unknown(fmt::format("not checked: the --limit of {} was reached", show(options.limit)));
-    report.findings.push_back(finding_of(check.id, check.stake, std::move(verdict), options));
+    report.findings.push_back(finding_of(check.id, check.risk_if_unknown, std::move(verdict), options));
   };
   for (const Check& check : of_server) {
-    if (probe.wrong_server.empty()) look(check, probe.left() > Millis(0));
+    if (probe.wrong_server.empty()) run_check(check, /*in_time=*/probe.left() > Millis(0));
   }
-  for (const Check& check : of_host) look(check, true);
+  for (const Check& check : of_host) run_check(check, /*in_time=*/true);
   return report;
 }
 
-// Examines the servers at the same time, each by itself.
+// Runs the single-server checks on all members of the group at the same time, with a thread for each.
 void examine_members(Group& group, const StopOnSignal& signals) {
-  std::vector<std::future<void>> exams;
+  std::vector<std::future<void>> results;
   for (Member& member : group.members) {
-    exams.push_back(std::async(std::launch::async, [&] {
-      if (member.options.cluster != nullptr && member.options.scratch_key.empty())
-        return;  // no lease of ours can be there
+    results.push_back(std::async(std::launch::async, [&] {
+      // A cluster's primary has no scratch key if no lease with the user's prefix can be in its slots.
+      if (member.options.cluster != nullptr && member.options.scratch_key.empty()) return;
       member.probe = std::make_unique<Probe>(*member.context, member.options, signals.token());
       member.report = examined(*member.probe, signals, nullptr);
     }));
   }
-  for (std::size_t i = 0; i < exams.size(); ++i) {
+  for (std::size_t i = 0; i < results.size(); ++i) {
     try {
-      exams[i].get();
+      results[i].get();
     } catch (const Failure& failure) {
       if (failure.exit == number(Exit::usage)) throw;
       group.members[i].failure = failure;
@@ -119,25 +132,26 @@ void examine_members(Group& group, const StopOnSignal& signals) {
   }
 }
 
-// Looks at the servers together, and at this host.
+// Runs the checks that judge the servers of a group together, and then the checks of this host.
 template <class Servers>
 void examine_together(Servers& group, std::span<const CheckOf<Servers>> checks) {
   std::vector<Finding>& findings = group.report.findings;
   for (const CheckOf<Servers>& check : checks) {
-    findings.push_back(finding_of(check.id, check.stake, check.look(group), group.options));
+    findings.push_back(finding_of(check.id, check.risk_if_unknown, check.run(group), group.options));
   }
   const auto reached =
       std::ranges::find_if(group.members, [](const Member& member) { return member.probe != nullptr; });
   if (group.options.server_only || reached == group.members.end()) return;
   for (const Check& check : host_checks()) {
-    findings.push_back(finding_of(check.id, check.stake, check.look(*reached->probe), group.options));
+    findings.push_back(finding_of(check.id, check.risk_if_unknown, check.run(*reached->probe), group.options));
   }
 }
 
-// Throws the Failure of the first server if none can be reached.
+// Runs all checks for a quorum. If no server can be reached, this throws the Failure of the first one.
 void examine(Quorum& quorum, const StopOnSignal& signals) {
   DoctorOptions each = quorum.options;
-  each.in_quorum = each.server_only = true;
+  each.in_quorum = true;
+  each.server_only = true;
   for (auto& server : quorum.context.members()) quorum.members.push_back({std::move(server), each});
   quorum.title = fmt::format("a quorum of {} servers", quorum.members.size());
   examine_members(quorum, signals);
@@ -173,7 +187,7 @@ int run(const Context& context, const DoctorOptions& options) {
   if ((context.on_quorum() || context.on_cluster()) && !options.nodes.empty()) {
     throw Failure(Exit::usage, "usage", "--node cannot be used with a quorum or cluster URL");
   }
-  insist_on_checks(options.accepted);
+  validate_accepted(options.accepted);
   const StopOnSignal signals;
   std::optional<StatusLine> progress;
   if (!context.quiet()) progress.emplace().draw("connecting to " + context.server());

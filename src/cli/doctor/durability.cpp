@@ -1,4 +1,4 @@
-// What the server forgets when it restarts, and whether it still takes writes.
+// The checks durability.*, which find out what the server loses in a restart, and whether disk errors block writes.
 #include <fmt/format.h>
 
 #include <array>
@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::string_view forgets =
     "a restart loses leases whose holders are still working, so a lease can have two holders";
-// The warning has to be accepted in the end, because INFO does not show a service's own kind of durability.
+// This advice ends with --accept because the warning never goes away: INFO does not show whether a managed service
+// keeps data durable by its own means.
 constexpr std::string_view managed_durability =
     "turn on its durability or append-only option. If it has none, run two replicas with automatic failover, and use "
     "--acks 1 (ClientOptions::acks). Let your resources check the fencing token, and then run doctor with --accept "
@@ -59,7 +60,8 @@ Verdict disk(Probe& probe) {
   const auto snapshot = probe.info("rdb_last_bgsave_status"), log = probe.info("aof_last_write_status");
   const auto bad = [](const std::optional<std::string>& status) { return status && *status != "ok"; };
   const auto aof = probe.fact("aof_enabled", "appendonly");
-  if (bad(log) && aof != "0" && aof != "no") {  // it stays bad when the append-only file is switched off
+  // An old write error stays in INFO after the append-only file has been switched off, and is harmless then.
+  if (bad(log) && aof != "0" && aof != "no") {
     return fail(
         "the last write to the append-only file failed",
         "the server refuses all writes (MISCONF): no lease is granted or renewed",

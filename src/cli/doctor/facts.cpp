@@ -1,4 +1,4 @@
-// What a server tells of itself: INFO, CONFIG GET, TIME.
+// The parts of Probe that read INFO, CONFIG GET and TIME, and that word advice to suit a managed or self-run server.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -16,7 +16,7 @@ std::map<std::string, std::string> info_fields(std::string_view text) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     if (line.ends_with('\r')) line.remove_suffix(1);
-    // Modules come in lines that begin alike: "module:name=crdt,ver=…". The name is taken for the field.
+    // Every module has a line such as "module:name=crdt,ver=…". To keep them apart, "module:name=crdt" is the field.
     const auto colon = line.starts_with("module:") ? line.find(',') : line.find(':');
     if (colon != line.npos && !line.starts_with('#')) fields.emplace(line.substr(0, colon), line.substr(colon + 1));
   }
@@ -27,7 +27,7 @@ std::optional<std::int64_t> to_integer(const std::optional<std::string>& text) {
   return text ? number_in<std::int64_t>(*text) : std::nullopt;
 }
 
-void Probe::learn_info() {
+void Probe::fetch_info() {
   if (!asked_info_) {
     asked_info_ = true;
     if (const auto reply = ask_for(Reply::Kind::text, {"INFO"})) {
@@ -40,7 +40,7 @@ void Probe::learn_info() {
 }
 
 std::optional<std::string> Probe::info(const std::string& field) {
-  learn_info();
+  fetch_info();
   if (const auto found = info_.find(field); found != info_.end()) return found->second;
   if (!no_info_) set_last_error(fmt::format("INFO does not report {}", field));
   return std::nullopt;
@@ -51,7 +51,8 @@ std::optional<std::string> Probe::fact(const std::string& field, const std::stri
   if (field == "aof_enabled" && info("loading") == "1") return config(setting);
   if (auto reported = info(field)) return reported;
   if (auto set = config(setting)) return set;
-  info(field);  // whose error is the one to report: INFO reports more
+  // Both have failed. Make last_error() name the problem with INFO, since more checks depend on that command.
+  info(field);
   return std::nullopt;
 }
 
@@ -62,7 +63,8 @@ std::optional<std::int64_t> Probe::number(const std::string& field) {
   return value;
 }
 
-// Once one may be asked for, all come in one round trip. Not before: each refusal counts in the server's ACL LOG.
+// The first call asks for one setting. Only if the server allows that, it fetches all others in one round trip. Asking
+// for all at once would record a dozen refusals in the ACL LOG of a server that denies CONFIG GET.
 std::optional<std::string> Probe::config(const std::string& name) {
   static const std::vector<std::string> settings{"active-replica",
                                                  "appendfsync",
@@ -95,7 +97,10 @@ std::optional<std::string> Probe::config(const std::string& name) {
     }
   }
   if (const auto found = config_.find(name); found != config_.end()) return found->second;
-  if (no_config_) return last_error_ = *no_config_, std::nullopt;
+  if (no_config_) {
+    last_error_ = *no_config_;
+    return std::nullopt;
+  }
   set_last_error(fmt::format("CONFIG GET does not report {}", name));
   return std::nullopt;
 }
@@ -131,8 +136,10 @@ std::optional<TimeSample> Probe::time() {
     return reply->elements == 2 ? to_integer(reply->items[i].text) : std::nullopt;
   };
   const auto seconds = part(0), micros = part(1);
-  constexpr std::int64_t far_future = 1LL << 40;  // what is beyond is no time
-  if (!seconds || !micros || *seconds < 0 || *seconds > far_future || *micros < 0 || *micros >= 1'000'000) {
+  constexpr std::int64_t far_future = 1LL << 40;  // this bound keeps the time in microseconds from overflowing
+  const bool valid_seconds = seconds && *seconds >= 0 && *seconds <= far_future;
+  const bool valid_micros = micros && *micros >= 0 && *micros < 1'000'000;
+  if (!valid_seconds || !valid_micros) {
     set_last_error("TIME returned an invalid time");
     return std::nullopt;
   }
@@ -140,10 +147,10 @@ std::optional<TimeSample> Probe::time() {
   return TimeSample{before, after, *seconds * 1'000'000 + *micros, here.count()};
 }
 
-std::optional<TimeSample> Probe::best_time(int of) {
+std::optional<TimeSample> Probe::best_time(int samples) {
   std::optional<TimeSample> best;
   const Deadline enough = deadline_in(Millis(200));
-  for (int i = 0; i < of && (i == 0 || LeaseClock::now() < enough); ++i) {
+  for (int i = 0; i < samples && (i == 0 || LeaseClock::now() < enough); ++i) {
     const auto sample = time();
     if (!sample) break;
     if (!best || sample->round_trip() < best->round_trip()) best = sample;

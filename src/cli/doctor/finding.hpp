@@ -1,4 +1,7 @@
 #pragma once
+// The types that all of doctor's checks share. A check is a function that examines one aspect of a deployment and
+// returns a Verdict. doctor.cpp runs the checks, and turns each Verdict into a Finding for the report. These are plain
+// values, which any thread may make.
 #include <cstdint>
 #include <span>
 #include <string>
@@ -11,23 +14,24 @@ namespace redlease::cli::doctor {
 class Probe;
 
 using Names = std::vector<std::string>;
-/// The names with commas between them.
+/// Joins the names with commas.
 inline std::string listed(const Names& names) {
   std::string out;
   for (const std::string& name : names) out.append(out.empty() ? "" : ", ").append(name);
   return out;
 }
 
-/// From the best to the worst.
+/// How a check turned out. The values are ordered from best to worst, and the report sorts by that order.
 enum class Status : std::uint8_t { ok, unknown, warn, fail };
 
-/// The result of one check. Commands in `fix` stand between backticks: for a shell if they begin with "redlease", else
-/// for the server.
+/// The result of one check. Commands in `fix` are enclosed in backticks. Those that begin with "redlease" are meant for
+/// a shell, and all others for the server.
 struct Verdict {
   Status status;
-  std::string found;      ///< the figure
-  std::string risk, fix;  ///< what can go wrong, in plain words, and what fixes it
-  std::string rule{};     ///< unknown: the ACL rule that would let this user ask, if that is what is missing
+  std::string found;   ///< what the check has observed or measured
+  std::string risk;    ///< what can go wrong as a result, in plain words
+  std::string fix;     ///< what the user can do about it
+  std::string rule{};  ///< the missing ACL rule, if the status is `unknown` because a command was denied
   bool operator==(const Verdict&) const = default;
 };
 
@@ -40,27 +44,27 @@ inline Verdict fail(std::string found, std::string risk, std::string fix) {
   return {Status::fail, std::move(found), std::move(risk), std::move(fix)};
 }
 
-/// One row of the table. The id is "group.what" and never changes: programs know it. `Subject` is what is looked at: an
-/// Probe of one server, or several servers together.
+/// One check. Its id has the form "group.what" and must never change, because users' scripts rely on it. `Subject` is
+/// what the check examines: the Probe of one server, a Quorum or a Cluster.
 template <class Subject>
 struct CheckOf {
   std::string_view id;
-  Verdict (*look)(Subject&);
-  /// The risk that is reported while the status is `unknown`. Empty: the check is not essential, so `unknown` does not
-  /// change the exit code.
-  std::string_view stake{};
+  Verdict (*run)(Subject&);
+  /// The risk to report if the status is `unknown`. A check that has this text is called essential: an `unknown` result
+  /// changes doctor's exit code, which it does not for other checks.
+  std::string_view risk_if_unknown{};
 };
 using Check = CheckOf<Probe>;
 
-// The groups, each in a file of its own, in the order in which they are looked at.
+// Each of these functions returns one group of checks. checks_of_server() in doctor.cpp decides their order.
 std::span<const Check> topology_checks();
 std::span<const Check> memory_checks();
 std::span<const Check> durability_checks();
 std::span<const Check> replica_checks();
-std::span<const Check> node_checks();      ///< only if there are further servers
-std::span<const Check> sentinel_checks();  ///< only if the URL names sentinels
+std::span<const Check> node_checks();      ///< run only if --node names further servers
+std::span<const Check> sentinel_checks();  ///< run only if the URL names sentinels
 std::span<const Check> permission_checks();
-std::span<const Check> cluster_permission_checks();  ///< only at the nodes of a cluster
+std::span<const Check> cluster_permission_checks();  ///< run only on the nodes of a cluster
 std::span<const Check> lease_checks();
 std::span<const Check> key_checks();
 std::span<const Check> clock_checks();
@@ -69,8 +73,8 @@ std::span<const Check> host_checks();
 struct Finding {
   std::string_view id;
   Verdict verdict;
-  bool essential;  ///< unknown, it keeps the deployment from being called clean
-  bool accepted;   ///< the user knows of it: the exit code does not count it
+  bool essential;  ///< whether an `unknown` result of this check changes the exit code
+  bool accepted;   ///< whether --accept keeps this finding out of the exit code; never true for a failure
 };
 
 }  // namespace redlease::cli::doctor

@@ -1,4 +1,6 @@
 #pragma once
+// What doctor needs to examine several servers, as those of a quorum or a cluster. doctor.cpp first examines each
+// Member on its own thread. When those threads have ended, the main thread checks the Group and prints the report.
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,23 +17,24 @@ namespace redlease::cli::doctor {
 struct Member {
   std::unique_ptr<const Context> context;
   DoctorOptions options;
-  std::unique_ptr<Probe> probe{};    ///< null: the server was not examined
-  std::optional<Failure> failure{};  ///< why it could not be reached
+  std::unique_ptr<Probe> probe{};    ///< null if the server was not examined
+  std::optional<Failure> failure{};  ///< why the server could not be reached
   Report report{};
-  bool grants{true};  ///< of a quorum: false once a check has found that it grants no leases now
+  bool grants{true};  ///< in a quorum, a check sets this to false if the server cannot grant leases now
 };
 
 /// The servers of a quorum, or the primaries of a cluster.
 struct Group {
   const Context& context;
   const DoctorOptions& options;
-  std::string title{};  ///< for people: "a quorum of 3 servers"
+  std::string title{};  ///< the report's heading, such as "a quorum of 3 servers"
   std::vector<Member> members{};
-  Report report{};  ///< what concerns the servers together
+  Report report{};  ///< the findings that are not about a single server
 
-  /// All findings, of the servers too.
+  /// Returns the findings about the group, followed by those about each server.
   Report all() const;
-  /// Like Probe::advise(): `managed` is included if any of the servers may be managed.
+  /// Returns the advice `own`, which is for people who run the servers themselves. If any server may belong to a
+  /// managed service, the advice `managed` is put before it.
   std::string advise(std::string_view own, std::string_view managed);
 };
 
@@ -40,7 +43,7 @@ std::size_t refusals(const Group&);
 
 /// Prints the findings about the group, and those of its servers that are not ok. The parts with failures come last.
 void print_report(const Group&);
-/// The document of docs/tool.md.
+/// Returns the report in the JSON format that docs/tool.md describes.
 Json to_json(const Group&);
 
 }  // namespace redlease::cli::doctor

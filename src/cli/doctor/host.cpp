@@ -1,4 +1,4 @@
-// Whether this host keeps its processes from running.
+// The checks host.*, which find out whether this host pauses its processes, by a suspend or by a CPU quota.
 #include <fmt/format.h>
 #include <time.h>
 
@@ -33,7 +33,7 @@ Verdict suspended(std::chrono::nanoseconds boottime_less_monotonic) {
 
 namespace {
 
-// In which share of the periods a group was stopped; negative: not told.
+// Returns the fraction of scheduling periods in which a cgroup was throttled, or -1 if its cpu.stat does not say.
 double share_throttled(const std::map<std::string, std::int64_t>& stat) {
   const auto periods = stat.find("nr_periods"), stopped = stat.find("nr_throttled");
   if (periods == stat.end() || stopped == stat.end()) return -1;
@@ -62,7 +62,7 @@ Verdict throttled(std::istream& groups, const std::string& mount) {
     std::ifstream in(group + "/cpu.stat");
     if (auto stat = cpu_stat(in); share_throttled(stat) > share_throttled(worst)) worst = std::move(stat);
   };
-  // A container sees its own group there, whatever name `groups` has for it.
+  // In a container, the process's cgroup is at the top of the mount, whatever path /proc/self/cgroup gives for it.
   look(mount);
   look(mount + "/cpu");
   for (std::string line; std::getline(groups, line);) {
@@ -71,7 +71,7 @@ Verdict throttled(std::istream& groups, const std::string& mount) {
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     if (controllers != ",," && controllers.find(",cpu,") == controllers.npos) continue;
     const std::string root = mount + (controllers == ",," ? "" : "/cpu");
-    // The quota of each group above stops the process too.
+    // Walk up through the parent cgroups, since their quotas throttle the process too.
     for (std::string path = line.substr(second + 1); path.starts_with('/'); path.erase(path.rfind('/'))) {
       look(root + path);
     }

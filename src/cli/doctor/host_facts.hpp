@@ -1,5 +1,6 @@
 #pragma once
-// What is judged of this host, apart from how it is read.
+// The logic of the checks host.*. These functions take their input as arguments, so that tests can supply a suspended
+// or throttled host. host.cpp calls them with the real values, on the main thread.
 #include <chrono>
 #include <cstdint>
 #include <iosfwd>
@@ -10,12 +11,15 @@
 
 namespace redlease::cli::doctor {
 
-/// A cgroup's cpu.stat.
+/// Parses a cgroup's file cpu.stat into its counters.
 std::map<std::string, std::int64_t> cpu_stat(std::istream&);
+/// Judges by these counters how often a cgroup was paused because it had used up its CPU quota.
 Verdict throttled(const std::map<std::string, std::int64_t>& cpu_stat);
-/// The worst of the process's cgroups and those above them. `groups` is its /proc/self/cgroup.
+/// Judges the most throttled of a process's cgroups and their parents. `groups` reads the process's /proc/self/cgroup,
+/// and `mount` is where the cgroup file system is mounted.
 Verdict throttled(std::istream& groups, const std::string& mount);
-/// By what CLOCK_BOOTTIME, which runs on in a suspend, is ahead of CLOCK_MONOTONIC, which does not.
+/// Warns if this host has been suspended. The argument is the time spent in suspend: CLOCK_BOOTTIME, which counts that
+/// time, minus CLOCK_MONOTONIC, which does not.
 Verdict suspended(std::chrono::nanoseconds boottime_less_monotonic);
 
 }  // namespace redlease::cli::doctor

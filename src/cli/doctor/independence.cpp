@@ -1,4 +1,3 @@
-// Whether servers that are to be independent are.
 #include "cli/doctor/independence.hpp"
 
 #include <fmt/format.h>
@@ -15,9 +14,9 @@
 namespace redlease::cli::doctor {
 
 std::optional<Identity> identity(const std::string& server, const std::map<std::string, std::string>& info) {
-  const auto run_id = info.find("run_id"), history = info.find("master_replid"), role = info.find("role");
-  if (run_id == info.end() || history == info.end() || role == info.end()) return std::nullopt;
-  return Identity{server, run_id->second, history->second, role->second != "master"};
+  const auto run_id = info.find("run_id"), replication_id = info.find("master_replid"), role = info.find("role");
+  if (run_id == info.end() || replication_id == info.end() || role == info.end()) return std::nullopt;
+  return Identity{server, run_id->second, replication_id->second, role->second != "master"};
 }
 
 Verdict independent(const std::vector<Identity>& nodes, const std::string& error) {
@@ -32,7 +31,7 @@ Verdict independent(const std::vector<Identity>& nodes, const std::string& error
         return fail(fmt::format("{} and {} are one server", nodes[k].server, nodes[i].server), std::string(one_vote),
                     "list each server once");
       }
-      if (nodes[i].history == nodes[k].history) {
+      if (nodes[i].replication_id == nodes[k].replication_id) {
         return fail(fmt::format("{} and {} replicate each other", nodes[k].server, nodes[i].server),
                     std::string(one_vote), "use primaries that do not replicate each other");
       }
@@ -58,7 +57,7 @@ std::string host_of(const ServerConfig& server) {
 
 }  // namespace
 
-Crowd largest_host_group(const std::vector<ServerConfig>& servers) {
+HostGroup largest_host_group(const std::vector<ServerConfig>& servers) {
   std::map<std::string, std::vector<std::string>> by_host;
   for (const ServerConfig& server : servers) by_host[host_of(server)].push_back(server.display);
   const auto& [host, colocated] =
@@ -80,7 +79,10 @@ std::optional<Identity> ask_identity(const Probe& probe, const std::string& url,
   const Cancellation cancellation{deadline_in(std::min(probe.left(), probe.call_timeout())), probe.stop()};
   const auto encode = [](Encoder& out) { out.command({"INFO"}); };
   const auto replies = BlockingConnection(endpoint).call(encode, cancellation);
-  if (!replies.has_value()) return error = user_message(replies.error()), std::nullopt;
+  if (!replies.has_value()) {
+    error = user_message(replies.error());
+    return std::nullopt;
+  }
   const Reply& reply = replies.value().front();
   auto found = identity(endpoint.display, reply.kind == Reply::Kind::text ? info_fields(reply.text)
                                                                           : std::map<std::string, std::string>{});

@@ -1,4 +1,6 @@
 #pragma once
+// Finds servers that would fail together, because they are really one server, replicate each other or share a host. The
+// checks for quorums, clusters, sentinels and --node use these functions, which may be called on any thread.
 #include <map>
 #include <optional>
 #include <string>
@@ -9,23 +11,25 @@
 
 namespace redlease::cli::doctor {
 
-/// What a server says of itself in INFO, by which it is told from others.
+/// The fields of a server's INFO that distinguish it from other servers.
 struct Identity {
-  std::string server, run_id, history;
+  std::string server, run_id, replication_id;
   bool replica;
 };
 
-/// Empty if INFO did not report it.
+/// Reads a server's identity from its INFO. Returns nothing if a field is missing.
 std::optional<Identity> identity(const std::string& server, const std::map<std::string, std::string>& info);
 
-/// Whether none of these servers is a replica, and each is there once. `error`: why some of them are not known.
+/// Fails if one of the servers is a replica, appears twice, or replicates another. If some servers could not be
+/// identified, `error` says why, and the verdict is then `unknown` at best.
 Verdict independent(const std::vector<Identity>&, const std::string& error);
 
-/// The host that has the most of these servers, and their names. Unix sockets and loopback addresses are "this host".
-struct Crowd {
+/// A host, and the names of the servers on it. For Unix sockets and loopback addresses, the host is "this host".
+struct HostGroup {
   std::string host;
   std::vector<std::string> servers;
 };
-Crowd largest_host_group(const std::vector<detail::ServerConfig>&);
+/// Returns the host that has the most of these servers. It blocks while it resolves their names.
+HostGroup largest_host_group(const std::vector<detail::ServerConfig>&);
 
 }  // namespace redlease::cli::doctor

@@ -1,4 +1,5 @@
-// What lies under the prefix: keys that never expire, and fences that the clock has yet to reach.
+// The checks keys.*, which scan the keys under the user's prefix. They look for leases that never expire, and for
+// fencing tokens that are ahead of the server's clock, from which new tokens are computed.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -20,11 +21,11 @@ constexpr std::size_t max_keys = 100'000;
 constexpr Millis longest_scan{5'000};
 constexpr std::size_t batch = 5'000;
 
-// Looked for once.
+// Lists the string keys under the prefix. The Probe keeps the result, so that both checks share one scan.
 std::optional<Probe::Keys> scan(Probe& probe) {
   if (probe.keys) return probe.keys;
   Probe::Keys scanned;
-  std::unordered_set<std::string> seen;  // SCAN may tell a key twice
+  std::unordered_set<std::string> seen;  // SCAN may return a key twice
   const std::string pattern = glob_escaped(probe.context().prefix()) + "*";
   const Deadline end = deadline_in(longest_scan);
   std::string cursor = "0";
@@ -34,7 +35,8 @@ std::optional<Probe::Keys> scan(Probe& probe) {
     if (!reply) return std::nullopt;
     if (reply->elements != 2 || reply->items[0].kind != Reply::Kind::text ||
         reply->items[1].kind != Reply::Kind::array) {
-      return probe.set_last_error("SCAN got a reply of the wrong type"), std::nullopt;
+      probe.set_last_error("SCAN got a reply of the wrong type");
+      return std::nullopt;
     }
     cursor = reply->items[0].text;
     for (std::size_t i = 0; i < reply->items[1].elements; ++i) seen.insert(std::move(reply->items[1].items[i].text));
@@ -42,10 +44,11 @@ std::optional<Probe::Keys> scan(Probe& probe) {
   scanned.complete = cursor == "0";
   scanned.names.assign(seen.begin(), seen.end());
   std::sort(scanned.names.begin(), scanned.names.end());
-  return probe.keys = std::move(scanned);
+  probe.keys = std::move(scanned);
+  return probe.keys;
 }
 
-// `command key` for each key, in few round trips.
+// Sends `command key` for each key, in large pipelines. Returns nothing if any reply is missing.
 std::optional<std::vector<Reply>> ask_each(Probe& probe, const std::string& command,
                                            const std::vector<std::string>& keys) {
   std::vector<Reply> replies;
@@ -68,7 +71,8 @@ std::string some_of(const std::vector<std::string>& keys) {
 
 constexpr std::string_view cut_short = "none in the keys checked; there are too many to check them all";
 
-// Only a forced break deletes a value that redlease has not written, so that advice comes with a warning.
+// Says how to remove a key that never expires. If redlease has not written the key, that takes `break --force` and
+// might destroy data, so the advice then includes a warning.
 std::string removal_advice(const Context& context, const std::string& key, bool was_leased) {
   const std::string name = key.substr(context.prefix().size());
   const std::string show = context.command_line({"show"}, name);
@@ -86,7 +90,8 @@ Verdict expiry(Probe& probe) {
   auto scanned = scan(probe);
   if (!scanned) return probe.unknown();
   const bool all = !probe.context().prefix().empty();
-  // Without a prefix a key that never expires may be anybody's data; one that has been leased is a lease.
+  // Without a prefix, a key that never expires may well be an application's data. So a key is then checked only if it
+  // has a meta key, which redlease writes beside a lease.
   const std::unordered_set<std::string> names(scanned->names.begin(), scanned->names.end());
   std::erase_if(scanned->names, [&](const std::string& key) {
     return is_helper_name(key) || (!all && !names.contains(helper_name(key, meta_suffix)));
@@ -118,14 +123,15 @@ Verdict fences(Probe& probe) {
   std::erase_if(scanned->names, [](const std::string& key) { return !key.ends_with(meta_suffix); });
   const auto metas = ask_each(probe, "GET", scanned->names);
   if (!metas) return probe.unknown();
-  // As the scripts count: seconds * 2^20 + microseconds. One second for what passes meanwhile.
+  // Convert the server's time to a fence as the scripts do: seconds * 2^20 + microseconds. One second is added, because
+  // leases may have been granted since the time was read.
   const std::int64_t clock = (now->server / 1'000'000 + 1) * (1 << 20) + now->server % 1'000'000;
   std::int64_t highest = 0;
   std::vector<std::string> ahead;
   for (std::size_t i = 0; i < metas->size(); ++i) {
     const Reply& reply = (*metas)[i];
     if (reply.is_error()) return unknown(fmt::format("GET was refused ({})", reply.first_word()));
-    if (!reply.text.starts_with("v1 ")) continue;  // see docs/protocol.md
+    if (!reply.text.starts_with("v1 ")) continue;  // a meta key's value begins with "v1 <fence>" (docs/protocol.md)
     const auto fence = to_integer(reply.text.substr(3, reply.text.find(' ', 3) - 3));
     if (!fence || *fence <= clock) continue;
     ahead.push_back(scanned->names[i].substr(0, scanned->names[i].rfind(meta_suffix)));

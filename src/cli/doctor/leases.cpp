@@ -1,4 +1,5 @@
-// A lease on the scratch key, from its grant to its end, by the library itself.
+// The checks lease.*, which use a real Client to acquire, renew, hand over and release a test lease. The name of that
+// lease is called the scratch key.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,16 +19,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Millis scratch_ttl{10'000};  // at least
-constexpr std::size_t renewals = 200;
-constexpr auto renewing = 2'000ms;  // at most
+constexpr Millis min_scratch_ttl{10'000};
+constexpr std::size_t max_latency_samples = 200;
+constexpr auto max_renewing_time = 2'000ms;
 
 LeaseOptions scratch_options(const Probe& probe) {
   const Millis limit = std::clamp<Millis>(probe.left(), 100ms, probe.call_timeout());
-  return {.ttl = std::max(scratch_ttl, limit * 3), .op_timeout = limit, .label = "redlease doctor"};
+  return {.ttl = std::max(min_scratch_ttl, limit * 3), .op_timeout = limit, .label = "redlease doctor"};
 }
 
-std::string_view cure(const std::error_code& code) {
+std::string_view checks_to_see(const std::error_code& code) {
   if (code == Errc::denied) return "see the checks acl.*";
   if (code == Errc::unsupported) return "see the checks topology.* and acl.lease";
   return "see the checks topology.*, durability.disk, memory.room and replication.replicas";
@@ -38,11 +39,12 @@ Verdict failed(std::string_view what, const Error& error) {
     return unknown(fmt::format("{}: {}", what, user_message(error)));
   }
   return fail(fmt::format("{}: {}", what, user_message(error)), "leases cannot be acquired or kept on this server now",
-              std::string(cure(error.code)));
+              std::string(checks_to_see(error.code)));
 }
 
-// CLIENT PAUSE WRITE holds back commands that may write, and so all scripts. Some failovers use it. Servers that have
-// no CLIENT UNPAUSE (Redis 6.0) hold back TIME as well, and are not found here.
+// Explains why scripts get no reply. If TIME still gets one, the likely cause is CLIENT PAUSE WRITE, which some
+// failovers use and which holds back all scripts. Redis 6.0 can only pause all commands, so its pause is not
+// recognized.
 Verdict silent(Probe& probe) {
   if (!probe.time()) return probe.unknown();
   Verdict verdict = unknown("the server replies to TIME, but not to scripts: writes seem to be paused (CLIENT PAUSE)");
@@ -57,20 +59,25 @@ Verdict cycle(Probe& probe) {
   Client client = probe.client();
   const LeaseKey key(probe.options().scratch_key);
   std::optional<Verdict> verdict;
+  const auto no_lease = [&](Verdict why) {
+    verdict = std::move(why);
+    return std::optional<Lease>();
+  };
   auto held = client.try_acquire<Lease>(key, scratch_options(probe))
                   .match([](Lease lease) { return std::optional(std::move(lease)); },
-                         [&](Busy) { return verdict = unknown("the scratch key is in use"), std::optional<Lease>(); },
-                         [&](Unknown u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); },
-                         [&](Unavailable u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); });
-  probe.expire_scratch();  // of one in doubt too, and what a refused one may have written before the refusal
+                         [&](Busy) { return no_lease(unknown("the scratch key is in use")); },
+                         [&](Unknown u) { return no_lease(failed("acquire", u.error)); },
+                         [&](Unavailable u) { return no_lease(failed("acquire", u.error)); });
+  // Even a failed acquire may have written keys: its reply may have been lost, or its script refused halfway.
+  probe.expire_scratch();
   if (!held) return *verdict;
   probe.leased = true;
-  const Deadline end = deadline_in(std::min<Millis>(renewing, probe.left()));
+  const Deadline end = deadline_in(std::min<Millis>(max_renewing_time, probe.left()));
   do {
     const Deadline before = LeaseClock::now();
     if (held->renew() != RenewOutcome::renewed) return failed("renew", held->last_error());
     probe.renewals.push_back(LeaseClock::now() - before);
-  } while (probe.renewals.size() < renewals && LeaseClock::now() < end && !probe.stop().stop_requested());
+  } while (probe.renewals.size() < max_latency_samples && LeaseClock::now() < end && !probe.stop().stop_requested());
   const auto seen = client.inspect(key);
   if (!seen.has_value()) return failed("inspect", seen.error());
   if (held->release() != ReleaseOutcome::released) return failed("release", held->last_error());
@@ -78,6 +85,7 @@ Verdict cycle(Probe& probe) {
                         counted(static_cast<std::int64_t>(probe.renewals.size()), "time")));
 }
 
+// Records why a waiter had to poll for the lease instead of being notified.
 struct PollingObserver final : Observer {
   void on_event(const Event& event) noexcept override {
     const MutexLock lock(mutex);
@@ -131,7 +139,7 @@ Verdict latency(Probe& probe) {
   std::vector<LeaseClock::duration> times = probe.renewals;
   if (times.empty()) {
     of = "request";
-    for (const Deadline end = deadline_in(1s); times.size() < renewals && LeaseClock::now() < end;) {
+    for (const Deadline end = deadline_in(1s); times.size() < max_latency_samples && LeaseClock::now() < end;) {
       const auto sample = probe.time();
       if (!sample) break;
       times.push_back(sample->round_trip());

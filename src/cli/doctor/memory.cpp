@@ -1,4 +1,4 @@
-// Whether the server throws leases away to make room.
+// The checks memory.*, which find out whether the server may evict leases, or refuse them for lack of memory.
 #include <fmt/format.h>
 
 #include <array>
@@ -18,13 +18,14 @@ Verdict policy(Probe& probe) {
   if (!policy) return probe.unknown();
   const std::string found = fmt::format("{} with a maxmemory of {}", *policy, show_bytes(*limit));
   if (*policy == "noeviction") return ok(found);
-  const bool first = policy->starts_with("volatile-");
-  if (!first && !policy->starts_with("allkeys-")) return unknown(found);
+  const bool only_with_ttl = policy->starts_with("volatile-");
+  if (!only_with_ttl && !policy->starts_with("allkeys-")) return unknown(found);
   return fail(
       found,
-      first ? "when memory is full, the server evicts keys with a ttl, and every lease is one: an evicted lease can "
-              "have two holders"
-            : "when memory is full, the server evicts any key: an evicted lease can have two holders",
+      only_with_ttl
+          ? "when memory is full, the server evicts keys with a ttl, and every lease is one: an evicted lease can "
+            "have two holders"
+          : "when memory is full, the server evicts any key: an evicted lease can have two holders",
       probe.advise_settings({"maxmemory-policy noeviction"}) +
           ". All writes then fail when memory is full; if this server is a cache, or its policy cannot be changed, use "
           "a separate one for leases");
@@ -42,7 +43,7 @@ Verdict evictions(Probe& probe) {
               probe.advise_settings({"maxmemory-policy noeviction"}) + reset);
 }
 
-Verdict room(Probe& probe) {
+Verdict free_memory(Probe& probe) {
   const auto limit = to_integer(probe.fact("maxmemory", "maxmemory"));
   if (!limit) return probe.unknown();
   if (*limit == 0) return ok("no maxmemory");
@@ -61,7 +62,7 @@ std::span<const Check> memory_checks() {
   static constexpr std::array<Check, 3> checks{
       {{"memory.policy", policy, "a server that evicts keys can evict a held lease and grant it again"},
        {"memory.evictions", evictions},
-       {"memory.room", room}}};
+       {"memory.room", free_memory}}};
   return checks;
 }
 

@@ -1,5 +1,6 @@
-// Every rule of docs/acl.md, tried by a command that does nothing: on keys that do not exist, and in a way that creates
-// none. A server looks at the user's rules before anything else, so any other answer than NOPERM means "allowed".
+// The checks acl.*, which find out whether the user has the ACL rules that docs/acl.md lists. Each rule is tested with
+// a harmless command, which names only keys that do not exist and creates none. A server answers NOPERM if the rule is
+// missing.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -18,9 +19,9 @@ namespace {
 using Kind = Reply::Kind;
 
 struct Rule {
-  std::string_view rule;     ///< as ACL SETUSER wants it
-  std::string_view command;  ///< K, M, Q, W: the scratch lease's keys; C: an unused channel
-  Kind result;               ///< where it is allowed
+  std::string_view rule;     ///< the rule in the syntax of ACL SETUSER
+  std::string_view command;  ///< the command that tests the rule; words_of() fills in its placeholders
+  Kind result;               ///< the kind of reply that the command gets if it is allowed
 };
 
 constexpr Rule eval_rule{"+eval", "EVAL return(1) 0", Kind::integer};
@@ -35,7 +36,7 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
-// Without them, leases take more round trips, or leave a helper key for longer.
+// Leases work without these rules, but take more round trips, or leave a helper key on the server for longer.
 constexpr std::array<Rule, 3> efficiency_rules{{
     {"+exists", "EXISTS K", Kind::integer},
     {"+getrange", "GETRANGE K 0 0", Kind::text},
@@ -55,7 +56,7 @@ constexpr std::array<Rule, 11> queue_rules{{
     {"+zrem", "ZREM Q x", Kind::integer},
     {"+zscore", "ZSCORE Q x", Kind::nil},
     {"+hget", "HGET W x", Kind::nil},
-    {"+hset", "HSET W a b c", Kind::error},  // a field without a value: allowed, and refused as nonsense
+    {"+hset", "HSET W a b c", Kind::error},  // the last field lacks a value on purpose, so that nothing is written
     {"+hdel", "HDEL W x", Kind::integer},
 }};
 constexpr std::array<Rule, 3> wake_rules{{
@@ -63,41 +64,46 @@ constexpr std::array<Rule, 3> wake_rules{{
     {"+pubsub", "PUBSUB NUMSUB C", Kind::array},
     {"+unsubscribe", "UNSUBSCRIBE C", Kind::array},
 }};
-// Behind it a connection takes no other commands.
+// SUBSCRIBE is tested separately, because a connection accepts no ordinary commands after it.
 constexpr Rule subscribe_rule{"+subscribe", "SUBSCRIBE C", Kind::array};
 constexpr std::array<Rule, 3> fenced_rules{{
     {"+hget", "HGET K x", Kind::nil},
     {"+hset", "HSET K a b c", Kind::error},
     {"+exists", "EXISTS K", Kind::integer},
 }};
-// ASKING in front: it holds for the next command.
+// ASKING affects the command that follows it. It comes first so that it cannot affect a later check.
 constexpr std::array<Rule, 2> cluster_rules{{
     {"+asking", "ASKING", Kind::status},
     {"+cluster|slots", "CLUSTER SLOTS", Kind::array},
 }};
 constexpr std::array<Rule, 1> name_rules{{{"+client|setname", "CLIENT SETNAME redlease-cli", Kind::status}}};
 
+// Splits a rule's test command into words, and fills in the placeholders. K is the scratch key, M, Q and W are its
+// helper keys, and C is a channel that nobody uses.
 Words words_of(const Probe& probe, std::string_view command) {
   const std::string key = probe.scratch_key();
   const HelperNames names(key);
+  const auto fill_in = [&](std::string_view word) -> std::string_view {
+    if (word == "K") return key;
+    if (word == "M") return names.meta();
+    if (word == "Q") return names.queue();
+    if (word == "W") return names.seen();
+    if (word == "C") return "redlease:notify:doctor";
+    return word;
+  };
   Words words;
   while (!command.empty()) {
     const std::string_view word = command.substr(0, command.find(' '));
     command.remove_prefix(std::min(word.size() + 1, command.size()));
-    words.emplace_back(word == "K"   ? std::string_view(key)
-                       : word == "M" ? names.meta()
-                       : word == "Q" ? names.queue()
-                       : word == "W" ? names.seen()
-                       : word == "C" ? "redlease:notify:doctor"
-                                     : word);
+    words.emplace_back(fill_in(word));
   }
   return words;
 }
 
 enum class Allowed : std::uint8_t { yes, no, not_there, hung_up, unknown };
 
-// The states of a server that it looks for after the user's rules.
-bool is_state(std::string_view word) {
+// Whether a server reports this error only after it has checked the ACL. Such an error shows that a command is allowed.
+bool comes_after_acl_check(std::string_view word) {
   constexpr std::array<std::string_view, 13> states{"OOM",      "MISCONF",   "READONLY",   "LOADING",  "NOREPLICAS",
                                                     "MOVED",    "ASK",       "MASTERDOWN", "TRYAGAIN", "CLUSTERDOWN",
                                                     "NOSCRIPT", "CROSSSLOT", "WRONGTYPE"};
@@ -110,35 +116,40 @@ Allowed judged(const Rule& rule, const QueryResult& result) {
   if (reply->is_error()) {
     const auto word = reply->first_word();
     if (word == "NOPERM") return Allowed::no;
-    if (is_state(word)) return Allowed::yes;
-    if (word == "ERR") return rule.result == Kind::error && rule.rule == "+hset" ? Allowed::yes : Allowed::not_there;
+    if (comes_after_acl_check(word)) return Allowed::yes;
+    if (word == "ERR") {
+      // The test of HSET is malformed on purpose. For any other command, ERR means that the server does not have it.
+      const bool is_expected = rule.result == Kind::error && rule.rule == "+hset";
+      return is_expected ? Allowed::yes : Allowed::not_there;
+    }
     return Allowed::unknown;
   }
   return reply->kind == rule.result ? Allowed::yes : Allowed::unknown;
 }
 
-struct Asked {
+// The ACL rules whose tests did not succeed, sorted by what happened instead.
+struct RuleResults {
   std::vector<std::string> refused, not_there, hung_up, unknown;
-  bool all() const { return !short_of_some() && hung_up.empty() && unknown.empty(); }
-  bool short_of_some() const { return !refused.empty() || !not_there.empty(); }
+  bool all_allowed() const { return !any_missing() && hung_up.empty() && unknown.empty(); }
+  bool any_missing() const { return !refused.empty() || !not_there.empty(); }
 
   void add(const Rule& rule, const QueryResult& result) {
     switch (judged(rule, result)) {
-      case Allowed::yes: return;
-      case Allowed::no: return refused.emplace_back(rule.rule), void();
-      case Allowed::not_there: return not_there.emplace_back(rule.rule), void();
-      case Allowed::hung_up: return hung_up.emplace_back(rule.rule), void();
-      case Allowed::unknown: return unknown.emplace_back(rule.rule), void();
+      case Allowed::yes: break;
+      case Allowed::no: refused.emplace_back(rule.rule); break;
+      case Allowed::not_there: not_there.emplace_back(rule.rule); break;
+      case Allowed::hung_up: hung_up.emplace_back(rule.rule); break;
+      case Allowed::unknown: unknown.emplace_back(rule.rule); break;
     }
   }
 };
 
-// In one round trip.
-Asked ask(Probe& probe, std::span<const Rule> rules) {
+// Tests all these rules in one round trip.
+RuleResults ask(Probe& probe, std::span<const Rule> rules) {
   std::vector<Words> commands;
   for (const Rule& rule : rules) commands.push_back(words_of(probe, rule.command));
   const auto results = probe.ask_all(commands);
-  Asked asked;
+  RuleResults asked;
   for (std::size_t i = 0; i < rules.size(); ++i) asked.add(rules[i], results[i]);
   return asked;
 }
@@ -152,8 +163,9 @@ std::string grant(const Probe& probe, const std::vector<std::string>& rules) {
                      probe.context().user(), fmt::join(rules, " "));
 }
 
-// What is to be said of rules that are not all there; `worst` is what their lack amounts to.
-Verdict judged(const Probe& probe, const Asked& asked, Status worst, std::string_view risk) {
+// Returns the verdict for rules of which some did not pass. Its status is `worst` if a command is known to be denied or
+// missing, and otherwise `unknown`.
+Verdict judged(const Probe& probe, const RuleResults& asked, Status worst, std::string_view risk) {
   if (!asked.refused.empty()) {
     return {worst, fmt::format("refused: {}", fmt::join(asked.refused, " ")), std::string(risk),
             grant(probe, asked.refused)};
@@ -174,9 +186,9 @@ Verdict judged(const Probe& probe, const Asked& asked, Status worst, std::string
 
 Verdict lease(Probe& probe) {
   constexpr std::string_view risk = "leases are refused (denied), or cannot be renewed or released";
-  // Whether keys with this beginning are allowed is told by an EVAL that names them, if EVAL itself is allowed.
+  // Send one EVAL without keys and one with the scratch keys. If only the second is refused, the keys are the reason.
   constexpr std::array<Rule, 2> first{eval_rule, keys_rule};
-  const Asked keys = ask(probe, first);
+  const RuleResults keys = ask(probe, first);
   if (keys.unknown.size() == first.size()) {
     probe.scripts_silent = true;
     return unknown("no reply to any script: see lease.cycle");
@@ -189,23 +201,23 @@ Verdict lease(Probe& probe) {
     return fail(prefix.empty() ? "refused: keys of any name" : "refused: keys that begin with " + prefix,
                 std::string(risk), std::move(fix));
   }
-  const Asked asked = ask(probe, lease_rules);
-  probe.may_lease = !asked.short_of_some() && asked.unknown.empty();
-  if (!asked.all()) return judged(probe, asked, Status::fail, risk);
-  const Asked efficiency = ask(probe, efficiency_rules);
-  if (efficiency.all()) return ok("everything that leases need is allowed");
+  const RuleResults asked = ask(probe, lease_rules);
+  probe.may_lease = !asked.any_missing() && asked.unknown.empty();
+  if (!asked.all_allowed()) return judged(probe, asked, Status::fail, risk);
+  const RuleResults efficiency = ask(probe, efficiency_rules);
+  if (efficiency.all_allowed()) return ok("everything that leases need is allowed");
   return judged(probe, efficiency, Status::warn, "leases are safe, but cost the server more time or memory");
 }
 
-// The replies to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
-bool in_vain(const Probe& probe) { return probe.keys_refused || probe.scripts_silent; }
+// Whether it is pointless to test more commands, because the user may not access the keys or scripts get no reply.
+bool cannot_test_commands(const Probe& probe) { return probe.keys_refused || probe.scripts_silent; }
 Verdict see_lease() { return unknown("not tried: see acl.lease"); }
 
 Verdict queue(Probe& probe) {
-  if (in_vain(probe)) return see_lease();
-  const Asked asked = ask(probe, queue_rules);
-  probe.may_queue = !asked.short_of_some() && asked.unknown.empty();
-  if (asked.all()) return ok("everything that the wait queue needs is allowed");
+  if (cannot_test_commands(probe)) return see_lease();
+  const RuleResults asked = ask(probe, queue_rules);
+  probe.may_queue = !asked.any_missing() && asked.unknown.empty();
+  if (asked.all_allowed()) return ok("everything that the wait queue needs is allowed");
   return judged(
       probe, asked, Status::warn,
       "waiters cannot queue, so they are served in no order, wait longer and cause more load; safety is not affected");
@@ -213,16 +225,17 @@ Verdict queue(Probe& probe) {
 
 Verdict wake(Probe& probe) {
   if (probe.scripts_silent) return see_lease();
-  Asked asked = ask(probe, wake_rules);
+  RuleResults asked = ask(probe, wake_rules);
   asked.add(subscribe_rule, probe.ask_and_close(words_of(probe, subscribe_rule.command)));
-  if (asked.all()) return ok("waiters can be woken");
+  if (asked.all_allowed()) return ok("waiters can be woken");
   if (asked.refused == Words{"+unsubscribe"}) {
     return judged(
         probe, asked, Status::warn,
         "a waiter that fails to leave the queue closes the shared connection, and the others subscribe again");
   }
-  // Command or channel: servers do not tell which. If one of the two commands passes, the channel is allowed. Redis 6.0
-  // has no rules for channels, and refuses a rule with one.
+  // NOPERM may be about the command or about the channel. If PUBLISH or SUBSCRIBE passes, the channel is allowed, so
+  // the fix includes a rule for it only if both are refused. Redis 6.0 has no rules for channels, and would reject that
+  // fix.
   const auto version = probe.info("redis_version");
   const bool has_channels = !version.value_or("").starts_with("6.0.");
   const bool channel = has_channels && contains(asked.refused, "+publish") && contains(asked.refused, "+subscribe");
@@ -234,30 +247,31 @@ Verdict wake(Probe& probe) {
   return verdict;
 }
 
+// Tests the rules for a feature that not everybody uses. Missing rules are mentioned, but the status is still `ok`.
 Verdict optional(Probe& probe, std::span<const Rule> rules, std::string_view yes, std::string_view no) {
-  const Asked asked = ask(probe, rules);
-  if (asked.all()) return ok(std::string(yes));
-  if (!asked.short_of_some()) return judged(probe, asked, Status::warn, "");
+  const RuleResults asked = ask(probe, rules);
+  if (asked.all_allowed()) return ok(std::string(yes));
+  if (!asked.any_missing()) return judged(probe, asked, Status::warn, "");
   Verdict verdict = judged(probe, asked, Status::ok, "");
   verdict.found = fmt::format("{} ({})", no, verdict.found);
   return verdict;
 }
 
 Verdict fenced(Probe& probe) {
-  if (in_vain(probe)) return see_lease();
+  if (cannot_test_commands(probe)) return see_lease();
   return optional(probe, fenced_rules, "fenced_set is allowed",
                   "fenced_set is not allowed, which matters only where it is used");
 }
 
 Verdict shares(Probe& probe) {
-  if (in_vain(probe)) return see_lease();
+  if (cannot_test_commands(probe)) return see_lease();
   return optional(probe, share_rules, "semaphores and readers are allowed",
                   "semaphores and readers are not allowed, which matters only where they are used");
 }
 
 Verdict cluster(Probe& probe) {
-  const Asked asked = ask(probe, cluster_rules);
-  if (asked.all()) return ok("leases can follow their slots to other nodes");
+  const RuleResults asked = ask(probe, cluster_rules);
+  if (asked.all_allowed()) return ok("leases can follow their slots to other nodes");
   return judged(probe, asked, Status::warn,
                 contains(asked.refused, "+asking") ? "a lease can be lost while its slot moves to another node"
                                                    : "the first request to each slot takes one more round trip");

@@ -14,16 +14,16 @@
 namespace redlease::cli::doctor {
 namespace {
 
-constexpr Millis to_connect{5'000};
-constexpr int enough_silences = 3;
+constexpr Millis probe_connect_timeout{5'000};
+constexpr int max_failures_in_a_row = 3;
 
-std::string mishap(const Reply& reply) {
+std::string describe_bad_reply(const Reply& reply) {
   if (reply.is_error() && reply.text.starts_with("ERR unknown command")) return "is disabled or renamed on this server";
   if (reply.is_error()) return fmt::format("was refused ({})", reply.first_word());
   return "got a reply of the wrong type";
 }
 
-// "+get"
+// Returns the ACL rule that allows a command, such as "+get" for GET.
 std::string rule_for(const std::string& command) {
   if (command == "CONFIG") return "+config|get";
   std::string rule = "+";
@@ -44,11 +44,13 @@ Probe::Probe(const Context& context, DoctorOptions options, std::stop_token stop
     options_.scratch_key = random_scratch_key();
     options_.scratch_is_free = true;
   }
-  const LeaseKey fits(scratch_key()), alone(options_.scratch_key);  // else std::invalid_argument
-  const auto opened = connection_.open({std::min(deadline_in(context_.timeout(to_connect)), end_), stop_});
+  // LeaseKey throws std::invalid_argument if the name is invalid, with or without the prefix.
+  const LeaseKey with_prefix(scratch_key());
+  const LeaseKey without_prefix(options_.scratch_key);
+  const auto opened = connection_.open({std::min(deadline_in(context_.timeout(probe_connect_timeout)), end_), stop_});
   if (!opened.has_value()) throw failure(opened.error());
   server_ = endpoint().sentinels.empty() ? endpoint() : parse_server(opened.value());
-  if (!options_.scratch_is_free) insist_on_free_scratch();
+  if (!options_.scratch_is_free) require_unused_scratch();
   first_time_ = best_time(9);
 }
 
@@ -56,7 +58,7 @@ Probe::~Probe() {
   try {
     if (wrote_scratch_) remove_scratch();
   } catch (...) {
-    // It expires.
+    // The scratch keys expire by themselves.
   }
 }
 
@@ -86,15 +88,24 @@ Millis Probe::call_timeout() const {
 
 Cancellation Probe::cancellation() const { return {std::min(deadline_in(call_timeout()), end_), stop_}; }
 
-// A server that is silent again and again is not waited for at every request.
+// Opens the connection if it is closed. After several timeouts or failed connects in a row it gives up, so that each
+// remaining check does not wait for a dead server again.
 bool Probe::connect() {
   if (connection_.is_open()) return true;
   if (left() == Millis(0)) {
-    return set_last_error(fmt::format("the --limit of {} was reached", show(options_.limit))), false;
+    set_last_error(fmt::format("the --limit of {} was reached", show(options_.limit)));
+    return false;
   }
-  if (silences_ >= enough_silences) return set_last_error("the server has stopped replying"), false;
+  if (failures_in_a_row_ >= max_failures_in_a_row) {
+    set_last_error("the server has stopped replying");
+    return false;
+  }
   const auto opened = connection_.open(cancellation());
-  if (!opened.has_value()) return ++silences_, set_last_error(user_message(opened.error())), false;
+  if (!opened.has_value()) {
+    ++failures_in_a_row_;
+    set_last_error(user_message(opened.error()));
+    return false;
+  }
   return true;
 }
 
@@ -116,17 +127,18 @@ std::vector<QueryResult> Probe::ask_all(const std::vector<Words>& commands) {
     };
     const auto replies = connection_.call(encode, cancellation());
     if (replies.has_value()) {
-      silences_ = 0;
+      failures_in_a_row_ = 0;
       for (const Reply& reply : replies.value()) {
         count(reply);
         results[next++].reply = reply;
       }
     } else if (replies.error().code == Errc::timed_out || replies.error().code == Errc::cancelled) {
-      ++silences_;
+      ++failures_in_a_row_;
       set_last_error("the request timed out");
       break;
     } else if (!one_by_one) {
-      one_by_one = true;  // the replies to what stood before the offending command are lost with it
+      // The connection was closed, and all replies are lost. Repeat the commands singly to find which one caused that.
+      one_by_one = true;
     } else {
       set_last_error(fmt::format("the connection was closed after {}", commands[next].front()));
       last_error_.hung_up = true;
@@ -148,7 +160,7 @@ std::optional<Reply> Probe::ask_for(Reply::Kind kind, Words words) {
   const std::string command = words.front();
   auto reply = ask(std::move(words));
   if (!reply || reply->kind == kind) return reply;
-  set_last_error(fmt::format("{} {}", command, mishap(*reply)));
+  set_last_error(fmt::format("{} {}", command, describe_bad_reply(*reply)));
   if (reply->is_error() && reply->first_word() == "NOPERM") {
     last_error_.rule = rule_for(command);
     missing_rules_.insert(last_error_.rule);

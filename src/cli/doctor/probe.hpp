@@ -1,4 +1,8 @@
 #pragma once
+// A Probe is doctor's connection to one server, through which the checks ask their questions. It is not thread-safe. A
+// single server is examined on the main thread. In a quorum or a cluster, each server has its own Probe and thread.
+//
+// To try out leases, doctor acquires one with an unused name, which is called the scratch key.
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -22,44 +26,45 @@
 namespace redlease::cli::doctor {
 using namespace detail;
 
-/// What the command line asks for.
+/// The options from doctor's command line, and the place of the examined server in its deployment.
 struct DoctorOptions {
   Millis ttl{30'000};
-  Millis op_timeout{0};               ///< 0: as the library has it for this ttl
-  Millis limit{30'000};               ///< of the whole examination
-  std::string scratch_key;            ///< empty: a random one
-  bool scratch_is_free{false};        ///< nobody uses that name, since it is random
-  std::vector<std::string> nodes;     ///< further servers, which are to be independent of the first
-  std::vector<std::string> accepted;  ///< checks, or groups of them, whose warnings and unknowns do not count
+  Millis op_timeout{0};               ///< 0 selects the library's default for this ttl
+  Millis limit{30'000};               ///< the timeout for all checks together
+  std::string scratch_key;            ///< the name of the test lease; if it is empty, Probe picks a random one
+  bool scratch_is_free{false};        ///< whether that name is random, and so need not be checked for being in use
+  std::vector<std::string> nodes;     ///< the URLs from --node: servers that must be independent of this one
+  std::vector<std::string> accepted;  ///< the checks or groups from --accept, whose warnings are ignored
   bool server_only{false};
-  std::vector<std::string> given;   ///< all of it as words, for another command line
-  bool in_quorum{false};            ///< the server is one of a quorum
-  const Context* cluster{nullptr};  ///< the server is a node of this cluster, which has the scratch key's slot
+  std::vector<std::string> given;   ///< the user's arguments, for suggesting a similar command line
+  bool in_quorum{false};            ///< whether the server belongs to a quorum
+  const Context* cluster{nullptr};  ///< the cluster that the server belongs to, or null
 };
 
-/// A name that nobody uses.
+/// Returns a random name for doctor's test lease.
 std::string random_scratch_key();
 
 /// One reading of the server's clock.
 struct TimeSample {
   Deadline before, after;
-  std::int64_t server;  ///< microseconds since its epoch
-  std::int64_t here;    ///< the same of this host's wall clock, halfway between before and after
+  std::int64_t server;  ///< the server's time, in microseconds since the Unix epoch
+  std::int64_t here;    ///< this host's wall clock in the same unit, halfway between `before` and `after`
   LeaseClock::duration round_trip() const { return after - before; }
 };
 
 using Words = std::vector<std::string>;
 
-/// What came of one command.
+/// The outcome of sending one command to the server.
 struct QueryResult {
-  std::optional<Reply> reply;  ///< an error reply too; nothing if none came
-  bool hung_up{false};         ///< the connection was closed instead, as proxies do that do not know the command
+  std::optional<Reply> reply;  ///< the reply, which may be an error, or nothing if none came
+  bool hung_up{false};         ///< whether the connection was closed, as some proxies do on unknown commands
 };
 
-/// The replies of one server, asked for once. What could not be learnt is nothing, and last_error() says why.
+/// Sends commands to one server, and caches its INFO and settings. A function that cannot get its answer returns an
+/// empty optional, and last_error() then says why.
 class Probe {
  public:
-  /// Throws Failure with the library's error if there is no server.
+  /// Connects to the server. Throws Failure if it cannot be reached, or if the chosen scratch key is in use.
   Probe(const Context&, DoctorOptions, std::stop_token);
   ~Probe();
   Probe(const Probe&) = delete;
@@ -68,7 +73,7 @@ class Probe {
   const Context& context() const { return context_; }
   const DoctorOptions& options() const { return options_; }
   const ServerConfig& endpoint() const { return endpoint_; }
-  /// A client as programs use it: of the whole cluster, if the server is one of its nodes.
+  /// Returns an ordinary Client for the server, or for the whole cluster if the server is one of its nodes.
   Client client(ClientOptions options = {}) const {
     const Context& where = options_.cluster != nullptr ? *options_.cluster : context_;
     options = where.client_options(std::move(options));
@@ -79,30 +84,36 @@ class Probe {
   const ServerConfig& server() const { return server_; }
   Millis op_timeout() const;
   std::stop_token stop() const { return stop_; }
-  /// The time limit of a call that may take several round trips: eight round trips, but at least 2 s and at most 10 s.
+  /// The timeout for a call that may take several round trips. It is eight round trips, kept between 2 s and 10 s, or
+  /// --op-timeout if that is longer.
   Millis call_timeout() const;
-  /// What is left of the time for the whole examination; 0 when it is over.
+  /// Returns the time that is left of --limit, or 0 if it has run out.
   Millis left() const;
-  /// The whole name on the server, prefix included.
+  /// Returns the test lease's key as the server sees it, with the prefix.
   std::string scratch_key() const { return context_.prefix() + options_.scratch_key; }
 
-  /// The reply, an error reply too; nothing if none came.
+  /// Sends one command. Returns its reply, which may be an error, or nothing if no reply came.
   std::optional<Reply> ask(Words);
-  /// The same for a command after which the connection is of no use.
+  /// Sends one command and then closes the connection. This is for SUBSCRIBE, which makes it useless for other checks.
   QueryResult ask_and_close(Words);
-  /// One answer for each command, in one round trip. The commands must bear being repeated: after a hang-up they are
-  /// sent again, one by one, to find the one that it answered.
+  /// Sends the commands in one pipeline, and returns a result for each. They must be safe to repeat: if the server
+  /// closes the connection, they are sent again one by one, to find the command that caused it.
   std::vector<QueryResult> ask_all(const std::vector<Words>&);
-  /// The reply if it is of that kind; else last_error() names what came instead.
+  /// Sends one command, and returns its reply if that is of the given kind. Otherwise last_error() says what happened.
   std::optional<Reply> ask_for(Reply::Kind, Words);
 
-  /// A field of INFO.
+  /// Returns one field of the server's INFO.
   std::optional<std::string> info(const std::string& field);
+  /// Returns one field of INFO as an integer.
   std::optional<std::int64_t> number(const std::string& field);
-  const std::map<std::string, std::string>& info() { return learn_info(), info_; }
-  /// The same, or the setting.
+  /// Returns all fields of INFO. The map is empty if the server does not answer that command.
+  const std::map<std::string, std::string>& info() {
+    fetch_info();
+    return info_;
+  }
+  /// Returns a field of INFO. If INFO does not have it, this returns the equivalent setting from CONFIG GET.
   std::optional<std::string> fact(const std::string& field, const std::string& setting);
-  /// A setting, by CONFIG GET.
+  /// Returns a setting from CONFIG GET. Its name must be in the list of settings in facts.cpp.
   std::optional<std::string> config(const std::string& name);
   /// Whether config() has found the server to hide its settings. Managed services do that, but so does any server for
   /// a user with few permissions, and doctor cannot tell the two apart.
@@ -113,15 +124,17 @@ class Probe {
   /// Advice to change settings, each given as "name value". It names CONFIG SET only if CONFIG GET reports the first
   /// setting: managed services remove or deny that command, and have their own place for settings.
   std::string advise_settings(const Names& settings);
-  /// The same for settings that managed services do not let their customers change. `managed` is as for advise().
+  /// Advice to change settings that managed services do not let their customers change. If the server may be managed,
+  /// the advice begins with `managed`, which says what a customer can do instead.
   std::string advise_settings(const Names& settings, std::string_view managed);
   /// Whether the server stops syncing its append-only file while a child process saves.
   bool pauses_sync() { return config("no-appendfsync-on-rewrite") == "yes"; }
 
   std::optional<TimeSample> time();
-  /// The one of the shortest round trip; of fewer where they take long.
-  std::optional<TimeSample> best_time(int of);
-  /// Taken when the examination began.
+  /// Reads the server's clock up to `samples` times, and returns the reading with the shortest round trip, which is the
+  /// most accurate. It starts no further reading after 200 ms.
+  std::optional<TimeSample> best_time(int samples);
+  /// Returns the reading of the server's clock that the constructor took.
   const std::optional<TimeSample>& first_time() const { return first_time_; }
 
   const std::string& last_error() const { return last_error_.why; }
@@ -129,31 +142,36 @@ class Probe {
   /// An `unknown` verdict with last_error() as the reason, and the missing ACL rule if that is the cause. `before` is
   /// put in front of the reason.
   Verdict unknown(const std::string& before = {}) const;
-  /// Of the ACL, for all that ask_for() was refused.
+  /// Returns the ACL rules that would allow the commands which ask_for() was denied.
   const std::set<std::string>& missing_rules() const { return missing_rules_; }
-  /// How many commands were refused by ACL: so much stands in the server's ACL LOG now.
+  /// Returns how many commands the server's ACL has denied. The report mentions them, since they show up in ACL LOG.
   std::size_t refusals() const { return refusals_; }
 
-  // The scratch key and its helpers (scratch.cpp).
+  // These functions clean up the scratch key and the helper keys that the scripts store beside it (scratch.cpp).
 
-  /// Behind every try to take the scratch lease: its helpers expire in a minute, should this process be killed.
+  /// Makes the helper keys expire in a minute, in case doctor is killed before it removes them. Call it after every
+  /// attempt to acquire the test lease.
   void expire_scratch();
   bool wrote_scratch() const { return wrote_scratch_; }
-  /// True when nothing is left of it. Goes on after a stop and when the time is over.
+  /// Deletes the scratch key and its helper keys, and returns true if none remains. It does so even after a stop was
+  /// requested or --limit has run out.
   bool remove_scratch();
-  /// For how long what is left of it still stands at most.
+  /// After remove_scratch() has failed, returns the time until the remaining keys expire, or 0 if that is unknown.
   Millis scratch_remaining() const { return scratch_remaining_; }
 
-  // What one check leaves to the next.
-  std::string_view wrong_server;  ///< id of the check that found this server unfit for leases; empty: none did
-  bool keys_refused{false};       ///< whatever is asked of them
-  bool scripts_silent{false};     ///< no reply comes to any
-  bool may_lease{false};          ///< no rule without which there are no leases is known to be missing
-  bool may_queue{false};
-  bool leased{false};                          ///< the scratch lease was had
-  std::vector<LeaseClock::duration> renewals;  ///< how long each took
-  std::vector<Sentinel> sentinels;             ///< those of the URL
-  /// The strings under the prefix, as far as the bounds of a search go.
+  // Checks store results in these fields for the checks that run after them.
+
+  /// If a check finds that this kind of server cannot grant leases, such as a replica, it puts its own id here. The
+  /// remaining checks of the server are then skipped.
+  std::string_view wrong_server;
+  bool keys_refused{false};                    ///< whether the ACL denies all access to the scratch keys
+  bool scripts_silent{false};                  ///< whether scripts get no usable reply
+  bool may_lease{false};                       ///< whether acl.lease found nothing missing that leases need
+  bool may_queue{false};                       ///< whether acl.queue found nothing missing that waiters need
+  bool leased{false};                          ///< whether the test lease was acquired
+  std::vector<LeaseClock::duration> renewals;  ///< how long each renewal of the test lease took
+  std::vector<Sentinel> sentinels;             ///< what the sentinels in the URL have replied
+  /// The string keys under the prefix. The list is incomplete if the scan reached its limit on keys or time.
   struct Keys {
     std::vector<std::string> names;  ///< sorted
     bool complete{};
@@ -163,16 +181,16 @@ class Probe {
  private:
   struct QueryError {
     std::string why;
-    std::string rule;  // of the ACL, if that is missing
+    std::string rule;  // the missing ACL rule, if the command was denied
     bool hung_up{false};
   };
 
-  void insist_on_free_scratch();
+  void require_unused_scratch();
   Words scratch_names() const;
-  std::optional<Reply> on_scratch(const std::string& script);
+  std::optional<Reply> eval_on_scratch(const std::string& script);
   bool connect();
   Cancellation cancellation() const;
-  void learn_info();
+  void fetch_info();
   void count(const Reply&);
 
   const Context& context_;
@@ -182,7 +200,7 @@ class Probe {
   std::stop_token stop_;
   Deadline end_;
   BlockingConnection connection_;
-  int silences_{0};
+  int failures_in_a_row_{0};
   bool asked_info_{false}, asked_config_{false};
   std::map<std::string, std::string> info_, config_;
   std::optional<TimeSample> first_time_;
@@ -194,7 +212,7 @@ class Probe {
   Millis scratch_remaining_{0};
 };
 
-/// "field:value" lines, as INFO has them.
+/// Parses the "field:value" lines of a reply to INFO or CLUSTER INFO.
 std::map<std::string, std::string> info_fields(std::string_view);
 std::optional<std::int64_t> to_integer(const std::optional<std::string>&);
 

@@ -1,4 +1,4 @@
-// What concerns the servers of a quorum together.
+// The checks quorum.*, which judge the servers of a quorum together.
 #include "cli/doctor/quorum.hpp"
 
 #include <fmt/format.h>
@@ -20,7 +20,7 @@ std::string which_servers(const Names& names, const Quorum& quorum) {
   return names.size() == quorum.members.size() ? "every server" : listed(names);
 }
 
-// Whether every lease is on the disk before the server answers. Empty: the server does not tell.
+// Whether the server writes every lease to disk before it replies. Returns nothing if it hides these settings.
 std::optional<bool> keeps_leases(Probe& probe) {
   const auto log = probe.fact("aof_enabled", "appendonly");
   if (!log) return std::nullopt;
@@ -28,6 +28,12 @@ std::optional<bool> keeps_leases(Probe& probe) {
   const auto fsync = probe.config("appendfsync");
   if (!fsync) return std::nullopt;
   return *fsync == "always" && !probe.pauses_sync();
+}
+
+std::string risk_of_more_failures(std::size_t reachable, std::size_t needed) {
+  if (reachable < needed) return "without a majority no lease is granted or renewed";
+  if (reachable == needed) return "if one more fails, no lease is granted or renewed";
+  return fmt::format("only {} more may fail", reachable - needed);
 }
 
 Verdict servers(Quorum& quorum) {
@@ -40,9 +46,7 @@ Verdict servers(Quorum& quorum) {
   const std::size_t all = quorum.members.size(), up = all - reasons.size();
   if (reasons.empty()) return ok(fmt::format("all {} can be reached", all));
   return warn(fmt::format("{} of {} cannot be reached: {}", reasons.size(), all, fmt::join(reasons, "; ")),
-              up < quorum.majority()    ? "without a majority no lease is granted or renewed"
-              : up == quorum.majority() ? "if one more fails, no lease is granted or renewed"
-                                        : fmt::format("only {} more may fail", up - quorum.majority()),
+              risk_of_more_failures(up, quorum.majority()),
               "bring them back, or fix the network between them and this host");
 }
 
@@ -52,7 +56,7 @@ Verdict info(Quorum& quorum) {
     if (!member.probe || member.probe->info("run_id")) continue;
     silent.push_back(fmt::format("{} ({})", member.context->server(), member.probe->last_error()));
     rules.push_back(fmt::format("`ACL SETUSER {} +info`", member.context->user()));
-    member.grants = member.grants && quorum.context.quarantine() == 0ms;
+    if (quorum.context.quarantine() != 0ms) member.grants = false;
   }
   if (silent.empty()) return ok("every server reports its uptime");
   std::ranges::sort(rules);
@@ -79,7 +83,8 @@ Verdict independence(Quorum& quorum) {
     known.push_back(*std::move(one));
   }
   for (const auto& [run, members] : by_run) {
-    for (Member* const member : members) member->grants = member->grants && members.size() == 1;
+    if (members.size() == 1) continue;
+    for (Member* const member : members) member->grants = false;
   }
   Verdict verdict = independent(known, last_error);
   if (verdict.status == Status::ok) verdict.found = "no two URLs lead to one server, and none replicates another";
@@ -103,7 +108,9 @@ Verdict hosts(Quorum& quorum) {
 
 Verdict persistence(Quorum& quorum) {
   Names forget, silent;
-  Probe* forgetful = nullptr;  // one of `forget`: one without CONFIG, if there is any
+  // The advice is worded for one of the servers that may lose leases. A server that denies CONFIG is preferred, so that
+  // the advice works for all of them.
+  Probe* forgetful = nullptr;
   Verdict why = ok("");
   for (const Member& member : quorum.members) {
     if (!member.probe) continue;
@@ -123,7 +130,7 @@ Verdict persistence(Quorum& quorum) {
     if (forgetful == nullptr) {
       why.found =
           fmt::format("unknown whether a restart loses leases at {}: {}", which_servers(silent, quorum), why.found);
-      why.rule.clear();  // the fix names it
+      why.rule.clear();  // so that the report prints this verdict's own fix, which names the ACL rule
       return why;
     }
     std::string fix = "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients";
@@ -171,8 +178,8 @@ Verdict quarantine(Quorum& quorum) {
 Verdict clocks(Quorum& quorum) {
   struct Clock {
     std::string server;
-    std::int64_t time;   // when this host's LeaseClock began, in microseconds
-    std::int64_t error;  // at most
+    std::int64_t time;   // the server's time minus this host's LeaseClock, in microseconds
+    std::int64_t error;  // how far `time` may be off: half a round trip
   };
   std::vector<Clock> clocks;
   for (const Member& member : quorum.members) {
@@ -204,7 +211,7 @@ Verdict clocks(Quorum& quorum) {
               fix);
 }
 
-// By the examination of the server itself.
+// Whether the server could not be reached, or its own checks have shown that it grants no leases.
 bool refuses_leases(const Member& member) {
   if (!member.probe) return true;
   return !member.probe->wrong_server.empty() || std::ranges::any_of(member.report.findings, [](const Finding& finding) {
@@ -212,7 +219,7 @@ bool refuses_leases(const Member& member) {
   });
 }
 
-// Behind the others, which find out who grants leases.
+// This check must run last, because the other checks of the quorum set Member::grants.
 Verdict majority(Quorum& quorum) {
   Names others;
   for (const Member& member : quorum.members) {

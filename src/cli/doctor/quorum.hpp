@@ -1,4 +1,6 @@
 #pragma once
+// What doctor knows about a quorum. Once each of its servers has been examined, doctor.cpp runs quorum_checks() on the
+// main thread to judge them together.
 #include <cstddef>
 #include <span>
 

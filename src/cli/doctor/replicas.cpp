@@ -1,4 +1,4 @@
-// What a failover forgets.
+// The check replication.replicas, which finds out whether a failover can lose leases.
 #include <fmt/format.h>
 
 #include <array>
@@ -18,8 +18,9 @@ constexpr std::string_view acks =
 constexpr std::string_view upgrade =
     "upgrade to Redis 7.0 or newer or to Valkey, which apply min-replicas-to-write to scripts as well";
 
-// Whether min-replicas-to-write holds for scripts, by which every lease is taken. While replicas are missing, a write
-// that would change nothing tells. Else what scripts can do tells: acl_check_cmd came with the same release.
+// Whether the server applies min-replicas-to-write to scripts, and so to leases. While replicas are missing, a harmless
+// write in a script shows that directly. Otherwise we look for redis.acl_check_cmd, which came with the same release of
+// Redis. Returns nothing if there is no reply.
 std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
   const std::string key = probe.scratch_key();
   const auto reply = replicas_are_missing ? probe.ask({"EVAL",
@@ -28,7 +29,8 @@ std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
                                                        "1", key})
                                           : probe.ask({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"});
   if (!reply) return std::nullopt;
-  return reply->kind != Reply::Kind::integer || reply->integer == 1;  // acl.lease reports refused scripts
+  // A refused script causes no warning here, because the check acl.lease reports it.
+  return reply->kind != Reply::Kind::integer || reply->integer == 1;
 }
 
 Verdict replicas(Probe& probe) {
@@ -37,7 +39,7 @@ Verdict replicas(Probe& probe) {
   if (!role || !count) return probe.unknown();
   if (*role != "master") return unknown("not a primary");
   const auto wanted = to_integer(probe.config("min-replicas-to-write"));
-  const auto good = probe.number("min_slaves_good_slaves");  // told only where some are wanted
+  const auto good = probe.number("min_slaves_good_slaves");  // INFO has this only if writes require replicas
   const bool missing = good && (wanted ? *good < *wanted : *good == 0);
   if (*count == 0 && !missing) return ok("no replicas, so no failover");
   const auto obeyed = scripts_obey(probe, missing);
@@ -55,7 +57,7 @@ Verdict replicas(Probe& probe) {
   }
   const std::string replicas = counted(*count, "replica");
   if (!wanted && !good) {
-    probe.config("min-replicas-to-write");
+    probe.config("min-replicas-to-write");  // makes last_error() say why this setting is unknown
     return probe.unknown(replicas + "; ");
   }
   if (!*obeyed) {

@@ -20,14 +20,16 @@ namespace {
 
 constexpr std::size_t id_column = 9, found_column = 34, advice_column = 15;
 
-// What the exit code reports.
-bool counts(const Finding& finding) {
+// Whether the finding makes doctor's exit code nonzero.
+bool affects_exit_code(const Finding& finding) {
   const Status status = finding.verdict.status;
-  return status == Status::fail || (!finding.accepted && (status == Status::warn || is_blind_spot(finding)));
+  if (status == Status::fail) return true;
+  if (finding.accepted) return false;
+  return status == Status::warn || is_essential_unknown(finding);
 }
 
 Tint tint_of(const Finding& finding) {
-  if (is_blind_spot(finding)) return Tint::warn;
+  if (is_essential_unknown(finding)) return Tint::warn;
   constexpr std::array tints{Tint::good, Tint::faint, Tint::warn, Tint::bad};
   return tints.at(static_cast<std::size_t>(finding.verdict.status));
 }
@@ -57,16 +59,16 @@ std::string described(const Finding& finding, const Screen& screen) {
 
 using Shown = std::vector<const Finding*>;
 
-// With --quiet what the exit code reports, else all.
+// Returns the findings to print. With --quiet, these are only the ones that affect the exit code.
 Shown shown_of(const Report& report, bool quiet) {
   Shown shown;
   for (const Finding& finding : report.findings) {
-    if (!quiet || counts(finding)) shown.push_back(&finding);
+    if (!quiet || affects_exit_code(finding)) shown.push_back(&finding);
   }
   return shown;
 }
 
-// The findings of this status, or those of them that are essential or not.
+// Formats the findings that have this status. If `essential` is given, Finding::essential must match it as well.
 std::string lines_of(const Shown& shown, Status status, std::optional<bool> essential = {}) {
   const Screen screen(STDOUT_FILENO);
   std::string out;
@@ -78,10 +80,11 @@ std::string lines_of(const Shown& shown, Status status, std::optional<bool> esse
   return out;
 }
 
-// The worst comes last, where it stays on the screen. `fixes_for_unknown` follows the unknown findings.
+// Formats the findings with the worst ones last, where they stay on the screen. The text `fixes_for_unknown` is put
+// after the findings whose status is `unknown`.
 std::string findings_text(const Shown& shown, const std::string& fixes_for_unknown = {}) {
-  return lines_of(shown, Status::ok) + lines_of(shown, Status::unknown, false) +
-         lines_of(shown, Status::unknown, true) + fixes_for_unknown + lines_of(shown, Status::warn) +
+  return lines_of(shown, Status::ok) + lines_of(shown, Status::unknown, /*essential=*/false) +
+         lines_of(shown, Status::unknown, /*essential=*/true) + fixes_for_unknown + lines_of(shown, Status::warn) +
          lines_of(shown, Status::fail);
 }
 
@@ -91,24 +94,24 @@ Status worst_of(const Shown& shown) {
   return worst;
 }
 
-using Exams = std::vector<const Probe*>;
+using Probes = std::vector<const Probe*>;
 
-// How to get answers to what is unknown at these servers.
-std::string missing_rules(const Shown& shown, const Exams& exams) {
+// Suggests one ACL SETUSER command that allows all the checks which these servers have denied.
+std::string missing_rules(const Shown& shown, const Probes& probes) {
   if (std::ranges::all_of(shown, [](const Finding* finding) { return finding->verdict.rule.empty(); })) return "";
   std::set<std::string> rules;
-  for (const Probe* probe : exams) rules.insert(probe->missing_rules().begin(), probe->missing_rules().end());
+  for (const Probe* probe : probes) rules.insert(probe->missing_rules().begin(), probe->missing_rules().end());
   if (rules.contains("+info")) rules.erase("+role");  // INFO reports the role as well
   return line("fix", fmt::format("`ACL SETUSER {} {}`, to allow these checks; or connect as another user",
-                                 exams.front()->context().user(), fmt::join(rules, " ")));
+                                 probes.front()->context().user(), fmt::join(rules, " ")));
 }
 
-// How to go without them.
+// Suggests a command line with --accept for the essential checks whose results are unknown.
 std::string how_to_accept(const Shown& shown, const Context& context, const DoctorOptions& options) {
   std::vector<std::string_view> open;
   for (const Finding* finding : shown) {
-    // Whether leases work can be learnt nowhere else.
-    if (!is_blind_spot(*finding) || !counts(*finding) || finding->id == "lease.cycle") continue;
+    // Accepting lease.cycle is never suggested, because no other check shows whether leases work at all.
+    if (!is_essential_unknown(*finding) || !affects_exit_code(*finding) || finding->id == "lease.cycle") continue;
     if (std::ranges::find(open, finding->id) == open.end()) open.push_back(finding->id);
   }
   if (open.empty()) return "";
@@ -133,11 +136,12 @@ bool suggests_server_commands(const Shown& shown) {
   });
 }
 
-std::string how_to_reach(const Shown& shown, const Exams& exams) {
+// Says where to type the server commands that the fixes suggest, if they suggest any.
+std::string how_to_reach(const Shown& shown, const Probes& probes) {
   if (!suggests_server_commands(shown)) return "";
-  const Probe& probe = *exams.front();
+  const Probe& probe = *probes.front();
   const bool fails_over = !probe.endpoint().sentinels.empty() || probe.options().cluster != nullptr;
-  const bool is_one = exams.size() == 1;
+  const bool is_one = probes.size() == 1;
   std::string text =
       fmt::format("Run server commands in `{}`{}, as an admin user.", probe.context().server_shell(probe.server()),
                   is_one ? "" : " and likewise on the others");
@@ -150,9 +154,9 @@ std::string how_to_reach(const Shown& shown, const Exams& exams) {
   return wrapped_at(0, text);
 }
 
-// What is not well in the same way at the same servers.
+// A part of a group's report. It has the problems that the same set of servers share, so that each is printed once.
 struct Section {
-  std::vector<std::size_t> at;  // members of the group
+  std::vector<std::size_t> at;  // the servers, as indexes into Group::members
   Shown shown;
 };
 
@@ -168,20 +172,28 @@ std::vector<Section> sections_of(const Group& group) {
       const auto same = std::ranges::find_if(all, [&](const Same& other) {
         return other.finding->id == finding->id && other.finding->verdict == finding->verdict;
       });
-      (same == all.end() ? all.emplace_back(Same{finding, {}}) : *same).at.push_back(i);
+      if (same == all.end()) {
+        all.push_back({finding, {i}});
+      } else {
+        same->at.push_back(i);
+      }
     }
   }
   std::vector<Section> sections;
   for (const auto& [finding, at] : all) {
     const auto known = std::ranges::find(sections, at, &Section::at);
-    (known == sections.end() ? sections.emplace_back(Section{at, {}}) : *known).shown.push_back(finding);
+    if (known == sections.end()) {
+      sections.push_back({at, {finding}});
+    } else {
+      known->shown.push_back(finding);
+    }
   }
-  // What concerns most servers comes first.
+  // The sections that concern the most servers come first.
   std::ranges::stable_sort(sections, std::greater(), [](const Section& section) { return section.at.size(); });
   return sections;
 }
 
-// "redis://a:6379/0, redis://b:6379/0"
+// Lists the servers with these indexes, as in "redis://a:6379/0, redis://b:6379/0".
 std::string names_of(const Group& group, const std::vector<std::size_t>& members) {
   std::vector<std::string> names;
   for (const std::size_t i : members) names.push_back(group.members[i].context->server());
@@ -192,7 +204,7 @@ std::string summary(const Report& report, std::size_t refusals, std::string_view
   std::string out = fmt::format("{}, {}, {} unknown, {} ok", counted(count(report, Status::fail), "failure"),
                                 counted(count(report, Status::warn), "warning"), count(report, Status::unknown),
                                 count(report, Status::ok));
-  if (const auto open = std::ranges::count_if(report.findings, is_blind_spot); open > 0) {
+  if (const auto open = std::ranges::count_if(report.findings, is_essential_unknown); open > 0) {
     out += fmt::format("; {} of the unknown checks are essential", open);
   }
   if (!wrong_server.empty()) {
@@ -217,7 +229,9 @@ std::string_view name_of(Status status) {
   return names.at(static_cast<std::size_t>(status));
 }
 
-bool is_blind_spot(const Finding& finding) { return finding.essential && finding.verdict.status == Status::unknown; }
+bool is_essential_unknown(const Finding& finding) {
+  return finding.essential && finding.verdict.status == Status::unknown;
+}
 
 std::int64_t count(const Report& report, Status status) {
   return std::ranges::count_if(report.findings,
@@ -233,7 +247,7 @@ std::size_t refusals(const Group& group) {
 int Report::exit() const {
   int exit = 0;
   for (const Finding& finding : findings) {
-    if (!counts(finding)) continue;
+    if (!affects_exit_code(finding)) continue;
     if (finding.verdict.status == Status::fail) return 2;
     if (finding.verdict.status == Status::warn) exit = 1;
     if (exit == 0) exit = 3;
@@ -277,23 +291,24 @@ void print_report(const Group& group) {
   if (!quiet) out += fmt::format("{}, ttl {}\n", group.title, show(group.options.ttl));
   Shown all = shown_of(group.report, quiet);
   std::multimap<Status, std::string> parts{{worst_of(all), findings_text(all)}};  // printed from best to worst
-  std::vector<std::size_t> well;  // the findings about the group tell of servers that were not examined
+  // The servers to list as ok. Those that were not examined are left out, since the group's findings cover them.
+  std::vector<std::size_t> healthy;
   for (std::size_t i = 0; i < group.members.size(); ++i) {
-    if (group.members[i].probe) well.push_back(i);
+    if (group.members[i].probe) healthy.push_back(i);
   }
   for (const auto& [at, shown] : sections_of(group)) {
-    Exams exams;
+    Probes probes;
     for (const std::size_t i : at) {
-      exams.push_back(group.members[i].probe.get());
-      std::erase(well, i);
+      probes.push_back(group.members[i].probe.get());
+      std::erase(healthy, i);
     }
     all.insert(all.end(), shown.begin(), shown.end());
-    std::string text = findings_text(shown, missing_rules(shown, exams));
+    std::string text = findings_text(shown, missing_rules(shown, probes));
     text.insert(0, names_of(group, at) + (text.starts_with('\n') ? "" : "\n"));
-    add_paragraph(text, how_to_reach(shown, exams));
+    add_paragraph(text, how_to_reach(shown, probes));
     parts.emplace(worst_of(shown), std::move(text));
   }
-  if (!quiet && !well.empty()) parts.emplace(Status::ok, names_of(group, well) + ": ok\n");
+  if (!quiet && !healthy.empty()) parts.emplace(Status::ok, names_of(group, healthy) + ": ok\n");
   for (const auto& [worst, text] : parts) add_paragraph(out, text);
   add_paragraph(out, how_to_accept(all, group.context, group.options));
   if (!quiet) add_paragraph(out, summary(group.all(), refusals(group)));

@@ -1,4 +1,6 @@
 #pragma once
+// Turns doctor's findings into text, JSON and an exit code. doctor.cpp calls these functions on the main thread, after
+// all checks have run. group.hpp declares their counterparts for several servers.
 #include <vector>
 
 #include "cli/doctor/finding.hpp"
@@ -7,20 +9,20 @@
 namespace redlease::cli::doctor {
 
 struct Report {
-  std::vector<Finding> findings;  ///< in the order of the table
-  /// 2: a failure. 1: a warning that is not accepted. 3: neither, but something essential is unknown and not accepted.
-  /// 0: none of these.
+  std::vector<Finding> findings;  ///< in the order in which the checks ran
+  /// Returns doctor's exit code. It is 2 if a check failed, or else 1 if there is a warning, or else 3 if an essential
+  /// check has an unknown result, or else 0. Findings that the user has accepted with --accept do not count.
   int exit() const;
 };
 
 std::string_view name_of(Status);
 /// Whether the check is essential and its result unknown.
-bool is_blind_spot(const Finding&);
+bool is_essential_unknown(const Finding&);
 std::int64_t count(const Report&, Status);
 
 /// Prints the report for people. The worst findings come last, so that they stay on the screen.
 void print_report(const Report&, const Probe&);
-/// The document of docs/tool.md.
+/// Returns the report in the JSON format that docs/tool.md describes.
 Json to_json(const Report&, const Probe&);
 
 }  // namespace redlease::cli::doctor

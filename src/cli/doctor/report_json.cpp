@@ -13,7 +13,7 @@ Json summary_json(const Report& report, std::size_t refusals) {
           {"warn", count(report, Status::warn)},
           {"unknown", count(report, Status::unknown)},
           {"ok", count(report, Status::ok)},
-          {"essential_unknown", std::ranges::count_if(report.findings, is_blind_spot)},
+          {"essential_unknown", std::ranges::count_if(report.findings, is_essential_unknown)},
           {"refused_commands", refusals}};
 }
 

@@ -1,4 +1,4 @@
-// The scratch key on which leases are tried, and the helper keys that come with it.
+// The parts of Probe that look after the scratch key, which is the name of doctor's test lease, and its helper keys.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -20,8 +20,9 @@ Words Probe::scratch_names() const {
   return {key, std::string(names.meta()), std::string(names.queue()), std::string(names.seen())};
 }
 
-// One that the user names may be a lease, whose helpers would be removed at the end.
-void Probe::insist_on_free_scratch() {
+// Throws if the scratch key or one of its helper keys exists. A name that the user has chosen may belong to a real
+// lease, whose keys doctor would delete at the end.
+void Probe::require_unused_scratch() {
   for (const std::string& name : scratch_names()) {
     const auto left = ask_for(Reply::Kind::integer, {"PTTL", name});
     if (left && left->integer == -2) continue;
@@ -31,8 +32,9 @@ void Probe::insist_on_free_scratch() {
   }
 }
 
-// By scripts, as leases are written: there are servers that refuse plain writes and let scripts write.
-std::optional<Reply> Probe::on_scratch(const std::string& script) {
+// Runs a script on the scratch key and its helper keys. The cleanup uses scripts, as leases do, because some servers
+// refuse plain writes but let scripts write.
+std::optional<Reply> Probe::eval_on_scratch(const std::string& script) {
   Words words = scratch_names();
   words.insert(words.begin(), {"EVAL", script, std::to_string(words.size())});
   return ask_for(Reply::Kind::integer, words);
@@ -40,17 +42,17 @@ std::optional<Reply> Probe::on_scratch(const std::string& script) {
 
 void Probe::expire_scratch() {
   wrote_scratch_ = true;
-  // The lease itself has its ttl.
-  on_scratch("for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], 60000) end return 1");
+  // The script skips KEYS[1], the lease itself, which already has a ttl.
+  eval_on_scratch("for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], 60000) end return 1");
 }
 
 bool Probe::remove_scratch() {
   const std::stop_token stop = std::exchange(stop_, {});
   const Deadline end = std::exchange(end_, Deadline::max());
-  if (on_scratch("return redis.call('DEL', unpack(KEYS))")) {
+  if (eval_on_scratch("return redis.call('DEL', unpack(KEYS))")) {
     wrote_scratch_ = false;
   } else {
-    // A server that refuses to remove them has mostly refused to write them as well.
+    // A server that refuses to delete the keys has usually refused to write them too, so check whether they exist.
     const std::string why = last_error();
     std::vector<Words> looks;
     for (const std::string& name : scratch_names()) looks.push_back({"PTTL", name});

@@ -1,4 +1,4 @@
-// What the sentinels of the URL know, and whether they can replace a primary that fails.
+// The checks sentinel.*, which find out whether the sentinels in the URL agree, and can replace a failed primary.
 #include "cli/doctor/sentinels.hpp"
 
 #include <fmt/format.h>
@@ -19,7 +19,7 @@
 namespace redlease::cli::doctor {
 namespace {
 
-Sentinel asked(const ServerConfig& at, const std::string& name, const Cancellation& cancellation) {
+Sentinel ask_sentinel(const ServerConfig& at, const std::string& name, const Cancellation& cancellation) {
   Sentinel sentinel{at};
   const auto encode = [&](Encoder& out) {
     for (const auto* what : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
@@ -28,7 +28,10 @@ Sentinel asked(const ServerConfig& at, const std::string& name, const Cancellati
     out.command({"SENTINEL", "MYID"});
   };
   const auto replies = BlockingConnection(at).call(encode, cancellation);
-  if (!replies.has_value()) return sentinel.last_error = user_message(replies.error()), sentinel;
+  if (!replies.has_value()) {
+    sentinel.last_error = user_message(replies.error());
+    return sentinel;
+  }
   auto next = replies.value().begin();
   const Reply& primary = *next++;
   for (Reply* into : {&sentinel.others, &sentinel.replicas, &sentinel.quorum, &sentinel.state, &sentinel.id}) {
@@ -50,7 +53,7 @@ std::vector<Sentinel> ask_each_address(const ServerConfig& host, const std::stri
   if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
   std::vector<std::future<Sentinel>> results;
   for (const ServerConfig& at : addresses.value()) {
-    results.push_back(std::async(std::launch::async, [&] { return asked(at, name, cancellation); }));
+    results.push_back(std::async(std::launch::async, [&] { return ask_sentinel(at, name, cancellation); }));
   }
   std::vector<Sentinel> sentinels(results.size());
   std::ranges::transform(results, sentinels.begin(), [](auto& result) { return result.get(); });
@@ -109,7 +112,7 @@ Verdict primary(Probe& probe) {
               "sentinels, or correct the line \"sentinel monitor\" where it is wrong");
 }
 
-// What one of the sentinels answered; null if none did.
+// Returns the first sentinel whose reply in the field `what` is not an error, or null if there is none.
 const Sentinel* first_to_reply(const Probe& probe, Reply Sentinel::*what) {
   const auto replied = [&](const Sentinel& each) { return each.last_error.empty() && !(each.*what).is_error(); };
   const auto found = std::ranges::find_if(probe.sentinels, replied);
@@ -150,18 +153,17 @@ Verdict majority(Probe& probe) {
     without.push_back(sentinel.at.display);
   }
   if (without.empty()) return reachable.empty() ? refused("CKQUORUM") : ok(reachable);
-  const std::string cure =
+  const std::string fix =
       "start the missing sentinels, or fix the network between them; SENTINEL RESET at each, one after another, makes "
       "them forget those that are gone for good";
   if (!reachable.empty()) {
-    return warn(fmt::format("not at {}: {}", listed(without), missing), "these sentinels cannot start a failover",
-                cure);
+    return warn(fmt::format("not at {}: {}", listed(without), missing), "these sentinels cannot start a failover", fix);
   }
   return fail(missing, "if the primary fails, no replica takes its place, and no lease is granted until it is back",
-              cure);
+              fix);
 }
 
-// The server that an item of a sentinel's list describes. It does not say whether that uses TLS.
+// Returns the server that an item of a sentinel's list describes. Items do not mention TLS, so the caller gives `kind`.
 ServerConfig server_in(const Reply& item, ServerConfig::Kind kind) {
   auto fields = fields_of(item);
   ServerConfig server;
@@ -190,6 +192,15 @@ Verdict hosts(Probe& probe) {
               "run each sentinel on a separate host");
 }
 
+// Says why a replica in a sentinel's list cannot be promoted. Returns an empty string if it can.
+std::string why_not_promotable(std::map<std::string, std::string>& fields) {
+  const std::string& flags = fields["flags"];
+  if (flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos) return "down";
+  if (fields["master-link-status"] != "ok") return "not connected to the primary";
+  if (fields["slave-priority"] == "0") return "replica-priority 0";
+  return "";
+}
+
 Verdict known_replicas(Probe& probe) {
   const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::replicas);
   if (sentinel == nullptr) return refused("REPLICAS");
@@ -197,12 +208,7 @@ Verdict known_replicas(Probe& probe) {
   const std::size_t all = sentinel->replicas.elements;
   for (std::size_t i = 0; i < all; ++i) {
     auto fields = fields_of(sentinel->replicas.items[i]);
-    const std::string& flags = fields["flags"];
-    const bool down = flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos;
-    const std::string why = down                                   ? "down"
-                            : fields["master-link-status"] != "ok" ? "not connected to the primary"
-                            : fields["slave-priority"] == "0"      ? "replica-priority 0"
-                                                                   : "";
+    const std::string why = why_not_promotable(fields);
     if (!why.empty()) unfit.push_back(fmt::format("{} ({})", fields["name"], why));
   }
   const std::string found = counted(static_cast<std::int64_t>(all), "replica");

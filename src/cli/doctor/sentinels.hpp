@@ -1,4 +1,6 @@
 #pragma once
+// The replies that doctor gets from sentinels. The check sentinel.servers asks all sentinels in parallel, and stores
+// their replies in the Probe. The other sentinel checks then read them on the Probe's thread.
 #include <map>
 #include <string>
 
@@ -11,15 +13,16 @@ using namespace detail;
 /// What a sentinel says about the primary that it watches, and about the servers and sentinels around it.
 struct Sentinel {
   ServerConfig at;
-  std::string last_error{};  ///< why it does not report the primary; the rest is empty then
-  std::string primary{};     ///< "host:port"
+  std::string last_error{};  ///< why the sentinel did not name a primary, or empty if it did
+  std::string primary{};     ///< the primary's address as "host:port"
+  /// The replies to SENTINEL SENTINELS, REPLICAS, CKQUORUM, MASTER and MYID, in this order.
   Reply others{}, replicas{}, quorum{}, state{}, id{};
 };
 
-/// One item of a sentinel's lists: names and values in turn.
+/// Turns a sentinel's description of a server, an array in which names and values alternate, into a map.
 std::map<std::string, std::string> fields_of(const Reply&);
 
-/// "10.0.0.5:6379", "[::1]:6379"
+/// Formats an address, with brackets around an IPv6 host: "10.0.0.5:6379" or "[::1]:6379".
 std::string host_and_port(const std::string& host, const std::string& port);
 
 }  // namespace redlease::cli::doctor
