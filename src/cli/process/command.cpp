@@ -28,7 +28,7 @@ std::vector<char*> pointers(std::vector<std::string>& words) {
 }
 
 // The paths that execvp would try. execvp is not async-signal-safe, so the child gets this list from before the fork.
-std::vector<std::string> places_of(const std::string& name) {
+std::vector<std::string> candidate_paths(const std::string& name) {
   if (name.empty() || name.find('/') != name.npos) return {name};
   const char* variable = std::getenv("PATH");
   std::string_view path = variable != nullptr ? variable : "/usr/local/bin:/bin:/usr/bin";
@@ -51,7 +51,7 @@ class Preparation {
         watchdog_(watchdog),
         argv_(std::move(argv)),
         environment_(std::move(environment)),
-        places_(places_of(argv_.front())),
+        paths_(candidate_paths(argv_.front())),
         argv_pointers_(pointers(argv_)),
         environment_pointers_(pointers(environment_)),
         script_pointers_(argv_pointers_) {
@@ -61,15 +61,17 @@ class Preparation {
   /// Runs in the child and calls only async-signal-safe functions. Returns errno if the command could not be run.
   int become_the_command(int terminal) noexcept {
     ::setpgid(0, 0);
-    if (terminal >= 0) ::tcsetpgrp(terminal, ::getpid());  // before the command can read; SIGTTOU is still blocked
+    // Take the terminal before the command can read from it. SIGTTOU is still blocked, so this cannot stop the child.
+    if (terminal >= 0) ::tcsetpgrp(terminal, ::getpid());
     watchdog_.watch_over_my_group();
-    if (::getppid() != parent_) ::raise(SIGKILL);  // the tool had died before the line above
+    // If the tool has died already, the watchdog may not protect this group, so the command must not start.
+    if (::getppid() != parent_) ::raise(SIGKILL);
     inherited_.restore();
     int error = ENOENT;
-    for (const std::string& place : places_) {
-      ::execve(place.c_str(), argv_pointers_.data(), environment_pointers_.data());
+    for (const std::string& path : paths_) {
+      ::execve(path.c_str(), argv_pointers_.data(), environment_pointers_.data());
       if (errno == ENOEXEC) {  // a script without "#!": run it with the shell, as execvp does
-        script_pointers_[1] = const_cast<char*>(place.c_str());
+        script_pointers_[1] = const_cast<char*>(path.c_str());
         ::execve(shell_.c_str(), script_pointers_.data(), environment_pointers_.data());
       }
       if (errno == ENOENT || errno == ENOTDIR) continue;
@@ -84,17 +86,17 @@ class Preparation {
   const Inherited& inherited_;
   const Watchdog& watchdog_;
   std::string shell_{"/bin/sh"};
-  std::vector<std::string> argv_, environment_, places_;
+  std::vector<std::string> argv_, environment_, paths_;
   std::vector<char*> argv_pointers_, environment_pointers_, script_pointers_;
 };
 
 Failure not_run(const std::string& name, int error) {
   const bool absent = error == ENOENT || error == ENOTDIR;
-  const std::vector<std::string> places = places_of(name);
-  const auto found = std::find_if(places.begin(), places.end(),
-                                  [](const std::string& place) { return ::access(place.c_str(), F_OK) == 0; });
+  const std::vector<std::string> paths = candidate_paths(name);
+  const auto found = std::find_if(paths.begin(), paths.end(),
+                                  [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; });
   std::string why = std::generic_category().message(error);
-  if (absent && found != places.end()) {
+  if (absent && found != paths.end()) {
     why =
         fmt::format("{} exists, but its interpreter does not. Does its first line end with CR LF?", printable(*found));
   } else if (absent && name.find('/') == name.npos) {
@@ -133,8 +135,9 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
     errno = fork_error;
     throw failed("fork");
   }
-  ::setpgid(leader_, leader_);  // in parent and child, since either may run first
-  // The child takes the terminal. By now it may have passed it on, as an interactive shell does.
+  ::setpgid(leader_, leader_);  // the child does this too, since either process may run first
+  // Only record that the child takes the terminal. Giving it the terminal from here could come too late, after the
+  // command has passed it on to another group, as an interactive shell does.
   if (in_foreground) terminal.was_taken();
 }
 
@@ -148,11 +151,11 @@ Command::~Command() {
 }
 
 void Command::reap() {
-  if (over_) return;  // to look through /proc once more would take time
+  if (over_) return;  // saves another slow search of /proc
   for (;;) {
     siginfo_t info{};
     if (::waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) != 0 || info.si_pid == 0) break;
-    if (info.si_pid != leader_) continue;  // an orphan
+    if (info.si_pid != leader_) continue;  // other children only need to be reaped
     if (info.si_code == CLD_STOPPED) {
       stopped_by_ = info.si_status;
     } else {
@@ -173,13 +176,13 @@ std::optional<Failure> Command::start_failure() const {
 
 int Command::stopped_by() { return std::exchange(stopped_by_, 0); }
 
-// A process that has not been reaped keeps its number, so the signal cannot hit another process.
+// A process keeps its ID until it is reaped, so this signal cannot hit another process.
 void Command::signal_leader(int signal) const {
   if (!status_) ::kill(leader_, signal);
 }
 
 void Command::signal_group(int signal) const {
-  if (group_over_) return;  // the number may be that of another group now
+  if (group_over_) return;  // another group may have the same ID by now
   ::kill(-leader_, signal);
   if (!status_ && ::getpgid(leader_) != leader_) ::kill(leader_, signal);  // the leader has left its own group
 }

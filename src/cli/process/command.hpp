@@ -1,4 +1,6 @@
 #pragma once
+// Starts the user's command for `redlease run` and `redlease once`, signals its processes and collects its exit code.
+// The Supervisor decides when to do what. Both are used on the main thread.
 #include <sys/types.h>
 
 #include <optional>
@@ -13,16 +15,16 @@
 
 namespace redlease::cli {
 
-/// A command that runs as a child of this process, with all that it starts in this session. It leads its own process
-/// group. Most of what it starts belongs to this group too, but not what timeout(1) runs. Use it only on the thread
-/// that created it.
+/// A running command, with all processes that it starts in this session. Its first process, the leader, is our child
+/// and gets a new process group. Most of its descendants stay in that group, but programs such as timeout(1) make their
+/// own. Use a Command only on the thread that created it.
 class Command {
  public:
   /// `environment` is the complete environment, as NAME=value. If `in_foreground`, the group has the terminal from the
   /// start. The Watchdog ends the group if this process dies.
   Command(const std::vector<std::string>& argv, std::vector<std::string> environment, const Inherited&, const Watchdog&,
           Terminal&, bool in_foreground);
-  /// Kills what is left, in case an exception ended the supervision.
+  /// Kills any processes of the command that still run, which happens if an exception has ended the supervision.
   ~Command();
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
@@ -31,32 +33,33 @@ class Command {
 
   /// Collects the state changes of child processes. Call it after SIGCHLD.
   void reap();
-  /// The leader's exit code once it has ended; 128 + n if a signal ended it.
+  /// Returns the leader's exit code once it has ended. If signal n ended it, the code is 128 + n.
   std::optional<int> status() const { return status_; }
-  /// The signal that ended the leader; 0: none.
+  /// Returns the signal that ended the leader, or 0 if none did.
   int killed_by() const { return killed_by_; }
-  /// Why the command could not be run (126, 127), if so. The result is known only once the command has ended. Nothing
-  /// waits for it earlier: the child may be stopped or its file system slow, and the lease must be watched meanwhile.
+  /// If the command could not be started, returns the reason, with exit code 126 or 127. This is known only once the
+  /// child has ended. The constructor does not wait for exec to succeed, because the child may be stopped or its file
+  /// system slow, and the lease must be watched meanwhile.
   std::optional<Failure> start_failure() const;
-  /// Whether nothing is left: neither the leader nor another process that it has started in this session.
+  /// Whether the leader and all processes that it has started in this session have ended.
   bool over() const { return over_; }
-  /// The signal that has stopped the leader since the last call; 0: none.
+  /// Returns the signal that has stopped the leader since the last call, or 0 if none has.
   int stopped_by();
 
   /// Signals the leader, unless it has ended.
   void signal_leader(int) const;
-  /// Signals the whole group, unless it is over.
+  /// Signals the command's process group, unless all its members have ended.
   void signal_group(int) const;
-  /// Signals what has been started in this session outside the group.
+  /// Signals those of the command's descendants that are in this session, but in other process groups.
   void signal_others(int) const;
-  /// Signals the group and the others.
+  /// Signals all processes of the command, inside and outside its group.
   void signal_all(int) const;
 
  private:
   const std::string name_;
   const Descendants descendants_;
   pid_t leader_{-1};
-  int failure_{-1};  // the child writes errno here if it cannot run the command
+  int failure_{-1};  // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};
   std::optional<int> status_;
   bool group_over_{false}, over_{false};

@@ -17,12 +17,14 @@
 namespace redlease::cli {
 namespace {
 
+// Reads a process's parent and group from /proc. Returns nothing if it has ended or is in another session.
 std::optional<Process> process_of(pid_t id) {
-  if (::getsid(id) != ::getsid(0)) return std::nullopt;  // first, since it takes far less time than the file
+  if (::getsid(id) != ::getsid(0)) return std::nullopt;  // this test is much faster than reading the file
   std::ifstream in("/proc/" + std::to_string(id) + "/stat");
   char text[512] = {};
   in.read(text, sizeof text - 1);
-  const char* const name_end = std::strrchr(text, ')');  // the name itself may have any character
+  // The file begins with "pid (name) state parent group", and the name may itself contain parentheses.
+  const char* const name_end = std::strrchr(text, ')');
   if (name_end == nullptr) return std::nullopt;
   Process out{.id = id, .parent = 0, .group = 0};
   if (std::sscanf(name_end, ") %*c %d %d", &out.parent, &out.group) != 2) return std::nullopt;
@@ -32,17 +34,17 @@ std::optional<Process> process_of(pid_t id) {
 std::vector<Process> processes_of_our_session() {
   std::vector<Process> out;
   std::error_code error;
-  // After `unshare --pid`, /proc may have the numbers of another namespace. They would mean other processes here.
+  // After `unshare --pid`, /proc may list the IDs of another namespace, which would refer to the wrong processes here.
   if (std::filesystem::read_symlink("/proc/self", error) != std::to_string(::getpid())) return out;
   for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end; entry.increment(error)) {
-    const pid_t id = std::atoi(entry->path().filename().c_str());  // 0 for other entries
+    const pid_t id = std::atoi(entry->path().filename().c_str());  // 0 if the entry is not a process
     if (id == 0) continue;
     if (const auto process = process_of(id)) out.push_back(*process);
   }
   return out;
 }
 
-// Holds a process, so that a signal cannot reach another one that got its number. Needs Linux 5.3.
+// Refers to a process by a pidfd, so that a signal cannot reach another process that reuses its ID. Needs Linux 5.3.
 class ProcessHandle {
  public:
   explicit ProcessHandle([[maybe_unused]] pid_t id) {
@@ -80,7 +82,8 @@ bool Descendants::counts(const Process& process) const {
 }
 
 bool Descendants::any() const {
-  if (!ProcessHandle(::getpid()).exists()) return false;  // we could not end them
+  // Without pidfds, signal() cannot end any descendants, so the caller must not wait for them.
+  if (!ProcessHandle(::getpid()).exists()) return false;
   const auto all = processes_of_our_session();
   return std::any_of(all.begin(), all.end(),
                      [&](const Process& process) { return process.parent == ::getpid() && counts(process); });
@@ -88,7 +91,8 @@ bool Descendants::any() const {
 
 void Descendants::signal(int number, pid_t group) const {
   std::vector<pid_t> done;
-  bool changed = true;  // a process that ends meanwhile leaves its children to us: look again
+  // If a process ends during the search, its children become ours and may be missed. The search is then repeated.
+  bool changed = true;
   for (int look = 0; changed && look < 10; ++look) {
     changed = false;
     const auto all = processes_of_our_session();
@@ -96,16 +100,16 @@ void Descendants::signal(int number, pid_t group) const {
       for (const Process& process : all) {
         if (process.parent != parent || !counts(process)) continue;
         const ProcessHandle held(process.id);
-        // Its number may have passed to another process before we held it, and so may its parent's.
+        // The ID of the process or of its parent may have been reused before we opened the handle, so check again.
         const auto now = process_of(process.id);
         if (!now || now->parent != parent || !counts(*now) || !held_parent.exists()) {
           changed = true;
           continue;
         }
         again(again, process.id, held);
-        if (process.group == group || process.id == group ||
-            std::find(done.begin(), done.end(), process.id) != done.end())
-          continue;
+        const bool is_excluded = process.group == group || process.id == group;
+        const bool is_done = std::find(done.begin(), done.end(), process.id) != done.end();
+        if (is_excluded || is_done) continue;
         done.push_back(process.id);
         (void)held.signal(number);
       }

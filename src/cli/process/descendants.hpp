@@ -1,33 +1,37 @@
 #pragma once
+// Finds the processes that the user's command has started, by reading /proc. A signal to the command's process group
+// misses those that have left the group, and they must not work on without the lease. Command uses this class to reach
+// them, on the main thread.
 #include <sys/types.h>
 
 #include <vector>
 
 namespace redlease::cli {
 
-/// One of our session.
+/// A process in the same session as the tool.
 struct Process {
   pid_t id, parent, group;
 };
 
-/// What this process has started since this object was created, as far as it is in our session, and what that has
-/// started in turn. Members of process groups that were there before do not count: the shell that became this process
-/// may have started them, or one of its jobs. Orphans are found only if this process is a subreaper. Use it only on the
-/// thread that reaps children.
+/// The descendants of this process that are in its session and were started after this object was created.
+///
+/// Members of process groups that existed earlier do not count. If a shell has replaced itself with the tool (exec),
+/// they may be that shell's jobs. A process whose parent has ended is found only if this process is a subreaper
+/// (PR_SET_CHILD_SUBREAPER). Use the object only on the thread that reaps children.
 class Descendants {
  public:
   Descendants();
 
-  /// Whether one of them is our own child, as all orphans are.
+  /// Whether any descendant is a direct child of this process, as each becomes when its own parent ends.
   bool any() const;
-  /// Signals all of them except the members of `group` and its leader, even if that has left it. Never signals another
-  /// process, even if a number is used again.
+  /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
+  /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;
 
  private:
   bool counts(const Process&) const;
 
-  const std::vector<Process> earlier_;  // those of the session that were there before
+  const std::vector<Process> earlier_;  // the processes that were in the session when this object was created
 };
 
 }  // namespace redlease::cli

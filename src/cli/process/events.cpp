@@ -28,7 +28,7 @@ sigset_t all_but_faults() {
   return set;
 }
 
-int made(int descriptor, const char* call) {
+int checked_descriptor(int descriptor, const char* call) {
   if (descriptor < 0)
     throw std::system_error(errno, std::generic_category(), std::string("cannot supervise the command: ") + call);
   return descriptor;
@@ -39,9 +39,9 @@ int made(int descriptor, const char* call) {
 Events::Events() {
   const sigset_t set = all_but_faults();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  signals_ = made(::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK), "signalfd");
-  timer_ = made(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK), "timerfd_create");
-  event_fd_ = made(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd");
+  signals_ = checked_descriptor(::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK), "signalfd");
+  timer_ = checked_descriptor(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK), "timerfd_create");
+  event_fd_ = checked_descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd");
 }
 
 // The signals stay blocked, so that they cannot interrupt the rest of the cleanup.
@@ -50,7 +50,7 @@ Events::~Events() {
 }
 
 void Events::wait(Deadline until) {
-  // Zero would disarm the timer.
+  // The time must be at least one tick, because a time of zero would disarm the timer.
   const auto since_boot = std::max(until.time_since_epoch(), LeaseClock::duration(1));
   const auto seconds = std::chrono::floor<std::chrono::seconds>(since_boot);
   itimerspec at{};

@@ -1,4 +1,6 @@
 #pragma once
+// The event loop of the Supervisor sleeps in this class while the user's command runs. It is used on the main thread,
+// and the library's threads wake it when the lease is renewed or lost.
 #include "redlease/clock.hpp"
 
 namespace redlease::cli {
@@ -13,14 +15,14 @@ class Events {
   Events(const Events&) = delete;
   Events& operator=(const Events&) = delete;
 
-  /// Waits until a signal comes, wake() is called or the time is reached. Time in suspend counts.
+  /// Waits until a signal comes, wake() is called or `until` is reached. Time that the host spends suspended counts.
   void wait(Deadline until);
-  /// The next received signal; 0: none.
+  /// Returns the next signal that was received, or 0 if there is none. It does not block.
   int next_signal();
   /// Ends wait(). May be called on any thread.
   void wake() noexcept;
 
-  /// Lets a pending signal take its default action; for signals that stop or end the process.
+  /// Unblocks a signal for a moment. If it is pending, it takes its default action, and stops or ends this process.
   static void let_through(int signal);
 
  private:

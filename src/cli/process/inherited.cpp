@@ -30,7 +30,8 @@ Inherited::Inherited(int argc, char** argv)
   unblock_all();
   set(SIGPIPE, SIG_IGN, pipe_);
   set(SIGCHLD, SIG_DFL, child_);
-  // Opened for reading, so that writing still fails; closed by exec.
+  // Fill any closed standard descriptors with /dev/null. It is opened read-only, so that writing still fails, and with
+  // O_CLOEXEC, so that a command finds these descriptors closed, as the tool did.
   int descriptor = 0;
   do descriptor = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   while (descriptor >= 0 && descriptor <= STDERR_FILENO);

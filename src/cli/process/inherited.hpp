@@ -1,4 +1,6 @@
 #pragma once
+// Sets up signals and standard descriptors for the tool, and remembers how they were. main() creates the one Inherited
+// before any thread starts. Command and Watchdog use it in the child processes that they fork.
 #include <csignal>
 #include <cstddef>
 
@@ -22,7 +24,7 @@ class Inherited {
   void rename(const char* name) const noexcept;
 
  private:
-  char* const arguments_;  // stored one after the other by the kernel
+  char* const arguments_;  // the strings of argv, which the kernel stores one after the other
   const std::size_t size_;
   struct sigaction pipe_ {};
   struct sigaction child_ {};

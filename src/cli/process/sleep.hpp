@@ -1,4 +1,5 @@
 #pragma once
+// A sleep that a stop request can interrupt. Commands that poll or redraw the screen use it, on any thread.
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
@@ -11,7 +12,7 @@ namespace redlease::cli {
 
 /// Sleeps until the deadline or a stop request.
 inline void sleep_until(Deadline deadline, const std::stop_token& stop) {
-  // The standard library's clock does not count a suspend, and its arithmetic overflows on very long waits.
+  // Wait in short steps, because the standard library's clock stops during a suspend, and very long waits overflow it.
   constexpr LeaseClock::duration max_wait = std::chrono::seconds(1);
   std::mutex mutex;
   std::condition_variable_any stopped;

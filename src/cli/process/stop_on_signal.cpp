@@ -15,11 +15,11 @@ constinit std::atomic<int> last_signal{0}, pending_signal{0};
 
 constexpr std::array stop_signals{SIGINT, SIGTERM, SIGQUIT, SIGHUP};
 
-sigset_t endings() {
+sigset_t listened_signals() {
   sigset_t set;
   sigemptyset(&set);
   for (const int signal : stop_signals) sigaddset(&set, signal);
-  sigaddset(&set, SIGUSR1);  // see end()
+  sigaddset(&set, SIGUSR1);  // end() sends this signal to wake the listening thread
   return set;
 }
 
@@ -27,11 +27,12 @@ sigset_t endings() {
 
 StopOnSignal::StopOnSignal() {
   block();
-  listener_ = std::jthread([this, set = endings()](const std::stop_token& over) {
+  listener_ = std::jthread([this, set = listened_signals()](const std::stop_token& over) {
     while (!over.stop_requested()) {
       int signal = 0;
       if (::sigwait(&set, &signal) != 0 || signal == SIGUSR1 || ignored(signal)) continue;
-      last_signal = pending_signal = signal;
+      pending_signal = signal;
+      last_signal = signal;
       int none = 0;
       signal_.compare_exchange_strong(none, signal);
       stop_.request_stop();
@@ -44,7 +45,7 @@ int StopOnSignal::pending() noexcept { return pending_signal; }
 void StopOnSignal::obeyed() noexcept { pending_signal = 0; }
 
 void StopOnSignal::block() noexcept {
-  const sigset_t set = endings();
+  const sigset_t set = listened_signals();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 

@@ -1,4 +1,6 @@
 #pragma once
+// Lets the tool's commands end in an orderly way on Ctrl-C and similar signals. A command creates a StopOnSignal on the
+// main thread, and passes its token to whatever waits. A separate thread receives the signals and requests the stop.
 #include <atomic>
 #include <stop_token>
 #include <thread>
@@ -6,7 +8,7 @@
 namespace redlease::cli {
 
 /// Turns SIGINT, SIGTERM, SIGQUIT and SIGHUP into a stop request, so that a waiting command can clean up. Create it
-/// before the first Client: threads created later must not take these signals. Only one at a time.
+/// before the first Client, so that later threads inherit the blocked signals. Only one may exist at a time.
 class StopOnSignal {
  public:
   StopOnSignal();
@@ -15,18 +17,19 @@ class StopOnSignal {
   StopOnSignal& operator=(const StopOnSignal&) = delete;
 
   std::stop_token token() const { return stop_.get_token(); }
-  /// The latest signal that any of these objects received; 0: none.
+  /// Returns the latest signal that any StopOnSignal has received, or 0 if there was none.
   static int last() noexcept;
-  /// The same, unless it was obeyed(). For code that is blocked by a slow reader or writer.
+  /// Returns the latest signal since the last call of obeyed(), or 0. Code that waits for slow input or output polls
+  /// this to know when to give up.
   static int pending() noexcept;
-  /// What the signals so far were to end has ended. Output that follows is only interrupted by another signal.
+  /// Marks the signals so far as handled, so that they do not interrupt the output that the command still has to write.
   static void obeyed() noexcept;
-  /// Keeps these signals from ending the process from now on. It is for code that polls has_come() instead of making
-  /// such an object.
+  /// Blocks the stop signals on the calling thread, so that they no longer end the process. This is for code that polls
+  /// has_come() instead of creating a StopOnSignal.
   static void block() noexcept;
-  /// Whether one of these signals is pending(), or has come while it was blocked and nobody was listening.
+  /// Whether a stop signal awaits handling: either pending() reports it, or it is blocked and no thread has taken it.
   static bool has_come() noexcept;
-  /// The first signal received, or 0.
+  /// Returns the first signal that this object has received, or 0.
   int signal() const noexcept { return signal_.load(); }
   /// Stops listening and returns signal(). Later signals stay pending.
   int end() noexcept;

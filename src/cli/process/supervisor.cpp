@@ -23,13 +23,13 @@ using namespace std::chrono_literals;
 
 // How long after SIGKILL to report a process that has not ended.
 constexpr Millis kill_timeout = 1'000ms;
-// If the command is told to stop so much later than planned, this process must have been standing still.
-constexpr Millis punctual = 100ms;
+// If we notice this much too late that SIGTERM is due, we conclude that this process was paused.
+constexpr Millis pause_threshold = 100ms;
 // How long processes may outlive the command before we report them.
-constexpr Millis passing = 2'000ms;
-// A pipe that is ready takes this many bytes without blocking.
+constexpr Millis leftover_report_delay = 2'000ms;
+// Messages are cut to this many bytes, which a pipe that poll() reports as writable takes without blocking.
 constexpr std::size_t longest_note = 4'000;
-// How long to wait until a note is printed, so that notes keep their order.
+// How long note() waits for its message to be printed, so that messages keep their order.
 constexpr Millis longest_wait = 50ms;
 
 Millis until(Deadline time) { return std::max(0ms, std::chrono::ceil<Millis>(time - LeaseClock::now())); }
@@ -90,22 +90,22 @@ Supervisor::Supervisor(const Context& context, Events& events, Terminal& termina
       renewals_(renewals),
       limits_(limits),
       in_foreground_(in_foreground) {
-  renewals_.set_events(&events_);  // to tell the watchdog the new deadline
-  events_.wake();                  // a loss before this woke nobody
+  renewals_.set_events(&events_);  // each renewal wakes run(), which tells the watchdog the new deadline
+  events_.wake();                  // in case the lease was lost before the line above
 }
 
 Supervisor::~Supervisor() { renewals_.set_events(nullptr); }
 
 int Supervisor::run() {
   while (!command_.over()) {
-    watchdog_.set_deadline(end());
-    events_.wait(next_step());
-    watch_the_lease();  // first of all: if we were stopped meanwhile, the lease may be lost
-    while (const int signal = events_.next_signal()) take(signal);
+    watchdog_.set_deadline(kill_time());
+    events_.wait(next_wakeup());
+    watch_the_lease();  // comes first, since the lease may have been lost while this process was stopped
+    while (const int signal = events_.next_signal()) handle_signal(signal);
     command_.reap();
-    if (const int stop = command_.stopped_by()) follow(stop);
+    if (const int stop = command_.stopped_by()) on_command_stopped(stop);
     if (leader_ended_) {
-      look_for_the_rest();
+      report_leftovers();
     } else if (command_.status()) {
       leader_ended();
     }
@@ -113,35 +113,42 @@ int Supervisor::run() {
   return *command_.status();
 }
 
-// Moves with every renewal.
-Deadline Supervisor::end() const { return std::min(guard_.deadline(), limits_.cap); }
+// Returns when the command is killed: at the lease's deadline, which each renewal moves, or at the end of --max-hold.
+Deadline Supervisor::kill_time() const { return std::min(guard_.deadline(), limits_.cap); }
 
-// When the command is told to stop. A renewal cannot move the cap.
+// Returns when the command gets SIGTERM. That may be put off for an overdue renewal, but not if --max-hold is the
+// reason, since no renewal extends that.
 Deadline Supervisor::stop_time() const {
-  return std::min(std::max(deadline_in(-limits_.stop, guard_.deadline()), term_deferred_until_),
-                  deadline_in(-limits_.stop, limits_.cap));
+  const Deadline for_lease = std::max(deadline_in(-limits_.stop, guard_.deadline()), term_deferred_until_);
+  const Deadline for_max_hold = deadline_in(-limits_.stop, limits_.cap);
+  return std::min(for_lease, for_max_hold);
 }
 
-Deadline Supervisor::next_step() const {
+// Returns when run() must wake up if no signal or renewal wakes it earlier.
+Deadline Supervisor::next_wakeup() const {
   // We get no signal when a process leaves the session (setsid), so look regularly.
-  const Deadline look = leader_ended_ ? deadline_in(rest_backoff_) : Deadline::max();
+  const Deadline look = leader_ended_ ? deadline_in(leftover_backoff_) : Deadline::max();
   if (killed_at_) return std::min(look, deadline_in(kill_timeout, *killed_at_));
-  return std::min({look, rest_until_, cut_short_ ? end() : stop_time()});
+  return std::min({look, kill_leftovers_at_, cut_short_ ? kill_time() : stop_time()});
 }
 
+// Sends the command SIGTERM if the lease is about to end, and SIGKILL once it has ended.
 void Supervisor::watch_the_lease() {
   command_.reap();
   if (command_.over()) return;
   const Deadline now = LeaseClock::now();
-  const bool lost = guard_.loss() || now >= end();
-  const bool late = !cut_short_ && now > deadline_in(punctual - limits_.stop, end());
-  // The renewal is overdue, but if the server answers it, the command need not stop.
-  if (late && !stood_still_ && !lost)
-    term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (end() - now) / 2);
-  stood_still_ = late;
+  const bool lost = guard_.loss() || now >= kill_time();
+  const bool late = !cut_short_ && now > deadline_in(pause_threshold - limits_.stop, kill_time());
+  // A process that has just woken from a pause has had no chance to renew. Put off SIGTERM for a moment, because the
+  // command need not stop if the overdue renewal succeeds.
+  const bool has_just_woken = late && !was_paused_;
+  if (has_just_woken && !lost) {
+    term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (kill_time() - now) / 2);
+  }
+  was_paused_ = late;
   const Guard::Grant at_risk = most_at_risk(guard_);
   if (killed_at_) {
-    command_.signal_all(SIGKILL);  // one of them may have started another just before it was killed
+    command_.signal_all(SIGKILL);  // again, since a process may have forked just before it was killed
     if (now < deadline_in(kill_timeout, *killed_at_)) return;
     note(
         "a process of the command was sent SIGKILL and has not ended: it may be in uninterruptible sleep, or belong to "
@@ -152,13 +159,13 @@ void Supervisor::watch_the_lease() {
     cut_short_ = true;
     note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", printable(at_risk.key.str()),
                      !guard_.loss() && now >= limits_.cap ? "must be released" : "is lost", why_lost(at_risk)));
-  } else if (now >= rest_until_) {
+  } else if (now >= kill_leftovers_at_) {
     kill();
   } else if (!cut_short_ && now >= stop_time()) {
     terminate();
     cut_short_ = true;
     note(fmt::format("{} will be lost in {}, so the command was sent SIGTERM and will be killed then: {}",
-                     printable(at_risk.key.str()), show(until(end())), why_lost(at_risk)));
+                     printable(at_risk.key.str()), show(until(kill_time())), why_lost(at_risk)));
   }
 }
 
@@ -172,58 +179,68 @@ void Supervisor::terminate() {
   command_.signal_all(SIGCONT);  // a stopped process could not act on SIGTERM
 }
 
-// Handles a signal sent to this process. Signals that end or stop a job go to all processes of the command. The others
-// go to the command only: its children may not expect them and would die.
-void Supervisor::take(int signal) {
+// Handles a signal sent to this process. Signals that end or stop a job are forwarded to all processes of the command.
+// Most others go only to its first process, because that one's children may not expect them and would die.
+void Supervisor::handle_signal(int signal) {
   switch (signal) {
     case SIGCHLD:  // run() calls reap() in each round
-    case SIGTTIN:  // caused by our own use of the terminal, which we can do without
+    case SIGTTIN:  // this and SIGTTOU come from our own use of the terminal, which must not stop us
     case SIGTTOU: return;
-    case SIGCONT: return resume();
+    case SIGCONT: resume(); return;
     case SIGINT:
     case SIGTERM:
     case SIGHUP:
-    case SIGQUIT:
-      if (ignored(signal)) return;
-      if (stop_signal_ == 0) stop_signal_ = signal;
-      if (!leader_ended_) passed_on_ = passed_on_ || signal == SIGINT || signal == SIGQUIT;
-      if (!command_.status()) return command_.signal_all(signal);
-      // Processes that the command left behind may ignore Ctrl-C (`job &` in a script).
-      terminate();
-      rest_until_ = std::min(rest_until_, deadline_in(limits_.grace));
-      return;
+    case SIGQUIT: forward_stop_signal(signal); return;
     case SIGTSTP:
       command_.signal_all(signal);
-      if (command_.status()) follow(signal);  // we get no signal when the other processes stop
+      // We normally stop when the command's first process does. If that has ended, nothing would tell us to.
+      if (command_.status()) on_command_stopped(signal);
       return;
-    case SIGWINCH: return command_.signal_group(signal);
-    default: return command_.signal_leader(signal);
+    case SIGWINCH: command_.signal_group(signal); return;
+    default: command_.signal_leader(signal); return;
   }
+}
+
+void Supervisor::forward_stop_signal(int signal) {
+  if (ignored(signal)) return;
+  if (stop_signal_ == 0) stop_signal_ = signal;
+  const bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT;
+  if (is_keyboard_signal && !leader_ended_) passed_on_ = true;
+  if (!command_.status()) {
+    command_.signal_all(signal);
+    return;
+  }
+  // Processes that the command left behind may ignore Ctrl-C, as `job &` in a script does. So they get SIGTERM instead,
+  // and SIGKILL after the grace period.
+  terminate();
+  kill_leftovers_at_ = std::min(kill_leftovers_at_, deadline_in(limits_.grace));
 }
 
 // The command was stopped. If the terminal stopped it, we stop too, with our whole group, so that the shell sees a
 // stopped job. If someone sent SIGSTOP to a command in the background, it stays stopped and we go on renewing.
-void Supervisor::follow(int stop) {
+void Supervisor::on_command_stopped(int stop) {
   if (!terminal_.exists() || killed_at_) return;
   if (stop == SIGSTOP) {
     // Some programs answer Ctrl-Z with a SIGSTOP to themselves. The shell must get the terminal back.
     if (!terminal_.belongs_to(command_.group())) return;
     stop = SIGTSTP;
   }
-  if ((stop == SIGTTIN || stop == SIGTTOU) && terminal_.ours()) {  // it needs the terminal, and we have it
+  if ((stop == SIGTTIN || stop == SIGTTOU) && terminal_.ours()) {  // the command needs the terminal, which we have
     terminal_.give(command_.group());
-    return command_.signal_group(SIGCONT);
+    command_.signal_group(SIGCONT);
+    return;
   }
-  command_.signal_others(stop);  // they may not work on while the lease is not renewed
+  // Nobody renews the lease while we are stopped, so the command's other process groups must stop as well.
+  command_.signal_others(stop);
   ::kill(0, stop);
-  Events::let_through(stop);  // returns after a SIGCONT, which events_ then also holds
-  // In an orphaned group, which no shell could continue, it returns at once. The command must then not stay stopped
-  // either.
+  Events::let_through(stop);  // this process stops here until SIGCONT, which then remains pending for run()
+  // The kernel does not stop an orphaned process group, since no shell could continue it. In that case no SIGCONT has
+  // come, and the command must not stay stopped either.
   if (!is_pending(SIGCONT)) resume();
 }
 
 void Supervisor::resume() {
-  watch_the_lease();  // the lease may have ended while all were stopped
+  watch_the_lease();  // the lease may have expired while we and the command were stopped
   if (in_foreground_ && !leader_ended_ && terminal_.ours()) {
     terminal_.give(command_.group());
   } else {
@@ -235,16 +252,16 @@ void Supervisor::resume() {
 void Supervisor::leader_ended() {
   leader_ended_ = true;
   had_terminal_ = terminal_.belongs_to(command_.group());
-  rest_signalled_at_ = deadline_in(passing);
+  report_leftovers_at_ = deadline_in(leftover_report_delay);
   terminal_.take_back();
 }
 
-// Prints nothing at first: a daemon started by the command may be about to leave the session, and cron mails all
-// output.
-void Supervisor::look_for_the_rest() {
-  rest_backoff_ = std::min<Millis>(rest_backoff_ * 2, 1'000ms);
-  if (command_.over() || killed_at_ || context_.quiet() || LeaseClock::now() < rest_signalled_at_) return;
-  rest_signalled_at_ = Deadline::max();
+// Tells the user once about processes that outlive the command. It waits a little before it does, because a daemon that
+// the command started may be about to leave the session, and cron would mail the needless message.
+void Supervisor::report_leftovers() {
+  leftover_backoff_ = std::min<Millis>(leftover_backoff_ * 2, 1'000ms);
+  if (command_.over() || killed_at_ || context_.quiet() || LeaseClock::now() < report_leftovers_at_) return;
+  report_leftovers_at_ = Deadline::max();
   note(
       fmt::format("the command has ended, but processes that it started are still running (see ps --ppid {}): {} stays "
                   "held until they exit. To stop them, send SIGTERM to this process",
@@ -257,11 +274,12 @@ std::string Supervisor::why_lost(const Guard::Grant& grant) const {
   if (LeaseClock::now() >= deadline_in(-limits_.stop, limits_.cap)) return "--max-hold is reached";
   const std::string last_error = renewals_.last_error(grant.key);
   if (!last_error.empty()) return "renewals are failing: " + last_error;
-  return stood_still_ ? "this process was paused and did not renew it" : "the server has not replied to its renewal";
+  return was_paused_ ? "this process was paused and did not renew it" : "the server has not replied to its renewal";
 }
 
-// Nothing may keep us from killing the command in time. So nothing is printed if stderr is a full pipe. On a thread of
-// its own, since a file whose server is gone (NFS) seems ready and then blocks.
+// Prints a message on stderr without ever blocking for long, since that could keep us from killing the command in time.
+// The message is dropped if stderr is a full pipe. A separate thread writes it, because a file on an unreachable NFS
+// server seems ready and then blocks.
 void Supervisor::note(std::string_view text) const {
   pollfd err{STDERR_FILENO, POLLOUT, 0};
   if (::poll(&err, 1, 0) != 1 || (err.revents & POLLOUT) == 0) return;

@@ -1,4 +1,7 @@
 #pragma once
+// Makes sure that the command of `redlease run` or `redlease once` does not outlive its lease. The Supervisor sends the
+// command SIGTERM shortly before the lease ends, and SIGKILL when it has ended. It also forwards signals and handles
+// job control. It runs on the main thread, and the library's threads reach it through LastRenewal.
 #include <functional>
 #include <map>
 #include <mutex>
@@ -15,14 +18,15 @@
 
 namespace redlease::cli {
 
-/// Remembers why the latest renewal of each name failed; empty if it succeeded.
+/// An observer that wakes the Supervisor after each renewal, and remembers why renewals fail. It is thread-safe.
 class LastRenewal final : public Observer {
  public:
   void on_event(const Event&) noexcept override;
+  /// Returns why the latest renewal of this name failed, or an empty string if it succeeded.
   std::string last_error(const LeaseKey&) const;
-  /// From now on, each renewal wakes these events; null: none.
+  /// Sets the Events that each renewal wakes from now on. Pass null to end that.
   void set_events(Events*);
-  /// Wakes them for another reason, such as a loss.
+  /// Wakes the Supervisor for a reason other than a renewal, such as the loss of the lease.
   void wake();
 
  private:
@@ -31,31 +35,31 @@ class LastRenewal final : public Observer {
   std::map<std::string, std::string, std::less<>> errors_;
 };
 
-/// "a, b": safe to show on a terminal.
+/// Lists the guard's names with commas, in a form that is safe to show on a terminal.
 std::string names_of(const Guard&);
-/// The name that is lost, or else the one with the earliest deadline.
+/// Of a guard's grants, returns one that is lost, or else the one with the earliest deadline.
 Guard::Grant most_at_risk(const Guard&);
 
 /// The time limits of a command.
 struct TimeLimits {
-  Millis grace{};                 ///< from SIGTERM to SIGKILL for processes that outlive the command
-  Millis stop{};                  ///< SIGTERM is sent this long before the end
-  Millis renewal{};               ///< how long one may take
-  Deadline cap{Deadline::max()};  ///< --max-hold
+  Millis grace{};                 ///< the time from SIGTERM to SIGKILL for processes that outlive the command
+  Millis stop{};                  ///< SIGTERM is sent this long before the lease's deadline or `cap`
+  Millis renewal{};               ///< how long one renewal may take
+  Deadline cap{Deadline::max()};  ///< when --max-hold runs out
 };
 
 /// Supervises a command that runs while we hold a lease, until nothing of it is left. All decisions are made in
 /// run(), on the calling thread. The caller must make sure that a loss calls LastRenewal::wake.
 class Supervisor {
  public:
-  /// `in_foreground`: the command gets the terminal whenever this process has it.
+  /// If `in_foreground` is true, the command gets the terminal whenever this process has it.
   Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const Guard&, LastRenewal&,
              const TimeLimits&);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
 
-  /// Returns the command's exit code.
+  /// Blocks until all processes of the command have ended, and returns its exit code.
   int run();
   /// Whether the command was stopped or killed because of the lease.
   bool cut_short() const { return cut_short_; }
@@ -65,17 +69,18 @@ class Supervisor {
   bool had_terminal() const { return had_terminal_ && !passed_on_; }
 
  private:
-  Deadline end() const;
+  Deadline kill_time() const;
   Deadline stop_time() const;
-  Deadline next_step() const;
+  Deadline next_wakeup() const;
   void watch_the_lease();
   void kill();
   void terminate();
-  void take(int signal);
+  void handle_signal(int signal);
+  void forward_stop_signal(int signal);
   void resume();
-  void follow(int stop);
+  void on_command_stopped(int stop);
   void leader_ended();
-  void look_for_the_rest();
+  void report_leftovers();
   std::string why_lost(const Guard::Grant&) const;
   void note(std::string_view) const;
 
@@ -90,14 +95,14 @@ class Supervisor {
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
   int stop_signal_{0};
-  bool passed_on_{false};           // this process got SIGINT or SIGQUIT itself
-  bool stood_still_{false};         // this process ran so late that SIGTERM was already due
-  Deadline term_deferred_until_{};  // SIGTERM waits so long for the renewal of a process that stood still
+  bool passed_on_{false};           // whether this process got SIGINT or SIGQUIT and forwarded it
+  bool was_paused_{false};          // whether this process woke up well after SIGTERM was due
+  Deadline term_deferred_until_{};  // after such a pause, SIGTERM waits until then for a renewal
   std::optional<Deadline> killed_at_;
-  // Processes that outlive the command:
-  Millis rest_backoff_{5};  // time until the next look
-  Deadline rest_signalled_at_{Deadline::max()};
-  Deadline rest_until_{Deadline::max()};  // when they are killed
+  // These members deal with leftovers, which are processes that still run after the command's first process has ended.
+  Millis leftover_backoff_{5};                     // the time until we check again whether they have ended
+  Deadline report_leftovers_at_{Deadline::max()};  // when the user is told about the leftovers
+  Deadline kill_leftovers_at_{Deadline::max()};    // when the leftovers get SIGKILL
 };
 
 }  // namespace redlease::cli

@@ -23,11 +23,11 @@ namespace redlease::cli {
 namespace {
 
 // A message from this process to its watchdog.
-struct Word {
-  pid_t group;               // 0: unchanged
-  LeaseClock::rep deadline;  // LeaseClock time; 0: unchanged
+struct WatchdogMessage {
+  pid_t group;               // the process group to watch, or 0 to leave it unchanged
+  LeaseClock::rep deadline;  // the new deadline in ticks of LeaseClock, or 0 to leave it unchanged
 };
-static_assert(std::is_trivially_copyable_v<Word>);
+static_assert(std::is_trivially_copyable_v<WatchdogMessage>);
 
 // The following functions run in the watchdog. It is forked from a process with threads, and any of them may hold a
 // lock. So only async-signal-safe functions may be called.
@@ -51,13 +51,13 @@ void sleep_signal_safe(Deadline time) noexcept {
 }
 
 // Joins the group if it has other members. While this process is a member, the group's number cannot be reused.
-bool joined(pid_t group) noexcept {
+bool try_join_group(pid_t group) noexcept {
   ::setpgid(0, 0);
   const bool has_others = ::kill(-group, 0) == 0 || errno == EPERM;
   return has_others && ::setpgid(0, group) == 0;
 }
 
-// Whether a signal has stopped the process. Its state follows its name, which is in parentheses.
+// Whether a signal has stopped the process. In /proc/PID/stat, the state follows the name, which is in parentheses.
 bool is_stopped(pid_t process) noexcept {
   char path[32] = "/proc/";
   char* const end = std::to_chars(path + 6, path + 20, process).ptr;
@@ -72,55 +72,56 @@ bool is_stopped(pid_t process) noexcept {
   return state == " T" || state == " t";
 }
 
-// Waits for a word from the tool. False: there will be none, or the deadline has passed and the tool cannot kill the
-// command itself, because somebody has stopped the tool alone.
-bool next_word(pid_t tool, pid_t group, Deadline deadline, Word& word) noexcept {
+// Waits for the next message from the tool. Returns false if the watchdog has to take over. That is so when the tool
+// has closed the pipe, or when the deadline has passed while the tool is stopped and the command still runs.
+bool next_message(pid_t tool, pid_t group, Deadline deadline, WatchdogMessage& message) noexcept {
   for (;;) {
     const Deadline now = LeaseClock::now();
     const auto left = now < deadline ? std::chrono::ceil<Millis>(deadline - now) : Millis(50);
     pollfd in{STDIN_FILENO, POLLIN, 0};
     if (::poll(&in, 1, static_cast<int>(std::min(left, Millis(60'000)).count())) != 0) {
-      return ::read(STDIN_FILENO, &word, sizeof word) == sizeof word;
+      return ::read(STDIN_FILENO, &message, sizeof message) == sizeof message;
     }
-    if (LeaseClock::now() >= deadline && group != 0 && is_stopped(tool) && !is_stopped(group)) return false;
+    const bool is_overdue = LeaseClock::now() >= deadline && group != 0;
+    if (is_overdue && is_stopped(tool) && !is_stopped(group)) return false;
   }
 }
 
 // What the watchdog says on stderr when it ends the command.
-struct LastWords {
+struct WatchdogWarnings {
   std::string in_time, late;
 };
 
-[[noreturn]] void keep_watch(int words, Deadline deadline, const LastWords& last_words) noexcept {
+[[noreturn]] void keep_watch(int read_end, Deadline deadline, const WatchdogWarnings& warnings) noexcept {
   ::setpgid(0, 0);  // so that signals to the tool's group, even SIGKILL, do not reach this process
   sigset_t all;
   sigfillset(&all);
   ::sigprocmask(SIG_SETMASK, &all, nullptr);
-  ::dup2(words, STDIN_FILENO);
+  ::dup2(read_end, STDIN_FILENO);
   ::close(STDOUT_FILENO);
   close_from(STDERR_FILENO + 1);
 
   const pid_t tool = ::getppid();
   pid_t group = 0;
-  for (Word word{}; next_word(tool, group, deadline, word);) {
-    if (word.group != 0) group = word.group;
-    if (word.deadline != 0) deadline = Deadline(LeaseClock::duration(word.deadline));
+  for (WatchdogMessage message{}; next_message(tool, group, deadline, message);) {
+    if (message.group != 0) group = message.group;
+    if (message.deadline != 0) deadline = Deadline(LeaseClock::duration(message.deadline));
   }
   // The tool has died or finished, or it is stopped.
-  if (group == 0 || !joined(group)) ::_exit(0);
+  if (group == 0 || !try_join_group(group)) ::_exit(0);
   const bool in_time = LeaseClock::now() < deadline;
-  if (in_time) {  // later, there is no time left to act on SIGTERM
+  if (in_time) {  // after the deadline, the command gets only SIGKILL
     ::kill(-group, SIGTERM);
     ::kill(-group, SIGCONT);  // stopped processes could not act on SIGTERM
   }
   pollfd err{STDERR_FILENO, POLLOUT, 0};  // a blocked reader of stderr must not delay the SIGKILL
   if (::poll(&err, 1, 0) == 1 && (err.revents & POLLOUT) != 0) {
-    const std::string& text = in_time ? last_words.in_time : last_words.late;
+    const std::string& text = in_time ? warnings.in_time : warnings.late;
     (void)!::write(STDERR_FILENO, text.data(), text.size());
   }
   for (Deadline now = LeaseClock::now(); now < deadline; now = LeaseClock::now()) {
     sleep_signal_safe(std::min(deadline, now + std::chrono::milliseconds(100)));
-    if (!joined(group)) ::_exit(0);
+    if (!try_join_group(group)) ::_exit(0);
   }
   ::kill(-group, SIGKILL);  // kills this process too
   ::_exit(0);
@@ -129,33 +130,35 @@ struct LastWords {
 }  // namespace
 
 Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease) : last_sent_(deadline) {
-  const LastWords last_words{fmt::format("redlease: process {} has died, so {} is no longer renewed: the command was "
-                                         "sent SIGTERM, and will be killed before the lease expires\n",
-                                         ::getpid(), lease),
-                             fmt::format("redlease: process {} did not renew {} in time, since it was stopped or has "
-                                         "died: the command is killed (SIGKILL)\n",
-                                         ::getpid(), lease)};
+  const WatchdogWarnings warnings{
+      fmt::format("redlease: process {} has died, so {} is no longer renewed: the command was "
+                  "sent SIGTERM, and will be killed before the lease expires\n",
+                  ::getpid(), lease),
+      fmt::format("redlease: process {} did not renew {} in time, since it was stopped or has "
+                  "died: the command is killed (SIGKILL)\n",
+                  ::getpid(), lease)};
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) throw std::system_error(errno, std::generic_category(), "pipe2");
   process_ = ::fork();
   if (process_ == 0) {
     ::close(ends[1]);
     inherited.rename("lease-watchdog");
-    keep_watch(ends[0], deadline, last_words);
+    keep_watch(ends[0], deadline, warnings);
   }
   const int error = errno;
   ::close(ends[0]);
-  words_ = ends[1];
-  ::fcntl(words_, F_SETFL, O_WRONLY | O_NONBLOCK);
+  pipe_ = ends[1];
+  ::fcntl(pipe_, F_SETFL, O_WRONLY | O_NONBLOCK);
   if (process_ > 0) return;
-  ::close(words_);
+  ::close(pipe_);
   throw std::system_error(error, std::generic_category(), "fork");
 }
 
 Watchdog::~Watchdog() {
-  ::close(words_);
+  ::close(pipe_);
   siginfo_t info{};
-  // Fails if someone killed the watchdog and it was reaped with the orphans.
+  // If somebody killed the watchdog, Command::reap() may have reaped it. Its ID may be reused then, so do not signal
+  // it.
   if (::waitid(P_PID, static_cast<id_t>(process_), &info, WEXITED | WNOHANG | WNOWAIT) != 0) return;
   ::kill(process_, SIGKILL);
   while (::waitpid(process_, nullptr, 0) < 0 && errno == EINTR) {
@@ -163,14 +166,14 @@ Watchdog::~Watchdog() {
 }
 
 void Watchdog::watch_over_my_group() const noexcept {
-  const Word word{::getpid(), 0};
-  (void)!::write(words_, &word, sizeof word);
+  const WatchdogMessage message{::getpid(), 0};
+  (void)!::write(pipe_, &message, sizeof message);
 }
 
 void Watchdog::set_deadline(Deadline deadline) noexcept {
   if (deadline == last_sent_) return;
-  const Word word{0, deadline.time_since_epoch().count()};
-  if (::write(words_, &word, sizeof word) == sizeof word) last_sent_ = deadline;
+  const WatchdogMessage message{0, deadline.time_since_epoch().count()};
+  if (::write(pipe_, &message, sizeof message) == sizeof message) last_sent_ = deadline;
 }
 
 }  // namespace redlease::cli

@@ -1,4 +1,7 @@
 #pragma once
+// If the tool is killed, nobody renews the lease, but the user's command would keep running. The watchdog prevents
+// that. commands/run.cpp starts it before the command, and the Supervisor tells it each new deadline, both on the main
+// thread.
 #include <sys/types.h>
 
 #include <string_view>
@@ -13,8 +16,8 @@ namespace redlease::cli {
 /// gets SIGKILL at that deadline. `ps` shows the watchdog as lease-watchdog. The destructor ends it.
 class Watchdog {
  public:
-  /// The watchdog says on stderr why it ends the command. `lease` is the printable name for that. Throws
-  /// std::system_error.
+  /// Forks the watchdog, or throws std::system_error. `lease` is the lease's printable name, for the message that the
+  /// watchdog writes to stderr if it ends the command.
   Watchdog(const Inherited&, Deadline, std::string_view lease);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
@@ -27,7 +30,7 @@ class Watchdog {
 
  private:
   Deadline last_sent_;
-  int words_{-1};
+  int pipe_{-1};  // the write end of the pipe to the watchdog, which takes over when this is closed
   pid_t process_{-1};
 };
 
