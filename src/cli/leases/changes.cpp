@@ -37,7 +37,7 @@ std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Milli
     }
   }
   if (before != nullptr && out.empty() && now.released && now.fence != last.fence) {
-    // It was acquired and released between the looks.
+    // The lease was acquired and released again between the two inspections.
     out.push_back({ChangeKind::released, first_holder(now), now.waiters});
   }
   if (now.waiters != last.waiters) out.push_back({ChangeKind::waiting, first_holder(now), now.waiters});

@@ -1,4 +1,6 @@
 #pragma once
+// Works out what has happened to a lease by comparing two results of Client::inspect. `redlease watch` polls the
+// server, and gets its events in this way. The functions keep no state, so any thread may call them.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,26 +12,26 @@
 namespace redlease::cli {
 
 enum class ChangeKind : std::uint8_t {
-  held,         ///< at the first look
+  held,         ///< the lease was already held when it was first inspected
   acquired,     ///< there is a new holder
-  released,     ///< released or broken before its ttl ended
-  expired,      ///< its ttl ended
-  handed_over,  ///< from one exclusive holder to another, and it was never seen free
+  released,     ///< the lease was released or broken before its ttl ended
+  expired,      ///< the holder is gone, and its ttl has run out
+  handed_over,  ///< the lease went from one exclusive holder to another without being seen free
   waiting,      ///< the number of waiters changed
 };
-/// The name in JSON output: "held", "handed_over".
+/// Returns the name that JSON output uses for a kind of change, such as "handed_over".
 std::string_view name_of(ChangeKind) noexcept;
 
 struct Change {
   ChangeKind kind;
-  LeaseInfo::Holder holder;                   ///< whom it befell; for waiting the oldest
-  std::size_t waiters;                        ///< at the look that showed this holder
-  std::optional<LeaseInfo::Holder> before{};  ///< for handed_over: the previous holder
-  bool may_be_data{false};                    ///< for held and acquired: see LeaseInfo::may_be_data
+  LeaseInfo::Holder holder;                   ///< the holder that came or went; for `waiting`, the oldest holder
+  std::size_t waiters;                        ///< the number of waiters when this holder was seen
+  std::optional<LeaseInfo::Holder> before{};  ///< the previous holder, if the kind is `handed_over`
+  bool may_be_data{false};                    ///< whether a newly seen key may be data rather than a lock
 };
 
-/// The changes between two looks at a key, in order. `before` is null at the first look; `elapsed` is the time between
-/// the looks.
+/// Returns the changes between two inspections of a key, in order. `before` is null if this is the first inspection,
+/// and `elapsed` is the time between the two.
 std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed);
 
 }  // namespace redlease::cli

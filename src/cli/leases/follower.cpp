@@ -33,6 +33,7 @@ void Follower::find(const std::stop_token& stop) {
     }
   });
   const Deadline ended = LeaseClock::now();
+  // Scans are costly for the server, so pause long enough that they take only a twentieth of the time.
   next_find_ = ended + 19 * (ended - begun);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// The holders in a LeaseInfo, in one form for all kinds of lease.
+// Reads and describes the holders in a LeaseInfo, so that ls, show, watch and trace can treat exclusive leases,
+// semaphores and readers alike. The functions keep no state, so any thread may call them.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,42 +11,44 @@
 namespace redlease::cli {
 
 inline bool is_shared(const Share& share) noexcept { return share.kind != Share::Kind::exclusive; }
-/// Whether readers or a semaphore's holders have it.
+/// Whether the lease is held by readers or as a semaphore.
 inline bool is_shared(const LeaseInfo& info) noexcept {
   return !info.holders.empty() && is_shared(info.holders.front().share);
 }
 
-/// The oldest holder, or the one that has released the lease. Without one, it has only the name's last fence.
+/// Returns the oldest holder, or the one that has released the lease. If there is neither, the result is empty except
+/// for the name's last fence.
 LeaseInfo::Holder first_holder(const LeaseInfo&);
-/// Oldest first. Empty if the lease is free, or was released and is only kept busy by its min_hold.
+/// Returns the current holders, oldest first. There are none if the lease is free, or if it was released and only its
+/// min_hold keeps it busy.
 std::vector<LeaseInfo::Holder> holders_of(const LeaseInfo&);
 
-/// The fence of this holder's own grant; 0 if it does not use this library.
+/// Returns the fence that this holder was granted, or 0 if the holder does not use this library.
 FencingToken own_fence(const LeaseInfo::Holder&) noexcept;
-/// Whether this grant is among them. Grants of holders that do not use this library cannot be told apart.
+/// Whether the list has a holder with the same fence as this one. Holders without a fence cannot be told apart.
 bool has_grant(const std::vector<LeaseInfo::Holder>&, const LeaseInfo::Holder&);
 
-/// What the holders of a name have together.
+/// How many permits all holders of a name have together, and which limit applies to them.
 struct PermitUse {
   std::uint32_t held{0};
-  std::uint32_t limit{0};  ///< the lowest; 0: there is no holder
+  std::uint32_t limit{0};  ///< the lowest limit that any holder has given, or 0 if there is no holder
   bool limits_differ{false};
   bool readers_only{true};
 
-  /// Whether this holder's limit overrules those of others.
+  /// Whether the holders disagree on the limit and this holder has the lowest, which is the one that applies.
   bool is_bound_by(const LeaseInfo::Holder& holder) const noexcept {
     return limits_differ && holder.share.limit == limit;
   }
 };
 PermitUse permit_use(const LeaseInfo&);
 
-/// "host:pid (label)", or "another client". Safe to show on a terminal.
+/// Names a holder as "host:pid (label)", or as "another client" if it is unknown. The text is safe for a terminal.
 std::string holder_name(const LeaseInfo::Holder&);
-/// "reader", "slot 0, limit 4", "2 permits, limit 4"; empty for an exclusive lease.
+/// Describes a share as "reader", "slot 0, limit 4" or "2 permits, limit 4". For an exclusive lease the text is empty.
 std::string share_text(const Share&, std::optional<std::uint32_t> slot = {});
-/// The same to append to a name: " [reader]".
+/// Returns share_text() in brackets, to append to a holder's name: " [reader]". It is empty for an exclusive lease.
 std::string share_tag(const Share&, std::optional<std::uint32_t> slot = {});
-/// Of a shared lease: "3 readers", "2 holders with 3 of 4 permits".
+/// Sums up the holders of a shared lease, as in "3 readers" or "2 holders with 3 of 4 permits".
 std::string holders_summary(const LeaseInfo&);
 
 }  // namespace redlease::cli

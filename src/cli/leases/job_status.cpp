@@ -29,7 +29,8 @@ std::optional<Millis> period_length_of(const RunRecord& run) {
 }
 
 std::int64_t whole_periods_since(const JobStatus::Success& success, const RunRecord& run, Millis length) {
-  // We do not know in which time zone a date begins. Assuming that it began with the success never counts too many.
+  // If periods are named by dates, we do not know their time zone, and so not when they begin. We then assume that one
+  // began at the moment of the success, which never counts too many missed periods.
   const auto boundary = run.period_start.value_or(success.ended_at);
   Millis into_period = (success.ended_at - boundary) % length;
   if (into_period < Millis(0)) into_period += length;

@@ -1,5 +1,6 @@
 #pragma once
-// Works out from a job's last run whether the job keeps to its schedule. Only the server's clock is used.
+// Works out from the last run of a once-per-period job whether the job keeps to its schedule, for the commands that
+// show jobs. All times come from the server's clock. Any thread may call job_status().
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -13,14 +14,15 @@ struct JobStatus {
   struct Success {
     std::string period;
     std::chrono::sys_time<Millis> ended_at;
-    Millis age;  ///< negative if the server's clock has gone back by more than a minute
+    Millis age;  ///< the time since `ended_at`; negative if the server's clock has gone back by more than a minute
   };
 
-  /// Empty if the server remembers no success.
+  /// The job's latest successful run, if the server remembers one.
   std::optional<Success> last_success;
-  /// The length of a period. It is a day if the id is a date, and unknown for any other id.
+  /// The length of the job's period. If the job names its periods by ids instead of giving a length, this is a day for
+  /// an id that is a date, and empty for any other id.
   std::optional<Millis> period_length;
-  /// How many whole periods have begun and ended since the last success. It needs both of the members above.
+  /// How many whole periods have passed since the last success. It is empty if that success or the length is unknown.
   std::optional<std::int64_t> missed_periods;
   /// Whether a period was missed, or the next run should have started by now.
   bool overdue{false};

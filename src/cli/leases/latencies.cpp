@@ -14,13 +14,14 @@ namespace {
 
 constexpr std::array bucket_steps{1.0, 1.5, 2.0, 3.0, 5.0, 7.0};
 
-// A bar of this many columns, rounded to an eighth.
+// Draws a bar that is this many terminal columns long, rounded to an eighth of a column.
 std::string bar(double columns) {
   constexpr std::array<std::string_view, 8> parts{"", "▏", "▎", "▍", "▌", "▋", "▊", "▉"};
   const auto eighths = static_cast<std::size_t>(std::lround(columns * 8));
   std::string out;
   for (std::size_t i = 0; i < eighths / 8; ++i) out += "█";
-  return out += parts.at(eighths % 8);
+  out += parts.at(eighths % 8);
+  return out;
 }
 
 }  // namespace
@@ -65,11 +66,11 @@ std::vector<std::string> histogram(const std::vector<Latencies::Bucket>& buckets
     count_width = std::max(count_width, fmt::formatted_size("{}", count));
   }
   const std::size_t around = std::string_view("<= ").size() + bound_width + 2 + 1 + count_width;
-  const std::size_t room = width > around + 1 ? std::min<std::size_t>(width - around, 60) : 1;
+  const std::size_t bar_width = width > around + 1 ? std::min<std::size_t>(width - around, 60) : 1;
   std::vector<std::string> lines;
   for (const auto& [up_to, count] : buckets) {
     const std::string bound = show(up_to);
-    const double columns = static_cast<double>(room) * static_cast<double>(count) / static_cast<double>(max_count);
+    const double columns = static_cast<double>(bar_width) * static_cast<double>(count) / static_cast<double>(max_count);
     lines.push_back(fitted(
         fmt::format("<= {}{}  {} {}", std::string(bound_width - columns_of(bound), ' '), bound, bar(columns), count),
         width));

@@ -1,4 +1,6 @@
 #pragma once
+// Collects the latencies that `redlease bench` measures, and turns them into quantiles and a histogram. The class is
+// not thread-safe.
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -11,11 +13,11 @@ namespace redlease::cli {
 /// A collection of measured durations.
 class Latencies {
  public:
-  static constexpr std::size_t max_samples = 1'000'000;  ///< further ones are only counted
+  static constexpr std::size_t max_samples = 1'000'000;  ///< further durations are counted, but not stored
 
   void add(std::chrono::nanoseconds);
   std::size_t count() const noexcept { return count_; }
-  /// The quantile `part` (0 to 1) of the durations; 0 if there are none.
+  /// Returns a quantile of the durations, such as the median if `part` is 0.5. Returns 0 if there are no durations.
   Micros quantile(double part) const;
 
   struct Bucket {
@@ -31,7 +33,7 @@ class Latencies {
   std::size_t count_{0};
 };
 
-/// One line for each bucket: its bound, a bar and its count; none is wider than `width` columns.
+/// Draws a line for each bucket, with its upper bound, a bar and its count. No line is wider than `width` columns.
 std::vector<std::string> histogram(const std::vector<Latencies::Bucket>&, std::size_t width);
 
 }  // namespace redlease::cli

@@ -1,4 +1,5 @@
 #pragma once
+// Converts leases to JSON for the --json output of ls, show, watch and trace. Any thread may call these functions.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -7,10 +8,10 @@
 
 namespace redlease::cli {
 
-/// One lease in the schema of docs/tool.md.
+/// Returns one lease in the JSON format that docs/tool.md describes.
 Json lease_json(const std::string& key, const LeaseInfo&);
 
-/// The fields that holders, waiters, events and spans have for their share: kind, permits, limit, slot.
+/// Returns the fields kind, permits, limit and slot, which say how a holder or waiter shares a lease with others.
 Json share_json(const Share&, std::optional<std::uint32_t> slot = {});
 
 }  // namespace redlease::cli

@@ -1,5 +1,5 @@
 #pragma once
-// The orders in which ls and watch list leases.
+// Sorts leases into the orders in which ls and watch can list them. Any thread may call sorted_names().
 #include <cstdint>
 #include <map>
 #include <string>

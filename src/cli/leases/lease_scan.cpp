@@ -27,7 +27,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto reply_limit = 5'000ms;  // for one page
+constexpr auto reply_limit = 5'000ms;  // the timeout for one page of a scan
 constexpr int max_keys = 500, min_keys = 4;
 constexpr std::size_t looks_at_once = 8;
 
@@ -41,10 +41,9 @@ Failure refused(const Reply& reply, const Context& context, std::string_view com
                         "without wildcards needs no SCAN",
                         said, context.user())};
   }
-  const std::error_code code = !reply.is_error() ? Errc::bad_reply
-                               : word == "ERR"   ? Errc::unsupported
-                                                 : classify(reply.text).code;
-  return failure({code, said});
+  if (!reply.is_error()) return failure({Errc::bad_reply, said});
+  if (word == "ERR") return failure({Errc::unsupported, said});
+  return failure({classify(reply.text).code, said});
 }
 
 // One pass of SCAN over the server's keys.
@@ -53,7 +52,7 @@ class Pass {
   Pass(const Context& context, const std::string& match, std::stop_token stop)
       : context_(context), match_(match), stop_(std::move(stop)), connection_(server_config(context)) {}
 
-  // Returns false after the last page.
+  // Replaces `keys` with the next page of the scan. Returns false if that page is the last.
   bool page(std::vector<std::string>& keys) {
     const auto encode = [this](Encoder& out) { encode_scan(out); };
     const Reply reply = next_page_ ? *std::exchange(next_page_, std::nullopt) : std::move(call(encode).front());
@@ -66,8 +65,8 @@ class Pass {
     return cursor_ != "0";
   }
 
-  // Removes the keys that never expire.
-  void drop_lasting(std::vector<std::string>& keys) {
+  // Removes from the list those keys that never expire or no longer exist.
+  void keep_expiring(std::vector<std::string>& keys) {
     if (keys.empty()) return;
     const auto encode = [&](Encoder& out) {
       for (const std::string& key : keys) out.command({"PTTL", key});
@@ -81,15 +80,15 @@ class Pass {
     keys.resize(kept);
   }
 
-  // Inspects the names of a page, and requests the next page in the same round trip. After an error reply, such as a
-  // cluster's redirection, the name has no info.
+  // Inspects the names of a page, and requests the next page in the same round trip. If a name gets an error reply,
+  // such as a cluster's redirection, its Look::info is left empty.
   std::vector<Look> inspect(const std::vector<std::string>& names) {
     std::vector<Look> looks;
     if (names.empty()) return looks;
     const bool more = cursor_ != "0";
     const auto encode = [&](Encoder& out) {
       for (const std::string& name : names) {
-        out.by_text = out.replies == 0;  // the first one loads the script
+        out.by_text = out.replies == 0;  // the first request uses EVAL, which caches the script for the others
         encode_inspect(out, context_.prefix() + name);
       }
       if (more) encode_scan(out);
@@ -112,7 +111,8 @@ class Pass {
 
   Cancellation cancellation() const { return {deadline_in(context_.timeout(reply_limit)), stop_}; }
 
-  // If the names of a page are too long for one reply, sends the commands again with a smaller page.
+  // Sends the commands and returns their replies. If long key names make a reply too large, it retries with fewer keys
+  // per page.
   std::vector<Reply> call(FunctionRef<void(Encoder&)> encode) {
     for (;; count_ = std::max(min_keys, count_ / 4)) {
       if (const auto opened = connection_.open(cancellation()); !opened.has_value()) throw failure(opened.error());
@@ -131,7 +131,8 @@ class Pass {
   std::optional<Reply> next_page_;
 };
 
-// The lease whose helper key is exactly `key`. There are two forms of helper keys, so try both.
+// If `key` is a helper key with this suffix, returns the name K of its lease. The part before the suffix is either "K:"
+// or "K:{K}", so both lengths of K are tried.
 std::optional<std::string> lease_of(std::string_view key, std::string_view suffix) {
   if (!key.ends_with(suffix)) return std::nullopt;
   const std::string_view body = key.substr(0, key.size() - suffix.size());
@@ -143,7 +144,7 @@ std::optional<std::string> lease_of(std::string_view key, std::string_view suffi
   return std::nullopt;
 }
 
-// The lease that this helper key belongs to: K:lease:meta or K:{K}lease:meta. Empty if it is not a helper key.
+// Returns the lease K that a helper key such as K:lease:meta or K:{K}lease:meta belongs to, or nothing for other keys.
 std::optional<std::string> lease_of_helper(std::string_view key) {
   for (const std::string_view suffix : {meta_suffix, queue_suffix, seen_suffix, once_suffix}) {
     if (auto name = lease_of(key, suffix)) return name;
@@ -157,10 +158,11 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
                  const Page& page) {
   const std::string& prefix = context.prefix();
   std::string match = glob_escaped(prefix + glob_head(pattern)) + "*";
-  // The server then sends only helper keys, not the million others. They do not match the pattern itself, so we apply
-  // it. The queue reveals a contended lease whose holder has no fence, and therefore no meta.
-  if (wanted == KeyFilter::ours) match += "lease:[mq]*";            // meta and queue
-  if (wanted == KeyFilter::ours_and_jobs) match += "lease:[mqo]*";  // meta, queue and once
+  // Ask only for the helper keys that redlease stores beside a lease, so that the server does not send all keys of the
+  // application. The user's pattern is about the names of leases, so fits() applies it afterwards. Queue keys are
+  // included because a lease without a fence has no meta key, but can still be found by its waiters.
+  if (wanted == KeyFilter::ours) match += "lease:[mq]*";            // matches meta and queue keys
+  if (wanted == KeyFilter::ours_and_jobs) match += "lease:[mqo]*";  // also matches the "once" keys of jobs
   const auto fits = [&](std::string_view key) {
     return key.size() > prefix.size() && key.size() <= LeaseKey::max_size && key.starts_with(prefix) &&
            !is_helper_name(key) && glob_matches(pattern, key.substr(prefix.size()));
@@ -182,7 +184,7 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
         others.push_back(std::move(key));
       }
     }
-    pass.drop_lasting(others);
+    pass.keep_expiring(others);
     for (const std::string& key : others) add(key);
     std::ranges::sort(names);
     names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -196,21 +198,25 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
 
 void scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
                  const std::stop_token& stop, const Page& found) {
-  // Only names that were answered: if one server's scan fails on a name, that of another must not skip it.
+  // The names that the Client has inspected, so that none is inspected twice. A name is added only after that has
+  // succeeded: if it fails during one server's scan, another server's scan must try it again.
   std::unordered_set<std::string> answered;
   const Page page = [&](std::vector<Look> looks) {
     std::vector<Look> known;
     std::vector<std::string> to_ask;
     for (Look& look : looks) {
-      // These keys belong to other programs, and a look at them would fail.
+      // A cluster cannot lease a name whose helper keys would be in another slot. Such a key belongs to another
+      // program, and inspecting it would fail.
       if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
-      if (look.is_job && !look.info) known.push_back(look);  // look_at() below does not know that it is a job
-      if (wanted != KeyFilter::all && !look.is_job && look.info && !look.info->held && look.info->waiters == 0)
-        continue;
+      // Report a job even without its lease's state, because the result of look_at() below will not have is_job set.
+      if (look.is_job && !look.info) known.push_back(look);
+      const bool is_idle = look.info && !look.info->held && look.info->waiters == 0;
+      if (is_idle && !look.is_job && wanted != KeyFilter::all) continue;
       if (look.info && !context.on_quorum()) {
         known.push_back(std::move(look));
       } else if (!answered.contains(look.key)) {
-        to_ask.push_back(std::move(look.key));  // the Client follows redirections, counts votes and explains errors
+        // Leave this name to the Client, which follows redirections, asks the whole quorum and explains errors.
+        to_ask.push_back(std::move(look.key));
       }
     }
     found(std::move(known));
@@ -218,14 +224,17 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     answered.insert(to_ask.begin(), to_ask.end());
   };
   const auto servers = all_servers(context);
-  if (servers.size() == 1) return scan_server(*servers.front(), pattern, wanted, stop, page);
+  if (servers.size() == 1) {
+    scan_server(*servers.front(), pattern, wanted, stop, page);
+    return;
+  }
   // In a quorum, a lease is on a majority of the servers, so any majority finds it. We do not wait for the slowest
   // servers. In a cluster, each lease is on one node, so all must answer.
   std::size_t missing = context.on_cluster() ? servers.size() : servers.size() / 2 + 1;
   std::stop_source enough;
   const std::stop_callback stopped(stop, [&] { enough.request_stop(); });
   Mutex mutex;
-  std::optional<Failure> last_failure;
+  std::optional<Failure> first_failure;
   const auto scan = [&](const Context& server) {
     try {
       scan_server(server, pattern, wanted, enough.get_token(), [&](std::vector<Look> looks) {
@@ -233,16 +242,18 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
         if (!enough.stop_requested()) page(std::move(looks));
       });
       const MutexLock lock(mutex);
-      if (!enough.stop_requested() && --missing == 0) enough.request_stop();
+      if (enough.stop_requested()) return;
+      --missing;
+      if (missing == 0) enough.request_stop();
     } catch (const Failure& failure) {
       const MutexLock lock(mutex);
-      if (!last_failure) last_failure = failure;
+      if (!first_failure) first_failure = failure;
     }
   };
   std::vector<std::jthread> scans;
   for (const auto& server : servers) scans.emplace_back(scan, std::cref(*server));
-  scans.clear();
-  if (missing > 0 && last_failure) throw *std::move(last_failure);
+  scans.clear();  // joins the threads
+  if (missing > 0 && first_failure) throw *std::move(first_failure);
 }
 
 std::vector<Look> look_at(Client& client, const std::vector<std::string>& names, const std::stop_token& stop) {
@@ -250,7 +261,7 @@ std::vector<Look> look_at(Client& client, const std::vector<std::string>& names,
   for (const std::string& name : names) looks.push_back({name, {}, {}});
   std::atomic<std::size_t> next{0};
   Mutex mutex;
-  std::optional<Error> error;  // the first error; it also stops the other threads
+  std::optional<Error> error;  // the first error that any thread has met
   const auto work = [&] {
     for (std::size_t i = next++; i < looks.size() && !stop.stop_requested(); i = next++) {
       const Deadline before = LeaseClock::now();
@@ -260,7 +271,7 @@ std::vector<Look> look_at(Client& client, const std::vector<std::string>& names,
       if (info.has_value()) {
         looks[i].info = std::move(info).value();
       } else if (info.error().code != Errc::not_a_lease) {
-        next = looks.size();
+        next = looks.size();  // makes all threads stop
         const MutexLock lock(mutex);
         if (!error) error = info.error();
       }
@@ -269,7 +280,7 @@ std::vector<Look> look_at(Client& client, const std::vector<std::string>& names,
   std::vector<std::jthread> helpers;
   for (std::size_t i = 1; i < std::min(looks_at_once, names.size() / 4); ++i) helpers.emplace_back(work);
   work();
-  helpers.clear();
+  helpers.clear();  // joins the threads
   if (error) throw failure(*error);
   return looks;
 }

@@ -1,4 +1,7 @@
 #pragma once
+// Finds and inspects many leases at once, for ls, watch and trace. The server has no list of leases, so they are found
+// with SCAN, mostly by the helper keys that redlease stores beside them: the meta key, with the holder and the fence,
+// and the queue of waiters. The functions block their caller, and join any threads that they start.
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -13,31 +16,33 @@ namespace redlease::cli {
 
 /// Which names scan_leases() finds.
 enum class KeyFilter : std::uint8_t {
-  ours,           ///< leases with a meta key or a queue that are held or waited for
-  ours_and_jobs,  ///< also names that have the record of a job
-  all,            ///< also free names with a helper key, and other keys that expire
+  ours,           ///< leases that are held or waited for, and have a meta key or a queue
+  ours_and_jobs,  ///< those leases, and names that have the record of a once-per-period job
+  all,            ///< every name that has a helper key, even if it is free, and every other key that expires
 };
 
-/// One look at one key.
+/// The result of inspecting one key.
 struct Look {
   std::string key;
   Deadline at;                    ///< the approximate time of the reply
-  std::optional<LeaseInfo> info;  ///< empty: the key holds another type, or a stop was requested
-  LeaseClock::duration margin{};  ///< of look_at(): the server read the key at most so long before or after `at`
-  bool is_job{false};             ///< scan_leases() has come across the record of a job with this name
+  std::optional<LeaseInfo> info;  ///< empty if the key holds data that is not a lease, or a stop was requested
+  LeaseClock::duration margin{};  ///< set by look_at(): the server read the key within this time of `at`
+  bool is_job{false};             ///< whether scan_leases() has found the record of a job with this name
 };
 
-/// Looks at all names, several in parallel. Returns the results in the order of the names. Throws Failure.
+/// Inspects all names, several in parallel. Returns the results in the order of the names. Throws Failure.
 std::vector<Look> look_at(Client&, const std::vector<std::string>& names, const std::stop_token&);
 
-/// Finds leases below the context's prefix that match `pattern` (see glob.hpp), and calls `page` with them. Names have
-/// no prefix, and may come more than once. Reads the keys with SCAN in pages of 500, in one round trip per page. Of a
-/// cluster it leaves out names that cannot be leased there. Of a quorum it scans a majority of the servers, and asks
-/// `client` about each name found. `page` may be called on other threads, one at a time. Throws Failure.
+/// Finds the leases under the context's prefix that match `pattern` (see glob.hpp), and passes them to `page` in
+/// batches. Their names come without the prefix, and may come more than once. `page` may be called on other threads,
+/// but never on two at once. Throws Failure.
+///
+/// On a cluster, it scans every primary, and leaves out names that cannot be leased there. On a quorum, it scans a
+/// majority of the servers, and asks `client` about each name that it finds.
 void scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
                  const std::function<void(std::vector<Look>)>& page);
 
-/// Whether the holder uses this library, which records it in a helper key.
+/// Whether the lease's holder uses this library. Only such a holder records when it acquired the lease.
 inline bool is_ours(const LeaseInfo& info) {
   return !info.holders.empty() && info.holders.front().held_for.has_value();
 }

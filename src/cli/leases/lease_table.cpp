@@ -12,6 +12,12 @@
 namespace redlease::cli {
 namespace {
 
+Cell expiry_cell(const LeaseInfo& info, const LeaseInfo::Holder& holder) {
+  if (!info.held) return {};
+  if (!holder.remaining) return {"never", Tint::bad};
+  return {show(*holder.remaining)};
+}
+
 std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const LeaseInfo::Holder& holder) {
   std::vector<Cell> cells{{printable(key)}};
   if (!info.held) {
@@ -25,7 +31,7 @@ std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const Lease
   }
   cells.push_back({printable(holder.label)});
   cells.push_back({holder.held_for ? show(*holder.held_for) : ""});
-  cells.push_back(!info.held ? Cell{} : holder.remaining ? Cell{show(*holder.remaining)} : Cell{"never", Tint::bad});
+  cells.push_back(expiry_cell(info, holder));
   const auto fence = static_cast<std::uint64_t>(holder.fence);
   cells.push_back({fence == 0 ? "" : fmt::format("{}", fence), info.held ? Tint::plain : Tint::faint});
   cells.push_back({fmt::format("{}", info.waiters), info.waiters > 0 ? Tint::warn : Tint::plain});
@@ -41,11 +47,15 @@ Cell share_cell(const LeaseInfo::Holder& holder, const PermitUse& use) {
 
 std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, SortBy order, std::size_t width,
                                      const Screen& screen) {
-  std::vector<Column> columns{{"KEY", false, true, 0},      {"HOLDER", false, true, 0},     {"LABEL", false, true, 2},
-                              {"HELD FOR", true, false, 1}, {"EXPIRES IN", true, false, 3}, {"FENCE", true, false, 4},
-                              {"WAITERS", true, false, 0}};
+  std::vector<Column> columns{{.head = "KEY", .cut = true},
+                              {.head = "HOLDER", .cut = true},
+                              {.head = "LABEL", .cut = true, .drop = 2},
+                              {.head = "HELD FOR", .right = true, .drop = 1},
+                              {.head = "EXPIRES IN", .right = true, .drop = 3},
+                              {.head = "FENCE", .right = true, .drop = 4},
+                              {.head = "WAITERS", .right = true}};
   const bool any_shared = std::ranges::any_of(leases, [](const auto& lease) { return is_shared(lease.second); });
-  if (any_shared) columns.push_back({"SHARE", false, false, 2});
+  if (any_shared) columns.push_back({.head = "SHARE", .drop = 2});
   std::vector<std::vector<Cell>> rows;
   for (const std::string& key : sorted_names(leases, order)) {
     const LeaseInfo& info = leases.at(key);

@@ -1,4 +1,5 @@
 #pragma once
+// Formats the table of leases that ls and watch show. The functions only return text, so any thread may call them.
 #include <map>
 #include <string>
 #include <string_view>
@@ -10,11 +11,11 @@
 
 namespace redlease::cli {
 
-/// The table of leases that ls and watch show, with a row per holder. The lines have no line ends and are at
-/// most `width` columns wide (0: any width).
+/// Returns the lines of the table, with a row for each holder. They have no line ends, and are at most `width` columns
+/// wide, unless `width` is 0.
 std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, SortBy, std::size_t width, const Screen&);
 
-/// "100 held, 5 waiting"
+/// Counts the held leases and their waiters, as in "100 held, 5 waiting".
 std::string lease_totals(const std::map<std::string, LeaseInfo>&);
 
 /// The note below a table that comes from a scan for helper keys. A lease without a fence writes no helper key, and to

@@ -13,8 +13,8 @@
 namespace redlease::cli {
 namespace {
 
-// The wait polls, because it has to notice signals too. A thread for those might fail to start, and the tool must still
-// exit with its command's status then.
+// wait_for_retries() polls, because it has to notice signals too. A thread that listens for signals might fail to
+// start, and the tool must still exit with its command's status then.
 constexpr Millis poll_interval{20};
 
 }  // namespace

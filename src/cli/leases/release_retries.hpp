@@ -1,4 +1,6 @@
 #pragma once
+// Lets the tool wait for a failed release to be repeated before it exits. The commands in run.cpp and acquire.cpp call
+// release() on the main thread, while the Client may deliver events on its own threads.
 #include <functional>
 #include <mutex>
 #include <set>

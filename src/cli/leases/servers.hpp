@@ -1,5 +1,6 @@
 #pragma once
-// The servers behind a Context, for the library's private connection. Only `doctor` and the scans use that.
+// Turns the tool's URL and options into what is needed to connect to each server directly. `doctor` and the scans for
+// leases need that, since they send commands that a Client does not offer. They call it from several threads.
 #include <memory>
 #include <vector>
 
@@ -8,11 +9,12 @@
 
 namespace redlease::cli {
 
-/// How to connect to the context's server, which is no quorum. Throws Failure (usage) for `memory:`, which has none.
+/// Returns how to connect to the context's server. The context must not be that of a whole quorum. Throws a usage
+/// Failure for the URL `memory:`, which has no server.
 detail::ServerConfig server_config(const Context&);
 
-/// A context for each server, as if its URL alone had been given. It asks a cluster for its nodes. Throws as
-/// server_config() does, and a Failure if no node answers.
+/// Returns a context for each server, as if only that server's URL had been given. For a cluster, it asks the nodes for
+/// the primaries, and throws Failure if none answers.
 std::vector<std::unique_ptr<const Context>> all_servers(const Context&);
 
 }  // namespace redlease::cli
