@@ -1,6 +1,6 @@
 #pragma once
-// Starts the user's command for `redlease run` and `redlease once`, signals its processes and collects its exit code.
-// The Supervisor decides when to do what. Both are used on the main thread.
+// Starts the user's command for `redlease run`, signals its processes and collects its exit code. The Supervisor
+// decides when to do what. Both are used on the main thread.
 #include <sys/types.h>
 
 #include <optional>

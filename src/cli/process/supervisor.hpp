@@ -1,7 +1,7 @@
 #pragma once
-// Makes sure that the command of `redlease run` or `redlease once` does not outlive its lease. The Supervisor sends the
-// command SIGTERM shortly before the lease ends, and SIGKILL when it has ended. It also forwards signals and handles
-// job control. It runs on the main thread, and the library's threads reach it through LastRenewal.
+// Makes sure that the command of `redlease run` does not outlive its lease. The Supervisor sends the command SIGTERM
+// shortly before the lease ends, and SIGKILL when it has ended. It also forwards signals and handles job control. It
+// runs on the main thread, and the library's threads reach it through LastRenewal.
 #include <functional>
 #include <map>
 #include <mutex>
