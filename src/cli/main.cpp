@@ -1,3 +1,5 @@
+// The entry point of the redlease tool. It parses the command line, runs the chosen command, and turns exceptions into
+// error messages and exit codes.
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -20,12 +22,12 @@
 namespace redlease::cli {
 namespace {
 
-int failed(const Context& context, const std::string& code, const std::string& message, int exit) {
+int report_failure(const Context& context, const std::string& code, const std::string& message, int exit) {
   print_error(message);
   try {
     context.print_json_error(code, message);
   } catch (const Failure&) {
-    // Nobody reads stdout; the message is on stderr already.
+    // Writing the JSON to stdout has failed, but the message is already on stderr.
   }
   return exit;
 }
@@ -37,25 +39,28 @@ int run_tool(int argc, char** argv, const Inherited& inherited) {
     read_command_line(app, context, argc, argv);
     return context.action();
   } catch (const Failure& failure) {
-    return failed(context, failure.code, failure.what(), failure.exit);
+    return report_failure(context, failure.code, failure.what(), failure.exit);
   } catch (const std::invalid_argument& refused) {
-    return failed(context, "usage", with_flags(without_speaker(refused.what())), number(Exit::usage));
-  } catch (const LeaseLost& lost) {  // lost between the grant and the first check
-    return failed(context, std::string(code_name(lost.code())), with_flags(lost.what()), number(Exit::lost));
-  } catch (const std::exception& error) {  // no process, thread, descriptor or memory was to be had
-    return failed(context, "system_error", error.what(), number(Exit::unavailable));
+    return report_failure(context, "usage", with_flags(without_tool_prefix(refused.what())), number(Exit::usage));
+  } catch (const LeaseLost& lost) {
+    // `run` lost its lease before it could start the user's command.
+    return report_failure(context, std::string(code_name(lost.code())), with_flags(lost.what()), number(Exit::lost));
+  } catch (const std::exception& error) {
+    // The system could not provide a process, a thread, a file descriptor or memory.
+    return report_failure(context, "system_error", error.what(), number(Exit::unavailable));
   }
 }
 
-// After Ctrl-C, a shell ends its script only if the process that it waited for has died of SIGINT. Programs that start
-// this one without a terminal get the exit code.
+// After Ctrl-C, a shell aborts its script only if the process that it was waiting for has died of SIGINT; exit code 130
+// is not enough. So if the tool was interrupted while in the foreground of a terminal, this function lets the signal
+// kill it. In all other cases it returns `exit`.
 int die_if_interrupted(int exit) {
   const int signal = exit - 128;
   if (signal != SIGINT && signal != SIGQUIT) return exit;
   const bool at_a_terminal =
       ::isatty(STDIN_FILENO) == 1 || ::isatty(STDOUT_FILENO) == 1 || ::isatty(STDERR_FILENO) == 1;
   if (!at_a_terminal || !Terminal().ours()) return exit;
-  ::prctl(PR_SET_DUMPABLE, 0);  // SIGQUIT would write a core file
+  ::prctl(PR_SET_DUMPABLE, 0);  // keeps SIGQUIT from writing a core file
   if (StopOnSignal::last() == signal) ::raise(signal);
   Events::let_through(signal);
   return exit;

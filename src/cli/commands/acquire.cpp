@@ -1,4 +1,5 @@
-// acquire, renew and release: for scripts that hold a lease across several commands.
+// The commands `acquire`, `renew` and `release`, with which a shell script holds a lease across several steps.
+// `acquire` prints the owner token, and the script passes it to the other two.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,7 +22,7 @@
 namespace redlease::cli {
 namespace {
 
-Json about(const Lease& lease) {
+Json held_lease_json(const Lease& lease) {
   const auto fence = lease.fencing_token();
   Json out{{"key", lease.key().str()}, {"token", lease.token().str()}};
   out["fence"] = fence ? Json(static_cast<std::uint64_t>(*fence)) : Json();
@@ -29,11 +30,12 @@ Json about(const Lease& lease) {
   return out;
 }
 
-// Throws Failure unless the reader has the token of a lease that is still held. Printing may take long.
-void hand_out(const Context& context, const Lease& lease, const StopOnSignal& signals) {
+// Prints the owner token for the calling script. Printing can block for a long time, so this checks afterwards that the
+// lease is still held. Throws Failure if it is not, or if the token could not be printed.
+void print_owner_token(const Context& context, const Lease& lease, const StopOnSignal& signals) {
   if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
   if (context.json()) {
-    Context::print_json(about(lease));
+    Context::print_json(held_lease_json(lease));
   } else {
     print(lease.token().str() + "\n");
   }
@@ -45,7 +47,8 @@ void hand_out(const Context& context, const Lease& lease, const StopOnSignal& si
   }
 }
 
-// This command has one name and renews nothing, so it asks for a Lease of the request's kind.
+// Converts the request into a target for a plain Lease. `acquire` needs no guard, because it takes only one name and
+// does not renew it.
 Target<Lease> lease_target(const Request& request) {
   const LeaseKey& key = request.keys.front();
   const Share& share = request.target.share();
@@ -63,9 +66,9 @@ int acquire(const Context& context, const Request& request, const LeaseOptions& 
   std::optional<Lease> lease = report->acquire(client, lease_target(request), options, signals);
   if (!lease) return busy_exit;
   try {
-    hand_out(context, *lease, signals);
+    print_owner_token(context, *lease, signals);
   } catch (const Failure&) {
-    // Nobody has the token, so nobody else could release the lease.
+    // The calling script may not have received the owner token, so it cannot be left to release the lease.
     const Deadline give_up = std::min(lease->deadline(), deadline_in(ReleaseRetries::max_time));
     (void)retries->release([&] { return lease->release(); }, give_up);
     throw;
@@ -74,12 +77,12 @@ int acquire(const Context& context, const Request& request, const LeaseOptions& 
   return number(Exit::ok);
 }
 
-struct Held {
+struct HeldLeaseArguments {
   std::string key, token;
   Millis ttl{LeaseOptions{}.ttl};
 };
 
-Lease adopted(Client& client, const Held& held, std::optional<Millis> op_timeout) {
+Lease adopted(Client& client, const HeldLeaseArguments& held, std::optional<Millis> op_timeout) {
   if (held.token.empty()) {
     throw Failure(Exit::usage, "usage",
                   "no token given: set REDLEASE_TOKEN or --token to the token that acquire printed");
@@ -87,15 +90,16 @@ Lease adopted(Client& client, const Held& held, std::optional<Millis> op_timeout
   return client.adopt(held.key, OwnerToken(held.token), {.ttl = held.ttl, .op_timeout = op_timeout});
 }
 
-int renew(const Context& context, const Held& held) {
+int renew(const Context& context, const HeldLeaseArguments& held) {
   context.insist_on_a_server();
   Client client = context.client();
   Lease lease = adopted(client, held, context.op_timeout());
   const RenewOutcome outcome = lease.renew();
-  const Json renewed = about(lease);
+  const Json renewed = held_lease_json(lease);
   const Error error = lease.last_error();
   const auto cause = lease.loss();
-  lease.abandon();  // the lease stays with the owner of the token, even if our output fails
+  // The calling script still needs the lease, so the Lease's destructor must not release it.
+  lease.abandon();
   switch (outcome) {
     case RenewOutcome::renewed:
       if (context.json()) Context::print_json(renewed);
@@ -107,18 +111,20 @@ int renew(const Context& context, const Held& held) {
   throw failure(error);
 }
 
-int release(const Context& context, Held held) {
+int release(const Context& context, HeldLeaseArguments held) {
   context.insist_on_a_server();
-  held.ttl =
-      std::max(held.ttl, 3 * std::min<Millis>(context.timeout({}), std::chrono::hours(8)));  // room for the timeout
+  // `release` has no --ttl, but adopt() needs one. Choose a ttl that is long enough for the --op-timeout.
+  held.ttl = std::max(held.ttl, 3 * std::min<Millis>(context.timeout({}), std::chrono::hours(8)));
+  // A quorum refuses a ttl that is longer than its quarantine, the time for which a restarted server grants nothing.
   const bool quarantine = context.on_quorum() && context.quarantine() > Millis(0);
-  if (quarantine) held.ttl = std::min(held.ttl, context.quarantine());  // a quorum refuses to renew for longer
+  if (quarantine) held.ttl = std::min(held.ttl, context.quarantine());
   const auto retries = std::make_shared<ReleaseRetries>(context);
   Client client = context.client({.observer = retries});
   Lease lease = adopted(client, held, context.op_timeout());
-  // Otherwise the release fails while the slot moves, and wakes no waiters of a quorum.
+  // Renew the adopted lease before releasing it. Without that, the release would fail in a cluster while the key's slot
+  // is being migrated, and in a quorum it would not wake the waiters.
   if (context.on_cluster() || context.on_quorum()) (void)lease.renew();
-  // The Client repeats a release only for the ttl that it was given.
+  // The Client retries a failed release for at most the lease's ttl, so it is useless to wait any longer.
   const Deadline give_up = deadline_in(std::min(held.ttl, ReleaseRetries::max_time));
   const ReleaseRetries::Report report = retries->release([&] { return lease.release(); }, give_up);
   const bool released_by_retry = report.first_try == ReleaseOutcome::unavailable && !report.may_be_held;
@@ -127,7 +133,7 @@ int release(const Context& context, Held held) {
   return number(Exit::ok);
 }
 
-void add_held(CLI::App& command, Held& held) {
+void add_held(CLI::App& command, HeldLeaseArguments& held) {
   command.add_option("key", held.key, "The name of the lease")->required()->type_name("KEY");
   command.add_option("--token", held.token, "The token that acquire printed")
       ->envname("REDLEASE_TOKEN")
@@ -144,7 +150,7 @@ void add_acquire(CLI::App& app, Context& context) {
   auto given = std::make_shared<Given>();
   CLI::App* command = app.add_subcommand("acquire", "Acquire a lease and print its token, for renew and release");
   command->footer("REDLEASE_TOKEN=$(redlease acquire deploy --ttl 10m) && export REDLEASE_TOKEN");
-  const auto kind_options = add_kind_options(*command, false);
+  const auto kind_options = add_kind_options(*command, KeyCount::one);
   add_lease_options(*command, given->options);
   add_busy_exit(*command, given->busy_exit);
   command->callback([&context, given, kind_options] {
@@ -156,7 +162,7 @@ void add_acquire(CLI::App& app, Context& context) {
 }
 
 void add_renew(CLI::App& app, Context& context) {
-  auto held = std::make_shared<Held>();
+  auto held = std::make_shared<HeldLeaseArguments>();
   CLI::App* command = app.add_subcommand("renew", "Extend a lease to a full ttl from now");
   command->footer("redlease renew deploy --ttl 10m");
   add_held(*command, *held);
@@ -165,7 +171,7 @@ void add_renew(CLI::App& app, Context& context) {
 }
 
 void add_release(CLI::App& app, Context& context) {
-  auto held = std::make_shared<Held>();
+  auto held = std::make_shared<HeldLeaseArguments>();
   CLI::App* command = app.add_subcommand("release", "Release a lease");
   command->footer("redlease release deploy");
   add_held(*command, *held);

@@ -1,4 +1,5 @@
-// bench: measures the speed of leases, in a few seconds.
+// The command `bench`. It measures how long PING, an acquire with its release, and a hand-over take at the user's
+// server, on a scratch key.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -30,17 +31,19 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Millis scratch_ttl{10'000};
-constexpr Millis to_begin_waiting{20};
-// A thread that begins to wait is in the queue after this time, or after this many round trips on a slow link.
-constexpr Millis to_be_seen{200};
-constexpr int trips_to_be_seen = 20;
+// Before each measured hand-over, the holder waits until the other thread appears in the server's queue. It gives up
+// after this time, or after this many round trips if they take longer.
+constexpr Millis enqueue_timeout{200};
+constexpr int enqueue_round_trips = 20;
+// If the queue does not show the other thread, the holder assumes that it is waiting after this time.
+constexpr Millis time_to_begin_waiting{20};
 
 struct Figures {
   Latencies ping, cycle, hand_over;
   LeaseClock::duration cycling{};
 };
 
-// The scratch name is never used again, so the server need not remember its fence for longer than it must.
+// The scratch key is never used again, so this Client lets the server forget its fence after a second.
 Client scratch_client(const Context& context) {
   ClientOptions options = context.client_options();
   options.fence_retention = 1s;
@@ -58,7 +61,7 @@ class Bench {
     const Deadline begun = LeaseClock::now();
     cycle(figures.cycle, deadline_in(length / 2));
     figures.cycling = LeaseClock::now() - begun;
-    trip_ = figures.ping.quantile(0.5);
+    median_ping_ = figures.ping.quantile(0.5);
     hand_over(figures.hand_over, deadline_in(length * 35 / 100));
     return figures;
   }
@@ -99,25 +102,30 @@ class Bench {
   // grant.
   void hand_over(Latencies& latencies, Deadline end) {
     std::atomic<Deadline> released{Deadline::max()};
-    std::atomic<int> begun{0};  // hand-overs so far
+    std::atomic<int> begun{0};  // counts the grants to both threads
     std::optional<Failure> first_failure;
     std::mutex mutex;
     std::stop_source enough;
     const std::stop_callback stopped(stop_, [&] { enough.request_stop(); });
     const auto done = [&] { return enough.stop_requested() || LeaseClock::now() >= end; };
-    // A quorum has no queue that shows the other thread.
+    // Whether inspect() can show that the other thread is waiting. In a quorum it cannot, because there is no queue.
     std::atomic<bool> queue{!context_.on_quorum()};
-    const auto waiting = [&] {
-      const Millis wait_timeout = std::max(to_be_seen, std::chrono::ceil<Millis>(trips_to_be_seen * trip_));
-      for (const Deadline seen = deadline_in(wait_timeout); queue; queue = LeaseClock::now() < seen) {
+    // Blocks until the other thread is waiting for the lease. Returns false if the benchmark ends first.
+    const auto await_other_thread = [&] {
+      const Millis wait_timeout =
+          std::max(enqueue_timeout, std::chrono::ceil<Millis>(enqueue_round_trips * median_ping_));
+      const Deadline give_up = deadline_in(wait_timeout);
+      while (queue) {
         const auto info = client_.inspect(key_);
         if (!info.has_value()) throw failure(info.error());
         if (info.value().waiters > 0) return true;
         if (done()) return false;
         std::this_thread::yield();
+        queue = LeaseClock::now() < give_up;
       }
-      // So much time is enough for it to ask, and to be notified of the release.
-      return sleep_until(deadline_in(to_begin_waiting), enough.get_token()), !done();
+      // The other thread cannot be seen in a queue, so give it time to request the lease and begin to wait.
+      sleep_until(deadline_in(time_to_begin_waiting), enough.get_token());
+      return !done();
     };
     const auto take_turns = [&] {
       try {
@@ -131,11 +139,11 @@ class Bench {
             const std::scoped_lock lock(mutex);
             latencies.add(got - released.load());
           }
-          const bool another = waiting();
+          const bool another = await_other_thread();
           released = LeaseClock::now();
           throw_unless_released(lease.release(), lease);
           if (!another) enough.request_stop();
-          // Without a queue, the one who released the lease could be the first to ask for it.
+          // Without a queue, this thread could win the lease straight back. So it waits until the other thread has it.
           while (!queue && begun == turn && !done()) std::this_thread::sleep_for(50us);
         }
         enough.request_stop();
@@ -145,7 +153,11 @@ class Bench {
         enough.request_stop();
       }
     };
-    { const std::jthread one(take_turns), other(take_turns); }
+    {
+      // Both threads are joined at the end of this block.
+      const std::jthread one(take_turns);
+      const std::jthread other(take_turns);
+    }
     if (first_failure) throw *std::move(first_failure);
   }
 
@@ -153,7 +165,7 @@ class Bench {
   const std::stop_token stop_;
   Client client_;
   const std::string key_;
-  Micros trip_{0};  // the median of PING
+  Micros median_ping_{0};
 };
 
 Json json_of(const Latencies& latencies) {
@@ -196,11 +208,12 @@ void print_figures(const Figures& figures, const Context& context) {
   row("acquire + release", figures.cycle);
   row("hand-over", figures.hand_over);
   std::string text = fmt::format("{}, {:.0f} cycles/s by one client\n\n", context.server(), per_second(figures));
-  for (const auto& line : table_lines(
-           {{"", false, true}, {"COUNT", true, false, 1}, {"P50", true}, {"P90", true}, {"P99", true}, {"MAX", true}},
-           rows, width, screen)) {
-    text += line + "\n";
-  }
+  const std::vector<Column> columns{
+      {.head = "", .cut = true},      {.head = "COUNT", .right = true, .drop = 1},
+      {.head = "P50", .right = true}, {.head = "P90", .right = true},
+      {.head = "P99", .right = true}, {.head = "MAX", .right = true},
+  };
+  for (const auto& line : table_lines(columns, rows, width, screen)) text += line + "\n";
   text += "\nacquire + release\n";
   for (const auto& line : histogram(figures.cycle.buckets(), width)) text += line + "\n";
   print(text);

@@ -17,11 +17,12 @@
 namespace redlease::cli {
 namespace {
 
+// The words of the command line, divided between the tool and the user's command that `run` is to start.
 struct GivenWords {
-  std::vector<std::string> ours;
-  std::vector<std::string> command;  // what `run` is to run
-  bool marked{false};                // "--" stands before it
-  int names{0};                      // how many words were neither an option nor its value
+  std::vector<std::string> ours;     // the words for CLI11 to parse
+  std::vector<std::string> command;  // the user's command and its arguments
+  bool has_separator{false};         // whether the tool's options were ended by "--"
+  int positionals{0};                // the number of words that are neither an option nor an option's value
 };
 
 bool takes_value(const CLI::App& app, const std::string& name) {
@@ -32,19 +33,25 @@ bool takes_value(const CLI::App& app, const std::string& name) {
   return is_known(&app) || std::ranges::any_of(app.get_subcommands({}), is_known);
 }
 
-// Separates our words from the command of `run`, which CLI11 must not see: it would split "[a,b]" into two words, and
-// take options of the command for ours. "--prefix=" becomes two words, since CLI11 would take the next word as its
-// value.
+// Separates the tool's own words from the user's command that `run` is to start. CLI11 must not see that command,
+// because it would split an argument "[a,b]" in two, and would mistake the command's options for the tool's.
+//
+// An option with an empty value, such as "--prefix=", is rewritten as two words, of which the second is empty.
+// Otherwise CLI11 would take the next word as the value.
 GivenWords separated(const CLI::App& app, const std::vector<std::string>& given) {
   const auto mark = std::ranges::find(given, "--");
-  GivenWords words{.ours = {}, .command = {}, .marked = mark != given.end()};
+  GivenWords words{.ours = {}, .command = {}, .has_separator = mark != given.end()};
   bool runs = false, is_value = false;
   auto word = given.begin();
   for (; word != mark; ++word) {
     const bool is_option = !is_value && word->size() > 1 && word->starts_with('-');
-    if (!is_option && !is_value && ++words.names == 1) runs = *word == "run";
-    if (runs && words.names == 3) {  // behind "run" and the key
-      words.marked = false;
+    if (!is_option && !is_value) {
+      ++words.positionals;
+      if (words.positionals == 1) runs = *word == "run";
+    }
+    // A third positional word, after "run" and the key, must be the user's command with the "--" forgotten.
+    if (runs && words.positionals == 3) {
+      words.has_separator = false;
       break;
     }
     const std::string name = word->substr(0, word->find('='));
@@ -57,7 +64,7 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
     }
   }
   if (runs) {
-    words.command.assign(words.marked ? word + 1 : word, given.end());
+    words.command.assign(words.has_separator ? word + 1 : word, given.end());
   } else {
     words.ours.insert(words.ours.end(), mark, given.end());
   }
@@ -71,7 +78,7 @@ void reject_accidental_help(const CLI::App& app, const GivenWords& words, const 
   const bool is_help = request.get_name() == "CallForHelp";
   const bool is_short_help = is_help && std::ranges::count(words.ours, "--help") == 0;
   // In redis-cli, -h names the host. So it asks for help only in "redlease -h" and "redlease COMMAND -h".
-  const bool stands_alone = words.ours.back() == "-h" && words.names <= 1 && !words.marked;
+  const bool stands_alone = words.ours.back() == "-h" && words.positionals <= 1 && !words.has_separator;
   if (is_short_help && !stands_alone) throw Failure(Exit::usage, "usage", help_used_as_host(app));
   if (app.remaining_size(/*recurse=*/true) > 0) throw Failure(Exit::usage, "usage", usage_error(app, request));
   if (!words.command.empty()) throw Failure(Exit::usage, "usage", command_not_run(is_help ? "--help" : "--version"));
@@ -111,8 +118,10 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   const GivenWords words = separated(app, {argv + 1, argv + argc});
   context.command = words.command;
   try {
-    app.parse(std::vector<std::string>(words.ours.rbegin(), words.ours.rend()));  // CLI11 wants the last word first
-  } catch (const CLI::Success& wanted) {                                          // --help, --version
+    // CLI11 expects the words in reverse order.
+    app.parse(std::vector<std::string>(words.ours.rbegin(), words.ours.rend()));
+  } catch (const CLI::Success& wanted) {
+    // CLI11 reports --help and --version by throwing this exception.
     reject_accidental_help(app, words, wanted);
     std::ostringstream text;
     app.exit(wanted, text, text);
@@ -124,7 +133,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     throw Failure(Exit::usage, "usage", usage_error(app, error));
   }
-  if (!words.marked && !context.command.empty()) {
+  if (!words.has_separator && !context.command.empty()) {
     throw Failure(Exit::usage, "usage", unmarked_command(app, context));
   }
 }

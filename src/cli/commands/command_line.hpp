@@ -1,12 +1,13 @@
 #pragma once
+// Parses the tool's command line with the CLI11 library. main() calls this once, before any other thread is started.
 #include <CLI/CLI.hpp>
 
 #include "cli/input/context.hpp"
 
 namespace redlease::cli {
 
-/// Adds all commands, and reads the arguments of main(). Afterwards Context::action does what they ask for. Throws
-/// Failure (usage).
+/// Registers all commands and parses the arguments of main(). Afterwards, calling Context::action runs the command that
+/// the user chose. Throws Failure with Exit::usage if the command line is invalid.
 void read_command_line(CLI::App&, Context&, int argc, char** argv);
 
 }  // namespace redlease::cli

@@ -1,9 +1,9 @@
 #pragma once
+// The commands of the tool. read_command_line() calls all of these functions on the main thread. Each one registers a
+// command and its options with CLI11, and a callback that sets Context::action if the user chooses that command.
 #include "cli/input/context.hpp"
 
 namespace redlease::cli {
-
-// Each adds one command with its options to the command line, and sets Context::action when it is the one given.
 
 void add_run(CLI::App&, Context&);
 void add_acquire(CLI::App&, Context&);

@@ -1,4 +1,4 @@
-// help, and the texts of --help.
+// The command `help`, and the formatting of the texts that --help prints.
 #include "cli/commands/help.hpp"
 
 #include <fmt/format.h>
@@ -23,7 +23,7 @@ std::string value_name(const CLI::Option& option) {
   return name.substr(0, name.find(':'));
 }
 
-// "KEY", "--ttl DURATION", "-q, --quiet"
+// Returns an option as the help text spells it, such as "KEY", "--ttl DURATION" or "-q, --quiet".
 std::string option_syntax(const CLI::Option& option) {
   if (option.get_positional()) return value_name(option);
   std::string syntax = option.get_name();

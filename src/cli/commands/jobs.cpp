@@ -56,11 +56,14 @@ Jobs last_runs(const Client& client, const std::set<std::string>& names, const s
 }
 
 std::vector<std::string> job_lines(const Jobs& jobs, std::size_t width, const Screen& screen) {
-  constexpr std::size_t utc_columns = 20;  // "2027-03-28T03:00:00Z"
-  const std::vector<Column> columns{{"JOB", false, true, 0},    {"PERIOD", false, true, 2, utc_columns},
-                                    {"STATE", false, false, 0}, {"STARTED", false, false, 4},
-                                    {"TOOK", true, false, 3},   {"LAST SUCCESS", true, false, 0},
-                                    {"MISSED", true, false, 1}};
+  constexpr std::size_t utc_columns = 20;  // the width of a time such as "2027-03-28T03:00:00Z"
+  const std::vector<Column> columns{{.head = "JOB", .cut = true},
+                                    {.head = "PERIOD", .cut = true, .drop = 2, .min_width = utc_columns},
+                                    {.head = "STATE"},
+                                    {.head = "STARTED", .drop = 4},
+                                    {.head = "TOOK", .right = true, .drop = 3},
+                                    {.head = "LAST SUCCESS", .right = true},
+                                    {.head = "MISSED", .right = true, .drop = 1}};
   std::vector<std::vector<Cell>> rows;
   for (const auto& [name, run] : jobs) {
     const JobStatus status = job_status(run);

@@ -1,5 +1,6 @@
 #pragma once
-// What ls and show say about jobs.
+// A job is work that runs once per period, and the server keeps a record of its last run. These functions read such
+// records and format them. The commands `ls` and `show` call them on the main thread.
 #include <cstddef>
 #include <map>
 #include <set>
@@ -17,20 +18,22 @@ namespace redlease::cli {
 /// The last run of each job, by name.
 using Jobs = std::map<std::string, RunRecord>;
 
-/// Reads the last runs of these names, until a stop is requested. Leaves out names that have none, and reports
-/// malformed records on stderr. Throws Failure.
+/// Reads the last run of each named job from the server. A name without a record is left out, and a malformed record is
+/// reported on stderr. Returns early if a stop is requested. Throws Failure if a request fails.
 Jobs last_runs(const Client&, const std::set<std::string>& names, const std::stop_token&);
 
-/// The table of jobs. The lines have no line ends and are at most `width` columns wide (0: any width).
+/// Formats the jobs as a table. The lines have no line ends, and are at most `width` columns wide unless `width` is 0.
 std::vector<std::string> job_lines(const Jobs&, std::size_t width, const Screen&);
 
-/// The names of the jobs that are overdue, or whose last run has failed or was interrupted. Safe to show on a terminal.
+/// Returns the names of the jobs that are overdue, or whose last run failed or was interrupted. Control characters in
+/// the names are escaped.
 std::vector<std::string> troubled_jobs(const Jobs&);
 
-/// "3 d 4 h ago", or "2 h in the future" if the server's clock is or was wrong.
+/// Says how long ago a job succeeded, such as "3 d 4 h ago". If the server's clock is or was wrong, the result can also
+/// be "2 h in the future".
 std::string age_text(const JobStatus::Success&);
 
-/// The fields that a job adds to its lease, in the schema of docs/tool.md.
+/// Returns the JSON fields that `ls` and `show` add to a lease if it belongs to a job. docs/tool.md describes them.
 Json job_json(const RunRecord&);
 
 }  // namespace redlease::cli

@@ -43,7 +43,7 @@ Request request_of(const KindInput& given, const std::vector<std::string>& also)
 
 }  // namespace
 
-std::function<Request()> add_kind_options(CLI::App& app, bool several_names) {
+std::function<Request()> add_kind_options(CLI::App& app, KeyCount key_count) {
   const auto given = std::make_shared<KindInput>();
   app.add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
   app.add_option("--limit", given->limit, "Use a semaphore with N permits")->check(whole_number)->type_name("N");
@@ -51,8 +51,8 @@ std::function<Request()> add_kind_options(CLI::App& app, bool several_names) {
       ->check(whole_number)
       ->type_name("N");
   app.add_flag("--shared", given->shared, "Hold the lease as a reader, shared with other readers");
-  if (!several_names) return [given] { return request_of(*given, {}); };
-  // Not bound to a vector, for which CLI11 would interpret names such as "[a,b]".
+  if (key_count == KeyCount::one) return [given] { return request_of(*given, {}); };
+  // --also is not bound to a std::vector, because CLI11 would then read a name such as "[a,b]" as a list of two.
   const CLI::Option* also = app.add_option("--also")
                                 ->description("Acquire this lease too, all or none; repeatable")
                                 ->take_all()
@@ -61,7 +61,8 @@ std::function<Request()> add_kind_options(CLI::App& app, bool several_names) {
 }
 
 std::map<std::string, std::string> lease_variables(const Request& request, const Guard& guard) {
-  // A share's fence has another name, so that a command which was written for an exclusive lease finds none.
+  // Readers and holders of a semaphore get their fence in a different variable. Several of their fences are valid at
+  // once, so a script that was written for an exclusive lease must not find one in REDLEASE_FENCE.
   const bool is_exclusive = request.target.share().kind == Share::Kind::exclusive;
   const char* const fence = is_exclusive ? "REDLEASE_FENCE" : "REDLEASE_SHARED_FENCE";
   std::map<std::string, std::string> out;

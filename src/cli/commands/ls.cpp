@@ -1,4 +1,4 @@
-// ls: lists the leases and jobs of a server.
+// The command `ls`, which lists the leases and the once-per-period jobs of a server.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -46,7 +46,7 @@ bool is_listed(const LeaseInfo& info, bool all) {
 }
 
 struct Listing {
-  std::map<std::string, LeaseInfo> leases;  // also those of jobs, which may be free
+  std::map<std::string, LeaseInfo> leases;  // includes the lease of each job, even if it is free
   Jobs jobs;
 };
 
@@ -83,7 +83,8 @@ Json listing_json(const Listing& found, SortBy order) {
   return out;
 }
 
-// Only the end of a long listing stays on the screen, so this repeats there what people look for in an incident.
+// When a long listing scrolls, only its end stays on the screen. This summary is printed there, and repeats what people
+// look for in an incident.
 std::vector<std::string> listing_summary(const Listing& found, std::size_t width) {
   std::vector<std::string> lines{lease_totals(found.leases)};
   if (!found.leases.empty()) {
@@ -113,7 +114,8 @@ std::string listing_text(Listing found, const LsArguments& given) {
   };
   if (!found.leases.empty()) add_table(lease_lines(found.leases, given.order, width, screen));
   if (!found.jobs.empty()) add_table(job_lines(found.jobs, width, screen));
-  constexpr int lines_below = 2;  // the note about fences, and the shell's prompt
+  // Two lines follow the tables: the note about leases without a fence, and the shell's prompt.
+  constexpr int lines_below = 2;
   const bool scrolls = screen.terminal && std::ranges::count(text, '\n') + lines_below > screen.rows();
   if (scrolls) add_table(listing_summary(found, width));
   return text;

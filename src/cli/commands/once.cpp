@@ -1,4 +1,4 @@
-// run --once-per, and reset.
+// The part of `run` that deals with once-per-period jobs, and the command `reset`, which forgets a job's last run.
 #include "cli/commands/once.hpp"
 
 #include <fmt/chrono.h>
@@ -23,7 +23,7 @@
 namespace redlease::cli {
 namespace {
 
-// A caller that has just got the lease records its start within this time.
+// The time that we allow another process between acquiring a job's lease and recording that its run has started.
 constexpr Millis time_to_record_start{1'000};
 
 Exit exit_for_skip(const OnceResult& result) {
@@ -43,10 +43,16 @@ std::string advice_for(Exit exit, const Context& context, const std::string& key
          context.command_line({"reset", "--yes"}, key);
 }
 
-int reset_one(const Context& context, const LeaseKey& key, bool yes) {
+struct ResetArguments {
+  std::string key;
+  bool yes{};
+};
+
+int reset_one(const Context& context, const ResetArguments& given) {
+  const LeaseKey key = given.key;
   context.insist_on_a_server();
   Client client = context.client();
-  if (!yes) {
+  if (!given.yes) {
     throw Failure(
         Exit::usage, "usage",
         fmt::format("reset lets {} run again in a period in which it has already run: check it with {}, then add --yes",
@@ -103,7 +109,7 @@ bool OnceSteps::with_progress(const std::function<bool(const OnceRun::OnWait&)>&
   if (!reports_waits_) return step({});
   std::mutex mutex;
   std::string line;
-  const auto describe = [&](bool) {
+  const auto describe = [&](Progress::Scope) {
     const std::scoped_lock lock(mutex);
     return line;
   };
@@ -114,14 +120,16 @@ bool OnceSteps::with_progress(const std::function<bool(const OnceRun::OnWait&)>&
     try {
       if (!progress) progress.emplace(context_, describe);
     } catch (const std::system_error&) {
-      // Without a thread for it, the wait goes on in silence.
+      // The thread for progress messages could not be started. The wait works without them.
     }
   });
 }
 
 std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals) {
   const auto step = [&](const OnceRun::OnWait& on_wait) { return call_->prepare(wait, signals.token(), on_wait); };
-  if (!call_ || with_progress(step)) return std::nullopt;
+  if (!call_) return std::nullopt;
+  const bool may_run = with_progress(step);
+  if (may_run) return std::nullopt;
   return report_skip(signals);
 }
 
@@ -133,37 +141,51 @@ std::optional<int> OnceSteps::acquire(Millis wait, const OnceRun::Request& reque
   }
   const OnceResult& result = call_->result();
   const auto has_started = [&] { return result.last_run && result.last_run->period == result.period; };
-  // A wait without an end would never report an overrun.
-  if (wait == forever && result.last_run && result.last_run->state == RunState::running && !has_started()) {
+  // If the run of an earlier period hangs, that is normally reported when our wait times out. With --wait forever it
+  // never times out, so warn now.
+  const bool earlier_period_is_running =
+      result.last_run && result.last_run->state == RunState::running && !has_started();
+  if (wait == forever && earlier_period_is_running) {
     print_error(fmt::format("job {}: period {} is still running, since {}; {} waits for it", printable(key_),
                             result.last_run->period, utc_text(result.last_run->started_at), result.period));
   }
-  Error refusal;
+  Error request_error;
   const auto noted_request = [&](Millis limit, const std::stop_token& stop) {
-    refusal = request(limit, stop);
-    return refusal;
+    request_error = request(limit, stop);
+    return request_error;
   };
   if (call_->acquire(wait, noted_request, signals.token())) return std::nullopt;
+  // --busy-exit is meant for a lease that is busy because another machine is running this period. If no such run is
+  // recorded, it would hide that nobody runs the job. The holder may be just about to record its start, so wait a
+  // little longer before failing.
   const auto is_skipped = [&] { return hides_busy && result.outcome == OnceOutcome::busy && !has_started(); };
-  if (is_skipped() && call_->acquire(time_to_record_start, noted_request, signals.token())) return std::nullopt;
+  if (is_skipped()) {
+    const bool acquired = call_->acquire(time_to_record_start, noted_request, signals.token());
+    if (acquired) return std::nullopt;
+  }
   if (is_skipped()) {
     throw Failure(Exit::busy, "busy",
                   fmt::format("period {} was not started, and no other process is running it: {}", result.period,
                               printable(result.message)));
   }
-  // A record of a newer version also counts as busy, but it has stopped the request, which then knows of no holder.
-  if (result.outcome == OnceOutcome::busy && refusal.code == Errc::busy) return std::nullopt;
+  // Leave it to the caller to report a busy lease and its holder. But the outcome is also `busy` if a newer version of
+  // redlease wrote the job's record. The request was then cancelled and names no holder, so report that case here.
+  if (result.outcome == OnceOutcome::busy && request_error.code == Errc::busy) return std::nullopt;
   return report_skip(signals);
 }
 
 std::optional<int> OnceSteps::begin(const Guard& guard, const StopOnSignal& signals) {
   const auto step = [&](const OnceRun::OnWait& on_wait) { return call_->begin(guard, signals.token(), on_wait); };
-  if (!call_ || with_progress(step)) return std::nullopt;
+  if (!call_) return std::nullopt;
+  const bool may_run = with_progress(step);
+  if (may_run) return std::nullopt;
   return report_skip(signals);
 }
 
 void OnceSteps::cancel() {
-  if (!call_ || call_->cancel()) return;
+  if (!call_) return;
+  const bool undone = call_->cancel();
+  if (undone) return;
   print_error(fmt::format("the recorded start of {} could not be undone, so the run may count as interrupted",
                           printable(key_)));
 }
@@ -173,13 +195,16 @@ int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
   if (stop_signal != 0) {
     call_->interrupt();
   } else {
-    // No thread listens for signals once the command has started, so this looks for one before each retry.
+    // Recording the result is retried while the server is unreachable, and a signal should end those retries. No thread
+    // listens for signals at this point, so check for one before each retry.
     std::stop_source give_up;
     bool has_said_so = false;
     const auto on_retry = [&](std::string_view what) {
-      if (!std::exchange(has_said_so, true))
+      if (!has_said_so) {
+        has_said_so = true;
         context_.remark(
             fmt::format("the result of {} is waiting for {}", printable(key_), printable(with_flags(what))));
+      }
       if (StopOnSignal::has_come()) give_up.request_stop();
     };
     call_->finish(guard, exit_code, give_up.get_token(), on_retry);
@@ -228,17 +253,12 @@ Json run_json(const std::optional<RunRecord>& run) {
 }
 
 void add_reset(CLI::App& app, Context& context) {
-  struct Given {
-    std::string key;
-    bool yes{};
-  };
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<ResetArguments>();
   CLI::App* command = app.add_subcommand("reset", "Forget the last run of a job that runs once per period");
   command->footer("redlease reset invoices --yes");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
   command->add_flag("--yes", given->yes, "Confirm that the job may run again");
-  command->callback(
-      [&context, given] { context.action = [&context, given] { return reset_one(context, given->key, given->yes); }; });
+  command->callback([&context, given] { context.action = [&context, given] { return reset_one(context, *given); }; });
 }
 
 }  // namespace redlease::cli

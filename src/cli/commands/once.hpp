@@ -1,5 +1,6 @@
 #pragma once
-// Jobs that run once per period: what `run`, `show` and `ls` need for them.
+// Support for jobs that run once per period. `run` uses OnceSteps to decide whether its command should run and to
+// record the result at the server. `show` and `ls` use the formatting functions. All are called on the main thread.
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -14,28 +15,38 @@ namespace redlease::cli {
 
 using detail::OnceRun;
 
-/// Adds --once-per, --period-id and the options that go with them. After parsing, the result returns their values, or
-/// nothing if none was given.
+/// Adds --once-per, --period-id and their related options to a command. Call the returned function after parsing to get
+/// their values. It returns nothing if the user gave none of them.
 std::function<std::optional<OnceOptions>()> add_once_options(CLI::App&);
 
-/// The steps of OnceRun, with the tool's messages. Without options they only acquire. A step that returns an
-/// exit code has said why the command is not to run. They throw Failure.
+/// Wraps the library's OnceRun, and adds the tool's messages and exit codes. `run` calls prepare(), acquire() and
+/// begin(), runs the user's command, and calls finish().
+///
+/// If one of the first three steps returns an exit code, the command must not run, and the reason has been printed.
+/// These steps throw Failure on errors. Without OnceOptions, as in a plain `run`, only acquire() does anything.
 class OnceSteps {
  public:
-  /// `reports_waits`: whether to say what a long step is waiting for.
+  /// If `reports_waits` is true, a step that takes long prints what it is waiting for.
   OnceSteps(const Context&, const Client&, const LeaseKey&, const std::optional<OnceOptions>&, const LeaseOptions&,
             bool reports_waits);
 
+  /// Determines the period, and sleeps if it has not begun yet. Time spent waiting for an unreachable server is
+  /// subtracted from `wait`.
   std::optional<int> prepare(Millis& wait, const StopOnSignal&);
-  /// Calls `request` at least once. Returns nothing also if the lease is merely busy, which the caller reports.
-  /// `hides_busy`: the caller would not treat that as a failure, which it is unless another runs this period.
+  /// Acquires the lease by calling `request`, possibly twice. If no exit code is returned, the caller must still check
+  /// the result of `request`, and report a busy lease itself.
+  ///
+  /// Set `hides_busy` if --busy-exit has changed the exit code for a busy lease. This function then throws Failure if
+  /// the lease is busy although no other process has started this period's run.
   std::optional<int> acquire(Millis wait, const OnceRun::Request& request, bool hides_busy, const StopOnSignal&);
+  /// Records at the server that the run has started.
   std::optional<int> begin(const Guard&, const StopOnSignal&);
+  /// Undoes begin() if the user's command could not be started, so that no attempt is used up.
   void cancel();
-  /// `stop_signal`: the signal that told the command to end, or 0. Returns the tool's exit code, which is never 0 for a
-  /// run that was interrupted.
+  /// Records the command's exit code at the server. If `stop_signal` is not 0, that signal told the command to end, and
+  /// the run counts as interrupted instead. Returns the tool's exit code, which is never 0 for an interrupted run.
   int finish(const Guard&, int exit_code, int stop_signal);
-  /// After begin(). Null without options.
+  /// Returns the record of this run, or null if it is not a once-per-period job. Call it only after begin().
   const RunRecord* run() const { return call_ ? &*call_->result().last_run : nullptr; }
 
  private:
@@ -48,10 +59,10 @@ class OnceSteps {
   std::optional<OnceRun> call_;
 };
 
-/// "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
+/// Formats a time like "2027-03-28T03:00:00Z". Milliseconds are included unless they are 0.
 std::string utc_text(std::chrono::sys_time<Millis>);
 
-/// Null if there is no run.
+/// Converts the record of a job's run to JSON. Returns JSON null if there is no record.
 Json run_json(const std::optional<RunRecord>&);
 
 }  // namespace redlease::cli

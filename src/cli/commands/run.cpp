@@ -1,4 +1,5 @@
-// run: runs a command while holding a lease.
+// The command `run`. It acquires a lease, starts the user's command as a child process, and releases the lease when
+// that command has ended. In between, the Supervisor (process/supervisor.hpp) watches both.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -56,8 +57,9 @@ TimeLimits limits_of(const RunInput& given) {
   return limits;
 }
 
-// This process's environment, plus the variables that identify the lease. Those of an enclosing run are left out: its
-// fence must not pass for this lease's.
+// Returns the environment for the user's command: that of this process, plus the variables that describe the lease. If
+// this process was itself started by `redlease run`, the outer lease's variables are removed, so that the command
+// cannot mistake the outer fence for its own.
 std::vector<std::string> environment_of(const Context& context, std::map<std::string, std::string> ours,
                                         const RunRecord* run) {
   ours.merge(context.environment());
@@ -76,18 +78,20 @@ std::vector<std::string> environment_of(const Context& context, std::map<std::st
   return out;
 }
 
-// Returns when to give up a release that is repeated. Once all names have expired, waiting would gain nothing.
+// Returns the time at which to stop retrying a failed release. Once all of the guard's leases have expired, there is
+// nothing left to release.
 Deadline end_of_retries(const Guard& guard) {
   const Deadline last_expiry = std::ranges::max(guard.grants(), {}, &Guard::Grant::deadline).deadline;
   return std::min(last_expiry, deadline_in(ReleaseRetries::max_time));
 }
 
 // Releases the lease at once if the work has not begun, whatever --min-hold says, so that another machine can do it.
-struct NotBegun {
-  ~NotBegun() {
+struct CancelUnlessBegun {
+  ~CancelUnlessBegun() {
     if (!begun) (void)cancel();
   }
-  /// Says what became of the lease.
+  /// Undoes a job's recorded start and releases the lease. Returns a phrase for an error message, which tells the user
+  /// whether the release worked.
   std::string cancel() {
     begun = true;
     once.cancel();
@@ -105,7 +109,7 @@ struct NotBegun {
 
 int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, ReleaseRetries& retries,
          OnceSteps& once, const Request& request, const RunInput& given) {
-  NotBegun work{guard, once, retries};
+  CancelUnlessBegun work{guard, once, retries};
   if (const auto skipped = once.begin(guard, signals)) return *skipped;
   if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
   Events events;
@@ -125,12 +129,14 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
-  // A job's result and the release share this time. A tool that has been told to stop does not wait for the server.
-  // At a terminal, Ctrl-C reaches only the command, so the tool learns of it from how the command has ended.
+  // At a terminal, Ctrl-C reaches only the user's command, so the tool learns of it from how that command ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
   const bool must_stop = supervisor.stop_signal() != 0 || is_interrupted;
+  // If the server is unreachable, the release is retried until `give_up`, unless the user has told the tool to stop.
+  // The deadline is fixed now, so that the time spent on recording a job's result counts towards it.
   const Deadline give_up = must_stop ? LeaseClock::now() : end_of_retries(guard);
-  const int exit = supervisor.cut_short() ? number(Exit::lost) : once.finish(guard, status, supervisor.stop_signal());
+  int exit = number(Exit::lost);
+  if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
@@ -147,7 +153,9 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
     context.remark(fmt::format("{} could not be released and stays held until it expires: {}", names,
                                user_message(guard.last_error())));
   }
-  // This signal is blocked, so it stays pending until die_if_interrupted() in main.cpp lets it through.
+  // If SIGINT or SIGQUIT killed the command, send the same signal to this process, so that a calling shell script stops
+  // too. If the command had the terminal, the rest of our process group missed the signal, so send it to the whole
+  // group (pid 0). Here the signal stays blocked until die_if_interrupted() in main.cpp lets it through.
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
     (void)::kill(supervisor.had_terminal() ? 0 : ::getpid(), signal);
   }
@@ -170,8 +178,10 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   StopOnSignal signals;
   const Client client = context.client({.observer = {renewals, report, retries}});
   LeaseOptions options = given.options;
-  options.stop_before = limits.stop;  // so that the lease is renewed early enough
-  // Not the stop token: it fires only once, and may have fired for stop_before already.
+  // Tell the library when the command would get SIGTERM, so that it renews the lease before then.
+  options.stop_before = limits.stop;
+  // Wake the Supervisor when the lease is lost. The guard's stop token cannot do that, because it fires only once, and
+  // may already have fired as the early warning of stop_before.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
   OnceSteps once(context, client, request.keys.front(), given.once, options, reports_busy(given.busy_exit));
   auto wait_left = std::chrono::ceil<Millis>(options.wait);
@@ -182,7 +192,8 @@ int run(const Context& context, const Request& request, const RunInput& given) {
     guard = report->request(client, request.target, options, stop);
     return guard.error();
   };
-  if (const auto exit = once.acquire(wait_left, acquire, given.busy_exit != number(Exit::busy), signals)) return *exit;
+  const bool hides_busy = given.busy_exit != number(Exit::busy);
+  if (const auto exit = once.acquire(wait_left, acquire, hides_busy, signals)) return *exit;
   if (guard) return hold(context, *guard, signals, *renewals, *retries, once, request, given);
   report->explain(guard.outcome(), guard.error(), guard.busy(), signals.signal());
   return given.busy_exit;
@@ -194,7 +205,7 @@ void add_run(CLI::App& app, Context& context) {
   auto given = std::make_shared<RunInput>();
   CLI::App* command = app.add_subcommand("run", "Run a command while holding a lease");
   command->footer("redlease run backup --ttl 1m --wait 10m -- ./backup.sh");
-  const auto kind_options = add_kind_options(*command, true);
+  const auto kind_options = add_kind_options(*command, KeyCount::several);
   add_lease_options(*command, given->options);
   add_duration(*command, "--stop-before", given->options.stop_before,
                "Send SIGTERM this long before the lease would expire");

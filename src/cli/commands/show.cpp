@@ -1,4 +1,4 @@
-// show and break: one key, seen and dealt with from outside.
+// The commands `show`, which describes one lease, and `break`, which takes a lease away from its holder.
 #include <fmt/format.h>
 #include <unistd.h>
 #include <CLI/CLI.hpp>
@@ -63,21 +63,28 @@ std::string last_holder_text(const std::optional<LeaseInfo::LastHolder>& last) {
   return fmt::format("by {}, acquired {} ago", participant(last->holder, last->label), show(last->acquired_ago));
 }
 
+std::string exclusive_state_text(const LeaseInfo& info, const Screen& screen) {
+  if (info.released) return screen.tinted(Tint::warn, "released, busy until its min-hold is over");
+  if (info.held) return screen.tinted(Tint::warn, "held");
+  return screen.tinted(Tint::good, "free");
+}
+
+std::string exclusive_expiry_text(const LeaseInfo& info, const Screen& screen) {
+  if (!info.remaining) return screen.tinted(Tint::bad, "never: only break or DEL removes it");
+  return fmt::format("in {}{}", show(*info.remaining), info.released ? "" : " unless renewed");
+}
+
 std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
   if (info.may_be_data) return data_rows(screen);
   std::string out;
   const auto row = [&](std::string_view name, std::string_view value) { out += cli::row(name, value); };
-  row("state", info.released ? screen.tinted(Tint::warn, "released, busy until its min-hold is over")
-               : info.held   ? screen.tinted(Tint::warn, "held")
-                             : screen.tinted(Tint::good, "free"));
+  row("state", exclusive_state_text(info, screen));
   if (info.held) {
     const LeaseInfo::Holder holder = first_holder(info);
     row("holder", holder.holder.empty() ? std::string(unknown_holder(info)) : printable(holder.holder));
     if (!holder.label.empty()) row("label", printable(holder.label));
     if (holder.held_for) row("held for", show(*holder.held_for));
-    row("expires", info.remaining
-                       ? fmt::format("in {}{}", show(*info.remaining), info.released ? "" : " unless renewed")
-                       : screen.tinted(Tint::bad, "never: only break or DEL removes it"));
+    row("expires", exclusive_expiry_text(info, screen));
   } else {
     row("last held", last_holder_text(info.last_holder));
   }
@@ -132,13 +139,14 @@ std::string schedule_rows(const RunRecord& run, const Screen& screen) {
   return out;
 }
 
-// Returns why the job does not pass --max-age, or nothing if it does. A run in progress is no success yet: it may hang.
+// Returns why the job fails the check of --max-age, or nothing if it passes. A run in progress does not count as a
+// success, because it may hang.
 std::optional<std::string> max_age_violation(const std::optional<RunRecord>& run, Millis max_age) {
   if (!run)
     return "has no record: it has not run with --once-per or --period-id, or its record has expired or was lost";
   const std::optional<JobStatus::Success> success = job_status(*run).last_success;
   if (!success) return "has no recorded success";
-  // Such a record can keep the job from running until that time, so it must not count as recent.
+  // A success that is dated in the future can keep the job from running until then, so it must not count as recent.
   if (success->age < Millis(0))
     return fmt::format("last succeeded {}: the server's clock is or was wrong", age_text(*success));
   if (success->age > max_age)
@@ -146,32 +154,32 @@ std::optional<std::string> max_age_violation(const std::optional<RunRecord>& run
   return std::nullopt;
 }
 
-// What one server of a quorum says.
-std::string described(const Result<LeaseInfo>& said, const Screen& screen) {
-  if (!said.has_value()) return screen.tinted(Tint::bad, "no reply: " + printable(user_message(said.error())));
-  const LeaseInfo& info = said.value();
+// Describes in one line how one server of a quorum sees the lease.
+std::string described(const Result<LeaseInfo>& reply, const Screen& screen) {
+  if (!reply.has_value()) return screen.tinted(Tint::bad, "no reply: " + printable(user_message(reply.error())));
+  const LeaseInfo& info = reply.value();
   const std::string fence = "fence " + fence_of(info);
   if (!info.held) return fmt::format("{}, {}", screen.tinted(Tint::good, "free"), fence);
   if (info.may_be_data) return fmt::format("{}, without an expiry, {}", screen.tinted(Tint::bad, "may be data"), fence);
-  return fmt::format(
-      "{}, {}, {}",
-      screen.tinted(Tint::warn, (info.released ? "released by " : "held by ") + holder_name(first_holder(info))),
-      info.remaining ? fmt::format("for another {}", show(*info.remaining)) : "without an expiry", fence);
+  const std::string holder = (info.released ? "released by " : "held by ") + holder_name(first_holder(info));
+  const std::string expiry = info.remaining ? "for another " + show(*info.remaining) : "without an expiry";
+  return fmt::format("{}, {}, {}", screen.tinted(Tint::warn, holder), expiry, fence);
 }
 
-Json json_of(const std::string& server, const std::string& key, const Result<LeaseInfo>& said) {
+Json json_of(const std::string& server, const std::string& key, const Result<LeaseInfo>& reply) {
   Json out{{"server", server}, {"error", nullptr}};
-  if (!said.has_value()) {
-    out["error"] = {{"code", code_name(said.error().code)}, {"message", user_message(said.error())}};
+  if (!reply.has_value()) {
+    out["error"] = {{"code", code_name(reply.error().code)}, {"message", user_message(reply.error())}};
     return out;
   }
-  out.update(lease_json(key, said.value()));
-  for (const auto* of_the_whole : {"key", "last_holder", "waiters", "queue", "holders", "permits_held", "limit"})
-    out.erase(of_the_whole);
+  out.update(lease_json(key, reply.value()));
+  for (const auto* quorum_field : {"key", "last_holder", "waiters", "queue", "holders", "permits_held", "limit"})
+    out.erase(quorum_field);
   return out;
 }
 
-// If there is no majority, what the others say is told all the same, and then why that is not enough.
+// Shows the lease as the quorum sees it, and then as each server does. If no majority replies, the text output still
+// lists each server before the command fails, so that the user can see which ones are down.
 int show_at_quorum(const Context& context, const LeaseKey& name) {
   const Client quorum = context.client();
   const auto servers = context.members();

@@ -1,4 +1,4 @@
-// trace: draws who held and who waited for leases over a while.
+// The command `trace`. It polls leases for a while, and then draws a timeline of their holders and waiters.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -68,7 +68,8 @@ std::string title_of(const Context& context, const TraceInput& given) {
   return fmt::format("{} at {}", names, context.server());
 }
 
-// Looks at the keys until the time is over or a signal comes. Throws Failure if the server does not answer at first.
+// Polls the keys until the time of --for is over or a signal arrives. Throws Failure if the first poll fails, or if a
+// later one fails with a permanent error.
 Timeline follow(const Context& context, const TraceInput& given, const StopOnSignal& signals) {
   Client client = context.client();
   Follower follower(context, client, given.keys, given.pattern);
@@ -83,7 +84,8 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
       for (const Look& look : follower.round(signals.token())) {
         if (signals.signal() != 0) break;
         seen.insert(look.key);
-        // The last look is drawn at the end of the trace, even if its reply came much later.
+        // A reply that arrives after the end of the trace is drawn at that end. Its margin of error grows by the
+        // difference.
         const auto margin = look.margin + (look.at - std::min(look.at, end));
         builder.see(look.key, time(look.at), look.info.value_or(LeaseInfo{}), std::chrono::ceil<Millis>(margin));
       }
@@ -99,7 +101,7 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
     const Deadline now = LeaseClock::now();
     if (now >= end) break;
     const auto steps = (std::max(now, round + 1ms) - begun) / given.interval + 1;
-    // If a look takes long, pause for as long, to limit the load on the server.
+    // Pause for at least as long as this poll took, to limit the load on the server.
     const Deadline next = std::max(begun + steps * LeaseClock::duration(given.interval), now + (now - round));
     sleep_until(std::min(end, next), signals.token());
   }
@@ -118,7 +120,8 @@ int trace(const Context& context, const TraceInput& given) {
   if (!given.output.empty() && given.output != "-") file.emplace(given.output);
   const Caption caption{title_of(context, given), utc_now(), given.interval};
   const Timeline timeline = follow(context, given, signals);
-  if (signals.signal() != 0) StopOnSignal::obeyed();  // it ended the trace, and the drawing is still to be written
+  // Ctrl-C is a normal way to end a trace. Mark the signal as handled, so that it does not also abort the output.
+  if (signals.signal() != 0) StopOnSignal::obeyed();
   const std::string svg = svg_of(timeline, caption);
   if (file) {
     file->finish(svg);
@@ -139,7 +142,8 @@ void add_trace(CLI::App& app, Context& context) {
   auto given = std::make_shared<TraceInput>();
   CLI::App* command = app.add_subcommand("trace", "Draw a timeline of holders and waiters as SVG");
   command->footer("redlease trace --pattern 'order:*' --for 1m --output trace.svg");
-  // CLI11 splits "[a,b]" into two words if an option takes more words than it expects. So this one expects any number.
+  // CLI11 splits a value such as "[a,b]" in two if its option allows more values than it expects. To keep such keys
+  // whole, this option expects any number of values and allows no extra ones.
   constexpr int any_number = CLI::detail::expected_max_vector_size;
   command->add_option("key", given->keys, "The names of the leases")
       ->type_name("KEY")

@@ -1,4 +1,4 @@
-// wait: waits until a key is free, without acquiring it.
+// The command `wait`, which polls a lease until it is free, without acquiring it.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -28,7 +28,7 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
   // Polls faster at first, for leases that end soon, and later once a second.
   for (Millis backoff = 50ms;; backoff = std::min<Millis>(backoff * 2, 1'000ms)) {
     const auto info = client.inspect(key);
-    // Also if the lease is free now: a script must not go on after Ctrl-C.
+    // Check for a signal first. A script must not continue after Ctrl-C, even if the lease has just become free.
     if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key.str()));
     if (info.has_value() && !info.value().held) break;
     if (!info.has_value() && info.error().is_final()) throw failure(info.error());

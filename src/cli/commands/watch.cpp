@@ -1,4 +1,4 @@
-// watch: shows the leases of a server as they come and go.
+// The command `watch`. It polls the leases of a server, and passes their state and their changes to a View for display.
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,19 +25,25 @@ struct WatchInput {
   Millis interval{1'000}, limit{forever};
 };
 
-// The last known state of each key, and its time.
-class Known {
+// Remembers the state of each key from the previous poll, in order to tell the View what has changed.
+class WatchedLeases {
  public:
   void see(std::vector<Look> looks, View& view) {
     for (Look& look : looks) {
       const auto found = at_.find(look.key);
-      // A key that the pattern finds later was free at the first look.
       const LeaseInfo free;
-      const LeaseInfo* before = found != at_.end() ? &leases_.at(look.key) : first_ ? nullptr : &free;
+      const LeaseInfo* before = nullptr;
+      Millis elapsed = 0ms;
+      if (found != at_.end()) {
+        before = &leases_.at(look.key);
+        // Assume the longest time that can have passed between the two polls. Otherwise a slow reply could make an
+        // expiry look like a release.
+        elapsed = std::chrono::floor<Millis>(look.at + look.margin - found->second);
+      } else if (!first_) {
+        // The previous poll did not find this key in use, so it counts as having been free.
+        before = &free;
+      }
       LeaseInfo now = std::move(look.info).value_or(LeaseInfo{});
-      // The most that can have passed, so that a slow reply does not make an expiry look like a release.
-      const Millis elapsed =
-          found != at_.end() ? std::chrono::floor<Millis>(look.at + look.margin - found->second) : 0ms;
       for (const Change& change : changes(before, now, elapsed)) view.changed(look.key, change);
       at_[look.key] = look.at - look.margin;
       leases_[look.key] = std::move(now);
@@ -53,19 +59,19 @@ class Known {
 
  private:
   std::map<std::string, LeaseInfo> leases_;
-  std::map<std::string, Deadline> at_;
+  std::map<std::string, Deadline> at_;  // the earliest time at which the server can have read each of leases_
   bool first_{true};
 };
 
 int follow_leases(const Context& context, const WatchInput& given) {
   if (given.interval < 10ms) throw Failure(Exit::usage, "usage", "--interval must be at least 10ms");
   const StopOnSignal signals;
-  std::stop_source stop;  // by a signal, or by the key q
+  std::stop_source stop;  // stopped when a signal arrives or the user presses q
   const std::stop_callback on_signal(signals.token(), [&] { stop.request_stop(); });
   const auto exit_code = [&] { return signals.signal() != 0 ? 128 + signals.signal() : number(Exit::ok); };
   Client client = context.client();
   Follower follower(context, client, {}, given.pattern);
-  Known known;
+  WatchedLeases known;
   std::unique_ptr<View> view;
   const Deadline end = deadline_in(given.limit);
   for (;;) {
@@ -73,7 +79,8 @@ int follow_leases(const Context& context, const WatchInput& given) {
     try {
       auto looks = follower.round(stop.get_token());
       if (stop.stop_requested()) return exit_code();
-      // Created only now, so that early errors appear on the normal screen.
+      // The view is created only after the first successful poll. The live table takes over the whole terminal, and an
+      // error at startup should appear on the normal screen.
       if (!view) {
         const bool table = Screen(STDOUT_FILENO).movable && !context.json();
         view = table ? table_view(context, given.pattern, stop) : line_view(context);
@@ -85,7 +92,7 @@ int follow_leases(const Context& context, const WatchInput& given) {
       if (!view || !failure.is_transient) throw;
       view->show_error(failure.what());
     }
-    // If a look takes long, pause for as long, to limit the load on the server.
+    // Pause for at least as long as this poll took, to limit the load on the server.
     const Deadline now = LeaseClock::now();
     const Deadline next = std::min(end, std::max(deadline_in(given.interval, begun), now + (now - begun)));
     while (LeaseClock::now() < next && !stop.stop_requested()) {

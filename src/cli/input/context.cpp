@@ -18,7 +18,8 @@
 namespace redlease::cli {
 namespace {
 
-// The value of an environment variable; empty if it is not set. A unit file without the secret sets it to nothing.
+// Returns the value of an environment variable, or an empty text if it is not set. The two cases are treated alike,
+// because a service's configuration may set a password variable to nothing when there is no password.
 std::string_view from_environment(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? std::string_view() : value;
@@ -31,7 +32,8 @@ std::string read_password(const std::string& file) {
   return line;
 }
 
-// A server of a quorum may have a password of its own in the URL.
+// Returns a callback for ClientOptions::credentials that reads the password from the file. If a server of a quorum has
+// its own password in the URL, that one is used instead.
 auto password_provider(const std::string& file) {
   return [file](const Endpoint& server) {
     return Credentials{.password = server.password ? *server.password : read_password(file)};
@@ -41,7 +43,8 @@ auto password_provider(const std::string& file) {
 }  // namespace
 
 Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
-  // CLI11 ignores an empty variable. It is probably a mistake, and with the default, each machine would lock alone.
+  // CLI11 would ignore an empty REDLEASE_URL and use localhost, so that each machine would lock on its own server. An
+  // empty value is probably a mistake, so remove the default and let the URL be reported as invalid.
   if (const char* url = std::getenv("REDLEASE_URL"); url != nullptr && *url == '\0') url_.clear();
   app.add_option(
          "--url", url_,
@@ -83,8 +86,8 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
   app.add_flag("--tls-any-name", tls_any_name_,
                "Accept a certificate with any name, if the private authority of --tls-ca has signed it")
       ->envname("REDLEASE_TLS_ANY_NAME");
-  app.add_flag("--json", json_, "Print JSON")
-      ->trigger_on_parse();  // so that an error in another option is reported as JSON too
+  // --json takes effect as soon as it is parsed, so that an error in another option is reported as JSON too.
+  app.add_flag("--json", json_, "Print JSON")->trigger_on_parse();
   app.add_flag("-q,--quiet", quiet_, "Print only results and errors");
 }
 
@@ -104,7 +107,8 @@ Context::Context(const Context& whole, std::string url, Access access)
       acks_(whole.acks_),
       on_disk_(whole.on_disk_) {}
 
-// Accepts a password file that others may read: on shared machines the group often needs access.
+// Returns the URL with the password from --password-file or REDLEASE_PASSWORD added. The file's permissions are not
+// checked, because on shared machines a whole group often needs to read it.
 std::string Context::url_with_password() const {
   const std::string url = url_from_environment().value_or(url_);
   const std::string_view password = from_environment("REDLEASE_PASSWORD");
@@ -115,21 +119,27 @@ std::string Context::url_with_password() const {
   return with_password(url, read_password(password_file_));
 }
 
-// The file is not for sentinels. An empty password keeps the library from asking the provider for them.
+// Returns the URL to use when the library gets the password from password_provider(). That password is for the data
+// servers only. If the URL names a sentinel user without a password, the library would ask the provider for that one
+// too, so an empty sentinel password is added to prevent it.
 std::string Context::url_for_password_file() const {
   const std::string url = url_from_environment().value_or(url_);
   const bool user_only = has_only_sentinel_user(url) && from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
   return user_only ? with_sentinel_password(url, "") : url;
 }
 
-// The command lines that we suggest hold no password. If --url equals REDLEASE_URL apart from the passwords, they are
-// taken from there. But if every server has one there, a password that is given separately replaces them all.
+// Returns REDLEASE_URL if it is the URL in use, or if --url differs from it only by lacking the passwords. The second
+// case exists because the command lines that the tool suggests contain no password, and must still work when pasted.
+//
+// That case does not apply if the user gives a separate password and REDLEASE_URL already has one for every server. The
+// separate password is then used, rather than being refused as a duplicate.
 std::optional<std::string> Context::url_from_environment() const {
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) return std::nullopt;
   if (url_ == url) return url;
   const bool separate = !password_file_.empty() || !from_environment("REDLEASE_PASSWORD").empty();
-  if (url_ != without_password(url) || (separate && !lacks_password(url))) return std::nullopt;
+  if (url_ != without_password(url)) return std::nullopt;
+  if (separate && !lacks_password(url)) return std::nullopt;
   return url;
 }
 
@@ -137,12 +147,14 @@ const Context::Access& Context::access() const {
   if (access_) return *access_;
   TlsOptions tls = tls_;
   tls.verify_name = !tls_any_name_;
-  // A Client checks the options too, but doctor and the scans of keys connect without one.
+  // A Client would validate the TLS options too, but `doctor` and the key scans connect without a Client.
   if (const auto wrong = validate(ClientOptions{.tls = tls})) {
     throw Failure(Exit::usage, "usage", with_flags("ClientOptions::" + std::string(*wrong)));
   }
-  (void)checked_server(url_);               // reports an invalid URL before we wait for a pipe's writer
-  Access access{url_with_password(), tls};  // reports an invalid password file at once
+  // Report an invalid URL before reading the password, which can block if it comes from a pipe.
+  (void)checked_server(url_);
+  // Read the password file now even if it will be read again later, so that a bad file is reported at once.
+  Access access{url_with_password(), tls};
   if (!password_file_.empty() && can_be_read_again(password_file_)) {
     access.url = url_for_password_file();
     access.rereads_password = true;
@@ -150,7 +162,9 @@ const Context::Access& Context::access() const {
   if (const auto password = from_environment("REDLEASE_SENTINEL_PASSWORD"); !password.empty()) {
     access.url = with_sentinel_password(access.url, password);
   }
-  std::map<std::string, std::string> copies;  // certificate and key may come from the same pipe
+  // A pipe can be read only once, so TLS files that are pipes are copied into memory. The copies are kept by path,
+  // because the certificate and its key may come from the same pipe.
+  std::map<std::string, std::string> copies;
   for (std::string* file : {&access.tls.ca_file, &access.tls.cert_file, &access.tls.key_file}) {
     if (file->empty() || can_be_read_again(*file)) continue;
     std::string& copy = copies[*file];
@@ -160,19 +174,19 @@ const Context::Access& Context::access() const {
   return access_.emplace(std::move(access));
 }
 
-// Returns Client::server(). Throws a Failure that names the source of an invalid URL. It does not quote the URL, which
-// may hold a password.
+// Validates the URL, and returns it without users and passwords. If it is invalid, the Failure says whether it came
+// from --url or REDLEASE_URL, but does not quote it, because it may contain a password.
 std::string Context::checked_server(const std::string& url) const {
-  // This Client never connects. Without verification, it does not spend time on loading the system's certificates.
+  // The Client below only parses the URL. Turning verification off saves it from loading the system's certificates.
   ClientOptions options{.tls = {.verify = false}};
-  if (validate(options)) options = {};  // this build has no TLS
+  if (validate(options)) options = {};  // a build without TLS refuses any TLS option
   try {
     return Client(url, options).server();
   } catch (const std::invalid_argument& refused) {
     const char* variable = std::getenv("REDLEASE_URL");
     throw Failure(Exit::usage, "usage",
                   fmt::format("{}: {}", variable != nullptr && url_ == variable ? "REDLEASE_URL" : "--url",
-                              without_speaker(refused.what())));
+                              without_tool_prefix(refused.what())));
   }
 }
 
@@ -198,7 +212,7 @@ ClientOptions Context::client_options(ClientOptions base) const {
   return base;
 }
 
-// Sets also what is empty, to hide a variable that the command would inherit.
+// Empty settings are exported too. They must override any value that the user's command would otherwise inherit.
 std::map<std::string, std::string> Context::environment() const {
   std::map<std::string, std::string> out;
   if (!url_from_environment()) out["REDLEASE_URL"] = without_password(url_);
@@ -247,11 +261,12 @@ std::unique_ptr<const Context> Context::node(const Endpoint& node) const {
 std::string Context::server() const { return printable(in_memory() ? url_ : checked_server(url_)); }
 
 void Context::print_json(const Json& document, int indent) {
-  print(printable_json(document.dump(indent, ' ', false, Json::error_handler_t::replace)) + "\n");
+  print(printable_json(document.dump(indent, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace)) + "\n");
 }
 
 void Context::print_json_error(const std::string& code, const std::string& message) const {
-  if (json_) print_json({{"error", {{"code", code}, {"message", message}}}}, one_line);  // as watch needs it
+  // The error takes a single line, because readers of `watch --json` expect one document per line.
+  if (json_) print_json({{"error", {{"code", code}, {"message", message}}}}, one_line);
 }
 
 void Context::remark(std::string_view text) const {

@@ -1,4 +1,9 @@
 #pragma once
+// The Context holds the options that all commands share, such as the server's URL and the password. main() creates it,
+// and each command uses it to create a Client and to print results.
+//
+// The first call that needs the password or the TLS files reads them, and must be made on the main thread. After that,
+// any thread may call the const functions.
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,50 +29,52 @@ using Json = nlohmann::ordered_json;
 /// The options common to all commands, and the functions that print their output.
 class Context {
  public:
-  /// Adds the common options.
+  /// Registers the common options with CLI11, which stores their values in this object while it parses.
   Context(CLI::App&, const Inherited&);
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
 
-  /// Set by the chosen command while the command line is parsed; run by main().
+  /// Runs the chosen command and returns its exit code. It is set during parsing, and main() calls it.
   std::function<int()> action;
-  /// The words after "--" on the command line of run, unchanged.
+  /// The program that `run` is to start, and its arguments: the words after "--", unchanged.
   std::vector<std::string> command;
   const Inherited& inherited;
 
-  /// Creates a Client for the server. `base` holds the command's own options. Throws Failure (usage) for invalid
-  /// options.
+  /// Creates a Client for the server, with the common options applied on top of `base`. Throws Failure with Exit::usage
+  /// if they are invalid.
   Client client(ClientOptions base = {}) const;
-  /// What client() passes to the Client: the URL with its password, and `base` with the common options.
+  /// Returns the URL that client() connects to. It may contain passwords, so never print it.
   const std::string& url_with_login() const;
+  /// Returns the options that client() uses: `base` with the common options applied.
   ClientOptions client_options(ClientOptions base = {}) const;
-  /// `quorum:`: a majority of several servers grants the leases.
+  /// Whether the URL names a quorum, in which a majority of several servers grants each lease.
   bool on_quorum() const { return names_quorum(url_); }
-  /// The URL of a cluster: each lease is on one of its nodes.
+  /// Whether the URL names a Redis Cluster.
   bool on_cluster() const { return url_.find("+cluster://") != url_.npos; }
   /// A context for each server of a quorum, as if its URL alone had been given. Any other URL counts as one server.
   std::vector<std::unique_ptr<const Context>> members() const;
   /// A context for one node of the cluster, as if its URL alone had been given.
   std::unique_ptr<const Context> node(const Endpoint&) const;
-  /// Throws Failure (usage) for `memory:`, which has no leases to look at and keeps none after this process.
+  /// Throws Failure with Exit::usage if the URL is `memory:`. Commands call this if they deal with the leases of other
+  /// processes, or with leases that must outlive this one.
   void insist_on_a_server() const;
-  /// `memory:` or `memory:name`: leases that end with this process.
+  /// Whether the URL is `memory:` or `memory:name`, whose leases exist only inside this process.
   bool in_memory() const { return url_.starts_with("memory:"); }
-  /// The environment variables with which a command run by us finds the same server and keys. A password from --url is
-  /// left out, since more users can read a child's environment.
+  /// Returns the environment variables that let the user's command reach the same server and keys if it calls the tool
+  /// itself. A password from --url is left out, so that it does not spread to other processes.
   std::map<std::string, std::string> environment() const;
   /// The URL for messages, without users and passwords.
   std::string server() const;
   /// The URL's user, as named in the server's ACL.
   std::string user() const;
-  /// A shell command that runs this tool with `words` on the same server and keys. It holds no password: if the
-  /// environment or a file does not provide it, the command asks for it. `key`, if any, comes last and may look like an
-  /// option. Throws Failure (usage) for an invalid URL.
+  /// Returns a shell command to suggest to the user, which runs this tool with the arguments `words` and the current
+  /// connection options. The command contains no password, and prompts for one unless the environment or a file
+  /// provides it. A `key` is put last, after "--" if it looks like an option. Throws Failure if the URL is invalid.
   std::string command_line(const std::vector<std::string>& words, const std::string& key = {}) const;
-  /// A shell command that opens a command prompt on this server.
+  /// Returns a redis-cli command that connects to the given server, to suggest to the user.
   std::string server_shell(const Endpoint&) const;
   std::optional<Millis> op_timeout() const { return op_timeout_; }
-  /// The timeout of a request that the tool sends itself: `usual`, or --op-timeout if that is longer.
+  /// Returns the timeout to use for a request: `usual`, or the value of --op-timeout if that is longer.
   Millis timeout(Millis usual) const { return op_timeout_ > usual ? *op_timeout_ : usual; }
   const std::string& prefix() const { return prefix_; }
   Millis quarantine() const { return quarantine_; }
@@ -78,20 +85,25 @@ class Context {
   bool quiet() const { return quiet_; }
   /// Prints one JSON document and a line end on stdout. Replaces bytes that are not UTF-8.
   static void print_json(const Json&, int indent = 2);
-  static constexpr int one_line = -1;  ///< an `indent`
+  static constexpr int one_line = -1;  ///< the `indent` with which print_json() prints a single line
   /// With --json, prints the error of a failed command.
   void print_json_error(const std::string& code, const std::string& message) const;
   /// Prints a line on stderr, unless --quiet is given. Adds the line end.
   void remark(std::string_view) const;
 
  private:
+  // The settings for connecting, after the password and the TLS files have been read.
   struct Access {
-    std::string url;               // with the password, unless that is in a file that can be read again
-    TlsOptions tls;                // only files that can be read more than once
-    bool rereads_password{false};  // from that file, for each new connection
+    // The URL includes the password, unless `rereads_password` is set.
+    std::string url;
+    // In these TLS options, the path of each pipe has been replaced by that of a copy in memory.
+    TlsOptions tls;
+    // Whether the library reads the password from its file when it needs it, so that the password can be rotated.
+    bool rereads_password{false};
   };
   Context(const Context& whole, std::string url, Access);
-  // The first call reads the files, since a pipe can be read only once. Call it on the main thread only.
+  // The first call reads the password and TLS files and caches the result, because a pipe can be read only once. The
+  // cache has no lock, so make that call on the main thread.
   const Access& access() const;
   std::string url_with_password() const;
   std::string url_for_password_file() const;
@@ -103,7 +115,7 @@ class Context {
   std::string prefix_;
   std::optional<Millis> op_timeout_;
   TlsOptions tls_;
-  bool tls_any_name_{false};  // access() turns it into TlsOptions::verify_name
+  bool tls_any_name_{false};  // --tls-any-name, the opposite of TlsOptions::verify_name
   mutable std::optional<Access> access_;
   bool json_{false}, quiet_{false};
   Millis quarantine_{ClientOptions{}.quarantine};
@@ -112,7 +124,8 @@ class Context {
   bool on_disk_{false};
 };
 
-/// The command's name and what was given to it, as words for Context::command_line(). URLs come without passwords.
+/// Turns a parsed command back into words for Context::command_line(): its name, and then the arguments and options
+/// that the user gave. Passwords are removed from URLs.
 std::vector<std::string> given_words(const CLI::App& command);
 
 }  // namespace redlease::cli

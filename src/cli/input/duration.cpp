@@ -14,8 +14,8 @@ struct Unit {
 };
 constexpr std::array units{Unit{"d", 86'400'000}, Unit{"h", 3'600'000}, Unit{"m", 60'000}, Unit{"s", 1'000},
                            Unit{"ms", 1}};
-constexpr std::int64_t max_millis =
-    std::numeric_limits<std::int64_t>::max() / 1'000'000;  // fits into 64 bits in nanoseconds
+// The longest duration that still fits into 64 bits when it is converted to nanoseconds.
+constexpr std::int64_t max_millis = std::numeric_limits<std::int64_t>::max() / 1'000'000;
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
@@ -27,8 +27,9 @@ std::string_view take(std::string_view& text, bool (*belongs)(char)) {
   return taken;
 }
 
-// The value of the decimal digits `digits` in units of `unit`, if it is a whole number of milliseconds.
-std::optional<std::int64_t> part(std::string_view digits, std::int64_t unit) {
+// Converts the digits after a decimal point to milliseconds. For "1.25s", `digits` is "25", `unit` is 1000, and the
+// result is 250. Returns nothing if a digit stands for a fraction of a millisecond.
+std::optional<std::int64_t> fraction_in_millis(std::string_view digits, std::int64_t unit) {
   std::int64_t sum = 0, place = unit;
   for (const char c : digits) {
     if (c != '0' && (place == 0 || place % 10 != 0)) return std::nullopt;
@@ -59,7 +60,7 @@ std::optional<Millis> parse_duration(std::string_view text) noexcept {
     const std::int64_t unit = units[next_unit++].millis;
     std::int64_t count = 0;
     const bool fits = std::from_chars(digits.data(), digits.data() + digits.size(), count).ec == std::errc{};
-    const auto rest = part(fraction, unit);
+    const auto rest = fraction_in_millis(fraction, unit);
     if (!fits || !rest || count > (max_millis - sum - *rest) / unit) return std::nullopt;
     sum += count * unit + *rest;
   }

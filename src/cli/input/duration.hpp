@@ -1,4 +1,5 @@
 #pragma once
+// Parses the durations that users give to options such as --ttl. The parser has no state, so any thread may call it.
 #include <chrono>
 #include <optional>
 #include <string_view>

@@ -1,4 +1,5 @@
 #pragma once
+// Helpers with which the commands declare CLI11 options that take a duration or a number. They run on the main thread.
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <optional>
@@ -9,7 +10,8 @@
 
 namespace redlease::cli {
 
-/// An option that takes a duration (see parse_duration). `word`, if any, is another thing it may say: "forever".
+/// Adds an option that parses its value with parse_duration() and stores it in `into`. If `word` is not empty, the user
+/// may give that word instead, and `into` is then set to redlease::forever.
 CLI::Option* add_duration(CLI::App&, const std::string& names, Millis& into, const std::string& help,
                           std::string_view word = {});
 
@@ -18,7 +20,8 @@ CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::nano
 
 CLI::Option* add_duration(CLI::App&, const std::string& names, std::optional<Millis>& into, const std::string& help);
 
-/// A check() for options that take a number: CLI11 would read an empty text as 0.
+/// A validator for CLI::Option::check(). Returns an error message, or an empty text if the value consists of digits.
+/// Without it, CLI11 would read an empty value as 0.
 std::string whole_number(const std::string& text);
 
 }  // namespace redlease::cli

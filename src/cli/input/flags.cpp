@@ -5,7 +5,7 @@
 namespace redlease::cli {
 namespace {
 
-// Members that the library names in errors, and the options that set them.
+// Each pair has a phrase from the library's error messages, and what the tool prints in its place.
 constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"BreakMode::force", "--force"},
     {"ClientOptions::acks", "--acks"},

@@ -1,4 +1,6 @@
 #pragma once
+// The library's error messages name C++ options, which mean nothing to a user of the tool. The commands pass them
+// through these functions, which name the command line's flags instead. Any thread may call them.
 #include <string>
 #include <string_view>
 
@@ -6,7 +8,7 @@
 
 namespace redlease::cli {
 
-/// Replaces the members that a text of the library names by command line options: "TlsOptions::ca_file" becomes
+/// Replaces the names of C++ options in a message by the tool's flags. For example, "TlsOptions::ca_file" becomes
 /// "--tls-ca".
 std::string with_flags(std::string_view text);
 

@@ -13,8 +13,8 @@ char next(std::string_view& pattern) noexcept {
   return c;
 }
 
-// Removes a character class from the pattern, after its '['. An unclosed class ends with the pattern, as on the
-// servers.
+// Consumes a character class such as [a-z] from the front of the pattern, and returns whether it contains `c`. The
+// caller has already consumed the '['. As in Redis, a class without a ']' extends to the end of the pattern.
 bool class_has(std::string_view& pattern, char c) noexcept {
   const bool inverse = pattern.starts_with('^');
   if (inverse) pattern.remove_prefix(1);
@@ -36,12 +36,14 @@ bool class_has(std::string_view& pattern, char c) noexcept {
   return has != inverse;
 }
 
-// Removes the part of the pattern that matches one character. The pattern must not be empty.
+// Consumes one element (a character, a '?' or a class) from the front of the pattern, and returns whether it matches
+// `c`. The pattern must not be empty.
 bool one_matches(std::string_view& pattern, char c) noexcept {
   const char first = next(pattern);
   if (first == '?') return true;
   if (first == '[') return class_has(pattern, c);
-  return (first == '\\' && !pattern.empty() ? next(pattern) : first) == c;
+  if (first == '\\' && !pattern.empty()) return next(pattern) == c;
+  return first == c;
 }
 
 // Removes the part before the first wildcard from the pattern and returns it.
@@ -60,7 +62,8 @@ std::string head_of(std::string_view& pattern) {
 }  // namespace
 
 bool glob_matches(std::string_view pattern, std::string_view text) noexcept {
-  // The pattern after the last '*', and the place in the text where it was last tried. Earlier '*' need no second try.
+  // After a mismatch, the most recent '*' takes one more character and matching resumes from there. These variables
+  // remember that position in the pattern and in the text. It is never necessary to go back to an earlier '*'.
   bool starred = false;
   std::string_view star_pattern, star_text;
   for (;;) {

@@ -26,8 +26,7 @@ namespace {
 
 constexpr std::size_t longest_line = 1 << 16, largest_file = 1 << 20;
 
-// The descriptor that such a path refers to. It is duplicated, not opened again: opening fails for a socket and for
-// another user's pipe.
+// If the path names an open descriptor of this process, as /dev/stdin and /dev/fd/63 do, returns its number.
 std::optional<int> descriptor_in(std::string_view path) {
   if (path == "/dev/stdin") return STDIN_FILENO;
   for (const std::string_view directory : {"/dev/fd/", "/proc/self/fd/"}) {
@@ -40,11 +39,11 @@ std::optional<int> descriptor_in(std::string_view path) {
   return std::nullopt;
 }
 
-// Does not wait for a FIFO's writer.
+// Opens the path for reading, without blocking if it is a FIFO that has no writer yet. A descriptor that is already
+// open is duplicated instead, because opening it by its path fails for a socket and for another user's pipe.
 int opened(const std::string& path) {
-  const auto descriptor = descriptor_in(path);
-  return descriptor ? ::fcntl(*descriptor, F_DUPFD_CLOEXEC, 0)
-                    : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (const auto descriptor = descriptor_in(path)) return ::fcntl(*descriptor, F_DUPFD_CLOEXEC, 0);
+  return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 }
 
 std::string system_message() { return std::generic_category().message(errno); }
@@ -83,12 +82,14 @@ InputFile::InputFile(std::string path, Millis limit)
 
 InputFile::~InputFile() { ::close(descriptor_); }
 
-// Returns false at the end of the file.
+// Reads up to `size` bytes, and stores their number in `got`. Returns false at the end of the file.
 bool InputFile::read(char* into, std::size_t size, std::size_t& got) {
   for (;;) {
     pollfd input{descriptor_, POLLIN, 0};
-    const bool ready = ::poll(&input, 1, 100) > 0;  // short, since another thread may receive the signal
-    // A regular file is read in spite of a signal: the release that follows may need the password in it.
+    // Another thread receives the signals, so they do not interrupt poll(). A short timeout lets us check for them.
+    const bool ready = ::poll(&input, 1, 100) > 0;
+    // A signal aborts the reading of a pipe, but not that of a regular file. After Ctrl-C the tool still releases its
+    // lease, and may need the password from the file to do so.
     if (const int signal = StopOnSignal::pending(); signal != 0 && !can_be_read_again(path_))
       throw interrupted(signal, "while reading " + path_);
     if (LeaseClock::now() >= end_) fail("timed out after " + show(limit_));
@@ -105,8 +106,10 @@ std::string InputFile::first_line() {
   const PasswordPrompt prompt(descriptor_);
   std::string line;
   std::size_t got = 0;
-  for (char c = 0; read(&c, 1, got) && c != '\n'; line += c) {
+  char c = 0;
+  while (read(&c, 1, got) && c != '\n') {
     if (line.size() == longest_line) fail("its first line is longer than 64 KiB");
+    line += c;
   }
   if (line.ends_with('\r')) line.pop_back();
   return line;
@@ -115,8 +118,10 @@ std::string InputFile::first_line() {
 std::string InputFile::all() {
   std::string content;
   std::array<char, 4096> block{};
-  for (std::size_t got = 0; read(block.data(), block.size(), got); content.append(block.data(), got)) {
+  std::size_t got = 0;
+  while (read(block.data(), block.size(), got)) {
     if (content.size() > largest_file) fail("it is larger than 1 MiB");
+    content.append(block.data(), got);
   }
   return content;
 }

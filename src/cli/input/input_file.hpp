@@ -1,13 +1,17 @@
 #pragma once
+// Reads the password and TLS files for the Context. Secrets often come through pipes, which can block and can be read
+// only once. Any thread may create an InputFile, but must not share it with another.
 #include <string>
 
 #include "redlease/clock.hpp"
 
 namespace redlease::cli {
 
-/// A file named on the command line, read once. It may be a regular file, a FIFO, or an open descriptor of this process
-/// (/dev/stdin, or /dev/fd/63, which the shell uses for `<(command)`). Reading fails after `limit`, after 64 KiB of a
-/// line or 1 MiB in all, and for a pipe on a signal. All functions throw Failure.
+/// A file that is named on the command line. It may be a regular file, a FIFO, or an open descriptor of this process,
+/// such as /dev/stdin or the /dev/fd/63 that a shell passes for `<(command)`.
+///
+/// Reading throws Failure if it takes longer than `limit`, if the first line exceeds 64 KiB or the whole file 1 MiB, or
+/// if a signal arrives while a pipe is being read.
 class InputFile {
  public:
   explicit InputFile(std::string path, Millis limit = Millis(60'000));

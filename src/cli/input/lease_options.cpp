@@ -19,7 +19,8 @@ namespace redlease::cli {
 namespace {
 
 std::string busy_text(const std::string& key, const Busy& busy, const Error& error) {
-  if (busy.shares > 0) return user_message(error);  // the library says why the share does not fit
+  // If readers or the holders of a semaphore have the lease, the library's message already explains the conflict.
+  if (busy.shares > 0) return user_message(error);
   if (busy.may_be_data) return user_message(error);
   const std::string holder = busy.holder.empty() ? "another client" : participant(busy.holder);
   const std::string text =
@@ -34,7 +35,8 @@ std::string busy_text(const std::string& key, const Busy& busy, const Error& err
 bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
 
 void AcquireReport::on_event(const Event& event) noexcept {
-  // A server that evicts can let a job run twice. Most crontabs have --quiet, so that must not hide this warning.
+  // A server that evicts keys can lose a lease and let a job run twice. This warning is printed even with --quiet,
+  // because most crontabs use that option.
   if (event.kind == Event::Kind::eviction_risk) print_error("warning: " + user_message(*event.error));
   if (event.kind == Event::Kind::tls_reload_failed) context_.remark("warning: " + user_message(*event.error));
   if (event.kind == Event::Kind::busy) key_ = event.key;
@@ -44,19 +46,20 @@ void AcquireReport::on_event(const Event& event) noexcept {
   try {
     if (reports_busy(busy_exit_)) progress_.emplace(context_, *client_, key_);
   } catch (const std::system_error&) {
-    // Without a thread for it, the wait goes on in silence.
+    // The thread for progress messages could not be started. The wait works without them.
   }
 }
 
-// A quorum always uses scripts. An invalid request is left to the library, which refuses it before anything is sent.
+// Whether the library will acquire this lease with a plain SET rather than a Lua script. A quorum always uses scripts.
+// For invalid options the answer is false, because the library will refuse them without sending anything.
 bool AcquireReport::takes_without_script(const LeaseOptions& options) const {
   if (options.fenced || context_.on_quorum()) return false;
   return kind_ == Share::Kind::exclusive && !validate(options);
 }
 
-// A server that forbids scripts still grants a lease by SET, but that lease could be neither renewed nor released. So
-// this renews with a token that holds nothing, which changes nothing at the server. It throws Failure if the server
-// refuses the script, and returns false if the server has not said.
+// Checks that the server allows the renewal script. A server that forbids scripts still grants a lease by plain SET,
+// but that lease could be neither renewed nor released. The check renews with a made-up owner token, so it changes
+// nothing. Returns true if the script ran, and false after a temporary error. Throws Failure if the server refuses it.
 bool AcquireReport::try_renewal(const LeaseOptions& options) const {
   const LeaseOptions trial_options{.ttl = options.ttl, .op_timeout = options.op_timeout, .fenced = false};
   Lease trial = client_->adopt(key_, OwnerToken("redlease-trial-renewal"), trial_options);
@@ -71,9 +74,9 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   if (signal != 0) throw interrupted(signal, "while waiting for " + printable(key_));
   if (outcome != AcquireOutcome::busy) throw failure(error);
   std::string text = busy_text(key_, *busy, error);
-  const char* around = std::getenv("REDLEASE_KEY");
-  if (around != nullptr && key_ == around) text += "; this process runs inside a redlease run for the same key";
-  // A reader at a semaphore is a mistake, which --busy-exit must not hide.
+  const char* outer_key = std::getenv("REDLEASE_KEY");
+  if (outer_key != nullptr && key_ == outer_key) text += "; this process runs inside a redlease run for the same key";
+  // Using one name both for readers and as a semaphore is a configuration error, which --busy-exit must not hide.
   const bool is_mistake = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
   if (reports_busy(busy_exit_)) context_.remark(text);
@@ -118,9 +121,9 @@ void throw_unless_released(ReleaseOutcome outcome, const Lease& lease) {
 }
 
 Failure not_held(const std::string& key, std::optional<LossCause> cause) {
-  const std::string_view how = cause == LossCause::taken  ? "another client holds it now"
-                               : cause == LossCause::gone ? "it has expired, or was released or broken"
-                                                          : "it has expired";
+  std::string_view how = "it has expired";
+  if (cause == LossCause::taken) how = "another client holds it now";
+  if (cause == LossCause::gone) how = "it has expired, or was released or broken";
   return {Exit::lost, "lost", fmt::format("{} is not held with this token: {}", printable(key), how)};
 }
 

@@ -1,4 +1,6 @@
 #pragma once
+// What the commands that hold a lease have in common: options such as --ttl and --wait, and the messages for a lease
+// that is busy or lost. `run` and `acquire` use AcquireReport on the main thread.
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -16,20 +18,21 @@ namespace redlease::cli {
 /// Adds --ttl, --wait, --label, --fence-floor and --no-fence.
 void add_lease_options(CLI::App&, LeaseOptions&);
 
-/// --busy-exit N.
+/// Adds the option --busy-exit, which sets the exit code for a busy lease.
 void add_busy_exit(CLI::App&, int& into);
 
-/// Whether to report waits and a busy lease. With --busy-exit 0 they are no news, and cron would mail the messages.
+/// Whether to print messages about waiting and about a busy lease. With --busy-exit 0 the user expects a busy lease,
+/// and cron would mail every message, so they are then printed only if stderr is a terminal.
 bool reports_busy(int busy_exit);
 
-/// Acquires, and tells the user about it: during a long wait who holds the lease, and then why it has failed. With
-/// --busy-exit 0 it does so only on a terminal. It must be an observer of the Client, to learn which name is requested.
+/// Acquires a lease and keeps the user informed. During a long wait it shows who holds the lease, and after a failure
+/// it explains why. Register it as an observer of the Client, whose events tell it which name is being waited for.
 class AcquireReport final : public Observer {
  public:
   AcquireReport(const Context& context, int busy_exit) : context_(context), busy_exit_(busy_exit) {}
 
-  /// Returns nothing if the target is busy and `busy_exit` is not the default. Throws Failure for every other outcome
-  /// but `acquired`, also if a signal ended the wait.
+  /// Acquires the target and returns its lease or guard. If the target is busy and --busy-exit has changed the exit
+  /// code for that, it returns nothing. It throws Failure in every other case, including a signal during the wait.
   template <class Holder>
   std::optional<Holder> acquire(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
                                 const StopOnSignal& signals) {
@@ -38,24 +41,26 @@ class AcquireReport final : public Observer {
     return std::move(result).lease();
   }
 
-  /// The first half of acquire(): it reports the wait, but not its outcome. It throws Failure if the server would grant
-  /// the lease, but refuse to renew it.
+  /// Tries to acquire the target and shows the progress of the wait. Unlike acquire(), it returns a failed result
+  /// without reporting it. Throws Failure if the server would grant the lease but refuse to renew it.
   template <class Holder>
   BasicAcquireResult<Holder> request(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
                                      const std::stop_token& stop) {
     client_ = &client;
     key_ = target.keys().front().str();
     kind_ = target.share().kind;
-    const bool needs_trial = takes_without_script(options) && !try_renewal(options);
+    bool needs_trial = false;
+    if (takes_without_script(options)) needs_trial = !try_renewal(options);
     BasicAcquireResult<Holder> result = client.try_acquire(target, options, stop);
-    // The server was away before the wait, so it can be asked only now.
+    // If the server was unavailable for the trial renewal above, repeat the trial now that the server has replied.
     if (result && needs_trial) (void)try_renewal(options);
     return result;
   }
-  /// The second half, for a request that has failed. It returns or throws as acquire() does.
+  /// Reports a failed result of request(). Throws Failure, unless the lease was busy and --busy-exit applies.
   void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;
 
-  /// Reads only the events of request(), which come on its thread.
+  /// Prints the Client's warnings, and starts and stops the progress messages. It needs no lock, because the events
+  /// that change this object arrive on the thread that called request().
   void on_event(const Event&) noexcept override;
 
  private:
@@ -70,13 +75,13 @@ class AcquireReport final : public Observer {
   std::optional<Progress> progress_;
 };
 
-/// Throws Failure for any outcome but `acquired`.
+/// Returns the lease in the result. Throws Failure if it was not acquired.
 Lease lease_or_throw(BasicAcquireResult<Lease>, const LeaseKey&);
 
 /// Takes the outcome of this lease's release, and throws Failure for any but `released`.
 void throw_unless_released(ReleaseOutcome, const Lease&);
 
-/// The failure of renewing or releasing a lease that is not held.
+/// Returns the Failure to throw when a renewal or a release finds that the lease is no longer held.
 Failure not_held(const std::string& key, std::optional<LossCause>);
 
 }  // namespace redlease::cli

@@ -21,7 +21,7 @@ bool names_password(const std::string& text) {
 
 bool is_sentinel_password(const Url::Parameter& parameter) { return parameter.key == "sentinel_password"; }
 
-// Each server's URL, changed, in the place where it stood.
+// Applies `change` to the URL of each server in `url` (a quorum has several), and returns the reassembled URL.
 template <class Change>
 std::string each_changed(const std::string& url, Change change) {
   std::vector<std::string> urls = server_urls(url);
@@ -47,7 +47,7 @@ std::vector<std::string> server_urls(const std::string& url) {
 
 std::string node_url(const std::string& cluster_url, const Endpoint& node) {
   Url url = Url::split(cluster_url).value();
-  // An IPv6 address stands in brackets, with the % of its zone encoded.
+  // In a URL, an IPv6 address is written in brackets, and the % before its zone must be percent-encoded.
   const bool is_ipv6 = node.host.find(':') != node.host.npos;
   url.scheme = node.kind == Endpoint::Kind::tls ? "rediss" : "redis";
   url.hosts =

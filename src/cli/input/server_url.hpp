@@ -1,4 +1,6 @@
 #pragma once
+// Functions that take server URLs apart, and add or remove their passwords. The Context uses them to build both the URL
+// that it connects to and the URLs that it may show. Any thread may call them.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,29 +11,30 @@ namespace redlease::cli {
 
 inline bool names_quorum(std::string_view url) noexcept { return url.starts_with("quorum:"); }
 
-/// The URLs of the servers, as they stand in it: those of a quorum, or the URL itself.
+/// Splits a quorum's URL into the URLs of its servers. Any other URL is returned as the only element.
 std::vector<std::string> server_urls(const std::string& url);
 
-/// The URL with the password added, percent-encoded. In a quorum's URL each server gets it that has none yet. Throws
-/// Failure (usage) if every server already has a password.
+/// Returns the URL with the password added in percent-encoding. In a quorum's URL, it is added to each server that has
+/// no password yet. Throws Failure with Exit::usage if every server already has one.
 std::string with_password(const std::string& url, std::string_view password);
 
-/// The URL with the password of its sentinels added, if it has sentinels. Throws Failure (usage) if it has one already.
+/// Adds the sentinels' password to a Sentinel URL, and returns any other URL unchanged. Throws Failure with Exit::usage
+/// if the URL already has such a password.
 std::string with_sentinel_password(const std::string& url, std::string_view password);
 
-/// Whether it names a user for its sentinels, and no password for them.
+/// Whether the URL names a user for its sentinels, but no password for them.
 bool has_only_sentinel_user(const std::string& url);
 
-/// Whether it has the password of a server. That of a sentinel does not count.
+/// Whether at least one server in the URL has a password. A password for sentinels does not count.
 bool has_password(const std::string& url);
 
-/// Whether with_password() has a server to give one.
+/// Whether at least one server in the URL has no password.
 bool lacks_password(const std::string& url);
 
-/// The URL of one node of a cluster, with the user and password of the cluster's.
+/// Returns the URL of one node of a cluster. The user and the password are copied from the cluster's URL.
 std::string node_url(const std::string& cluster_url, const Endpoint& node);
 
-/// The URL without the passwords in it, those of sentinels included; the users stay.
+/// Removes all passwords from the URL, including that of the sentinels. User names are kept.
 std::string without_password(const std::string& url);
 
 }  // namespace redlease::cli

@@ -1,5 +1,5 @@
-// Command lines that the tool suggests. They must reach the same server and keys from any shell. Others may read them,
-// so they hold no password.
+// The functions of Context that build the command lines which the tool suggests in its messages. Such a line must reach
+// the same server and keys when it is pasted into another shell. It contains no password, since others may read it.
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
@@ -15,46 +15,48 @@ namespace redlease::cli {
 
 std::string Context::command_line(const std::vector<std::string>& words, const std::string& key) const {
   std::string line = "redlease";
-  const auto say = [&](std::string_view option, std::string_view value) {
+  const auto append_option = [&](std::string_view option, std::string_view value) {
     line += fmt::format(" {}{}{}", option, value.starts_with('-') ? '=' : ' ', shell_word(value));
   };
-  // An option that was given as nothing may hide a variable of the environment.
-  const auto hides = [](const char* variable) {
+  // An option with an empty or default value is normally left out. But if its environment variable is set, the option
+  // must be spelled out, or the variable would take effect instead.
+  const auto is_exported = [](const char* variable) {
     const char* value = std::getenv(variable);
     return value != nullptr && *value != '\0';
   };
-  const auto say_file = [&](std::string_view option, const std::string& file, const char* variable) {
+  const auto append_file = [&](std::string_view option, const std::string& file, const char* variable) {
     if (!file.empty()) {
-      say(option, std::filesystem::absolute(file).string());
-    } else if (hides(variable)) {
-      say(option, "");
+      append_option(option, std::filesystem::absolute(file).string());
+    } else if (is_exported(variable)) {
+      append_option(option, "");
     }
   };
-  (void)server();  // throws for an invalid URL, since nobody can tell where its password ends
-  say("--url", without_password(url_));
+  // server() throws if the URL is invalid. Such a URL must not be printed, as its password cannot be reliably removed.
+  (void)server();
+  append_option("--url", without_password(url_));
   const bool typed_password = has_password(url_) && !url_from_environment();
   if (typed_password || (!password_file_.empty() && !can_be_read_again(password_file_))) {
-    say("--password-file", "/dev/tty");  // asks for the password
+    append_option("--password-file", "/dev/tty");  // makes the suggested command prompt for the password
   } else {
-    say_file("--password-file", password_file_, "REDLEASE_PASSWORD_FILE");
+    append_file("--password-file", password_file_, "REDLEASE_PASSWORD_FILE");
   }
-  if (on_quorum() && (quarantine_ != ClientOptions{}.quarantine || hides("REDLEASE_QUARANTINE"))) {
-    say("--quarantine", fmt::format("{}ms", quarantine_.count()));
+  if (on_quorum() && (quarantine_ != ClientOptions{}.quarantine || is_exported("REDLEASE_QUARANTINE"))) {
+    append_option("--quarantine", fmt::format("{}ms", quarantine_.count()));
   }
-  if (fence_retention_ != ClientOptions{}.fence_retention || hides("REDLEASE_FENCE_RETENTION")) {
-    say("--fence-retention", fmt::format("{}ms", fence_retention_.count()));
+  if (fence_retention_ != ClientOptions{}.fence_retention || is_exported("REDLEASE_FENCE_RETENTION")) {
+    append_option("--fence-retention", fmt::format("{}ms", fence_retention_.count()));
   }
-  if (acks_ != 0 || hides("REDLEASE_ACKS")) say("--acks", std::to_string(acks_));
-  if (on_disk_ || hides("REDLEASE_ON_DISK")) line += on_disk_ ? " --on-disk" : " --on-disk=false";
-  if (!prefix_.empty() || hides("REDLEASE_PREFIX")) say("--prefix", prefix_);
-  if (op_timeout_) say("--op-timeout", fmt::format("{}ms", op_timeout_->count()));
-  say_file("--tls-ca", tls_.ca_file, "REDLEASE_TLS_CA");
-  say_file("--tls-cert", tls_.cert_file, "REDLEASE_TLS_CERT");
-  say_file("--tls-key", tls_.key_file, "REDLEASE_TLS_KEY");
-  if (!tls_.server_name.empty() || hides("REDLEASE_TLS_NAME")) say("--tls-name", tls_.server_name);
+  if (acks_ != 0 || is_exported("REDLEASE_ACKS")) append_option("--acks", std::to_string(acks_));
+  if (on_disk_ || is_exported("REDLEASE_ON_DISK")) line += on_disk_ ? " --on-disk" : " --on-disk=false";
+  if (!prefix_.empty() || is_exported("REDLEASE_PREFIX")) append_option("--prefix", prefix_);
+  if (op_timeout_) append_option("--op-timeout", fmt::format("{}ms", op_timeout_->count()));
+  append_file("--tls-ca", tls_.ca_file, "REDLEASE_TLS_CA");
+  append_file("--tls-cert", tls_.cert_file, "REDLEASE_TLS_CERT");
+  append_file("--tls-key", tls_.key_file, "REDLEASE_TLS_KEY");
+  if (!tls_.server_name.empty() || is_exported("REDLEASE_TLS_NAME")) append_option("--tls-name", tls_.server_name);
   if (tls_any_name_) {
     line += " --tls-any-name";
-  } else if (hides("REDLEASE_TLS_ANY_NAME")) {
+  } else if (is_exported("REDLEASE_TLS_ANY_NAME")) {
     line += " --tls-any-name=false";
   }
   for (const std::string& word : words) line += " " + shell_word(word);
@@ -84,12 +86,12 @@ std::string Context::server_shell(const Endpoint& server) const {
   std::string line = fmt::format("redis-cli -h {} -p {}", shell_word(server.host), server.port);
   if (server.kind != Endpoint::Kind::tls) return line;
   line += " --tls";
-  const auto say_file = [&](std::string_view option, const std::string& file) {
+  const auto append_file = [&](std::string_view option, const std::string& file) {
     if (!file.empty()) line += fmt::format(" {} {}", option, shell_word(std::filesystem::absolute(file).string()));
   };
-  say_file("--cacert", tls_.ca_file);
-  say_file("--cert", tls_.cert_file);
-  say_file("--key", tls_.key_file);
+  append_file("--cacert", tls_.ca_file);
+  append_file("--cert", tls_.cert_file);
+  append_file("--key", tls_.key_file);
   if (!tls_.server_name.empty()) line += " --sni " + shell_word(tls_.server_name);
   return line;
 }

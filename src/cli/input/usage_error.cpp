@@ -11,12 +11,14 @@ namespace redlease::cli {
 
 std::string without_secret(const std::string& word) {
   const auto url = word.find("://");
-  return url == word.npos || word.find_first_of("@?", url) == word.npos ? word : "…";
+  const bool may_have_password = url != word.npos && word.find_first_of("@?", url) != word.npos;
+  return may_have_password ? "…" : word;
 }
 
 namespace {
 
-// An error about a wrong value quotes it: "'VALUE' is not a duration", "Could not convert: --json = VALUE".
+// Parse errors quote the wrong value, as in "'VALUE' is not a duration" or "Could not convert: --json = VALUE". If that
+// value is a URL that may contain a password, this replaces it by "…".
 std::string without_value(const std::string& message) {
   const auto url = message.find("://");
   if (url == message.npos) return message;
@@ -26,12 +28,13 @@ std::string without_value(const std::string& message) {
   return message.substr(0, begin) + without_secret(message.substr(begin, end - begin)) + message.substr(end);
 }
 
-// "--password" of "--password=secret", "-p" of "-psecret".
+// Strips the value from an option, since it may be a secret. "--password=secret" becomes "--password", and "-psecret"
+// becomes "-p".
 std::string option_name(const std::string& word) {
   return without_secret(word.substr(0, word.starts_with("--") ? word.find('=') : 2));
 }
 
-// What to use in place of an option of redis-cli, on a new line. Returns an empty text for any other option.
+// If `option` is one of redis-cli's, returns a line that says what to use instead. Otherwise returns an empty text.
 std::string_view redis_cli_advice(std::string_view option) {
   if (option == "-h" || option == "-p" || option == "-u" || option == "--host" || option == "--port")
     return "\nName the server with --url redis://HOST:PORT, or set REDLEASE_URL.";
@@ -70,7 +73,7 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
 }
 
 std::string what_is_wrong(const CLI::App& app, const std::string& command, const CLI::ParseError& error) {
-  std::vector<std::string> left = app.remaining(true);  // words that CLI11 did not recognise
+  std::vector<std::string> left = app.remaining(/*recurse=*/true);  // the words that CLI11 did not recognise
   const auto is_option = [](const std::string& word) { return word.size() > 1 && word[0] == '-'; };
   const auto option = std::ranges::find_if(left, is_option);
   const auto word = std::ranges::find_if_not(left, is_option);

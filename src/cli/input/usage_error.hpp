@@ -1,4 +1,6 @@
 #pragma once
+// The error messages for an invalid command line, which read_command_line() and `help` use on the main thread. Unlike
+// CLI11's own messages, they say what to do and do not repeat passwords.
 #include <CLI/CLI.hpp>
 #include <string>
 
@@ -6,7 +8,8 @@
 
 namespace redlease::cli {
 
-/// The word, or "…" if it has a URL with a user, a password, or a query, which may hold one too.
+/// Makes a word of the command line safe to quote. Returns "…" if it contains a URL with a login or a query, either of
+/// which may hold a password. Returns any other word unchanged.
 std::string without_secret(const std::string& word);
 
 /// Says that `word` is not a command, and lists the commands.
@@ -14,7 +17,7 @@ std::string unknown_command(const CLI::App&, const std::string& word);
 /// Explains what is wrong with the command line and which --help to read.
 std::string usage_error(const CLI::App&, const CLI::ParseError&);
 
-/// The same if "--" is missing before the command of `run`.
+/// Returns the error for a `run` that lacks "--" before the user's command. It shows the corrected command line.
 std::string unmarked_command(const CLI::App&, const Context&);
 /// The error for a -h that seems to name a host, as it does in redis-cli.
 std::string help_used_as_host(const CLI::App&);

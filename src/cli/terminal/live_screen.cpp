@@ -13,10 +13,13 @@
 namespace redlease::cli {
 namespace {
 
-constexpr std::string_view enter = "\x1b[?1049h\x1b[?25l\x1b[H\x1b[2J", leave = "\x1b[?25h\x1b[?1049l";
+// These escape sequences switch to a cleared alternate screen with a hidden cursor, and back to the normal screen.
+constexpr std::string_view enter = "\x1b[?1049h\x1b[?25l\x1b[H\x1b[2J";
+constexpr std::string_view leave = "\x1b[?25h\x1b[?1049l";
 
-// Ignores errors: the terminal is gone then.
-void say(std::string_view text) noexcept {
+// Writes to stdout in a way that is safe in a signal handler. Errors are ignored, as they mean that the terminal is
+// gone.
+void write_to_terminal(std::string_view text) noexcept {
   while (!text.empty()) {
     const ssize_t n = ::write(STDOUT_FILENO, text.data(), text.size());
     if (n < 0 && errno != EINTR) return;
@@ -24,11 +27,13 @@ void say(std::string_view text) noexcept {
   }
 }
 
-// The terminal's settings from before the first read_single_keys(). They are global for the signal handler.
+// The terminal's settings from before read_single_keys() changed them. They are global because the signal handler must
+// restore them.
 termios line_mode{};
 constinit std::atomic<bool> line_mode_saved{false};
 
-// A background job would be stopped if it read from the terminal or changed its settings.
+// Whether this process is in the foreground of its terminal. A background job would be stopped if it read from the
+// terminal or changed its settings.
 bool owns_input() noexcept { return ::tcgetpgrp(STDIN_FILENO) == ::getpgrp(); }
 
 // Switches off line editing and echo. Returns false if stdin is not a terminal that this process may read now.
@@ -41,7 +46,7 @@ bool read_single_keys() noexcept {
     line_mode_saved = true;
   }
   mode.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
-  mode.c_cc[VMIN] = 0;  // read() never blocks
+  mode.c_cc[VMIN] = 0;  // makes read() return at once if no key was pressed
   mode.c_cc[VTIME] = 0;
   return ::tcsetattr(STDIN_FILENO, TCSANOW, &mode) == 0;
 }
@@ -50,28 +55,34 @@ void restore_line_mode() noexcept {
   if (line_mode_saved && owns_input()) ::tcsetattr(STDIN_FILENO, TCSANOW, &line_mode);
 }
 
-// Sets the terminal's mode in every round, since the shell resets it while this job is suspended or in the background.
+// Reads keys until `over` is stopped, and stops `quit` when the user presses q. The terminal's mode is set again in
+// every iteration, because the shell resets it while the tool is suspended or in the background.
 void wait_for_quit_key(const std::stop_token& over, std::stop_source quit) {
   constexpr int round_ms = 50;
   while (!over.stop_requested()) {
     pollfd input{STDIN_FILENO, POLLIN, 0};
-    if (read_single_keys() && ::poll(&input, 1, round_ms) <= 0) continue;
+    const bool is_terminal_ready = read_single_keys();
+    if (is_terminal_ready && ::poll(&input, 1, round_ms) <= 0) continue;
     char key = 0;
-    if (!owns_input() || ::read(STDIN_FILENO, &key, 1) != 1) sleep_until(deadline_in(Millis(round_ms)), over);
+    ssize_t bytes_read = 0;
+    if (owns_input()) bytes_read = ::read(STDIN_FILENO, &key, 1);
+    if (bytes_read != 1) sleep_until(deadline_in(Millis(round_ms)), over);
     if (key == 'q' || key == 'Q') quit.request_stop();
   }
 }
 
 void handle_suspension(struct sigaction* before);
 
-// Runs as a signal handler, so it only calls async-signal-safe functions.
+// The signal handler for Ctrl-Z, which restores the normal screen while the process is suspended. It may call only
+// async-signal-safe functions.
 void suspend(int) {
   const int error = errno;
   restore_line_mode();
-  say(leave);
-  ::raise(SIGTSTP);  // stops us: the handler was reset
+  write_to_terminal(leave);
+  // SA_RESETHAND has restored the signal's default action, so this call suspends the process until it is resumed.
+  ::raise(SIGTSTP);
   handle_suspension(nullptr);
-  say(enter);
+  write_to_terminal(enter);
   errno = error;
 }
 
@@ -86,7 +97,7 @@ void handle_suspension(struct sigaction* before) {
 
 LiveScreen::LiveScreen(std::stop_source quit) : key_reader_(wait_for_quit_key, std::move(quit)) {
   handle_suspension(&before_);
-  say(enter);
+  write_to_terminal(enter);
 }
 
 LiveScreen::~LiveScreen() {
@@ -94,7 +105,7 @@ LiveScreen::~LiveScreen() {
   key_reader_.join();
   restore_line_mode();
   ::sigaction(SIGTSTP, &before_, nullptr);
-  say(leave);
+  write_to_terminal(leave);
 }
 
 void LiveScreen::draw(const std::vector<std::string>& lines) {

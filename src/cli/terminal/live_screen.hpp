@@ -1,4 +1,6 @@
 #pragma once
+// Full-screen output for the live table of `watch`. The main thread draws, and a thread that the LiveScreen starts
+// reads the keyboard.
 #include <csignal>
 #include <stop_token>
 #include <string>
@@ -9,8 +11,9 @@
 
 namespace redlease::cli {
 
-/// Uses the terminal's alternate screen while it lives, and reads keys from stdin without echo if that is the terminal.
-/// Restores the terminal also when the tool is suspended (^Z). Only one at a time.
+/// Switches the terminal to its alternate screen, as an editor does, and reads keys without echo. The terminal is
+/// restored by the destructor, and also while the tool is suspended with Ctrl-Z. Only one LiveScreen may exist at a
+/// time.
 class LiveScreen {
  public:
   /// Requests a stop from `quit` when the user presses q.

@@ -30,15 +30,16 @@ OutFile::OutFile(std::string path) : path_(std::move(path)) {
   struct stat there {};
   const bool exists = ::stat(path_.c_str(), &there) == 0;
   if (exists && !S_ISREG(there.st_mode)) {
-    descriptor_ = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK);  // fails for a pipe without a reader
+    // With O_NONBLOCK, opening a pipe that has no reader fails instead of hanging.
+    descriptor_ = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK);
     if (descriptor_ >= 0) ::fcntl(descriptor_, F_SETFL, O_WRONLY);
   } else {
-    beside_ = path_ + ".XXXXXX";
-    descriptor_ = ::mkostemp(beside_.data(), O_CLOEXEC);
+    temporary_path_ = path_ + ".XXXXXX";
+    descriptor_ = ::mkostemp(temporary_path_.data(), O_CLOEXEC);
     const mode_t mask = ::umask(0);
     ::umask(mask);
     if (descriptor_ < 0) {
-      beside_.clear();
+      temporary_path_.clear();
     } else {
       ::fchmod(descriptor_, exists ? there.st_mode & 0777 : 0666 & ~mask);
     }
@@ -48,22 +49,22 @@ OutFile::OutFile(std::string path) : path_(std::move(path)) {
 
 OutFile::~OutFile() {
   if (descriptor_ >= 0) ::close(descriptor_);
-  if (!beside_.empty()) ::unlink(beside_.c_str());
+  if (!temporary_path_.empty()) ::unlink(temporary_path_.c_str());
 }
 
 void OutFile::finish(std::string_view content) {
   if (const int error = write_all(descriptor_, content, path_)) fail(error);
-  // Some file systems report a full disk only now.
-  if (!beside_.empty() && ::fsync(descriptor_) != 0) fail(errno);
+  // Some file systems report a full disk only at fsync() or close(), so check both before replacing the file.
+  if (!temporary_path_.empty() && ::fsync(descriptor_) != 0) fail(errno);
   if (::close(std::exchange(descriptor_, -1)) != 0) fail(errno);
-  if (!beside_.empty() && ::rename(beside_.c_str(), path_.c_str()) != 0) fail(errno);
-  beside_.clear();
+  if (!temporary_path_.empty() && ::rename(temporary_path_.c_str(), path_.c_str()) != 0) fail(errno);
+  temporary_path_.clear();
 }
 
 void OutFile::fail(int error) const {
   throw Failure(Exit::no_output, "no_output",
                 fmt::format("could not write {}: {}{}", path_, std::generic_category().message(error),
-                            beside_.empty() ? "" : "; the file was not changed"));
+                            temporary_path_.empty() ? "" : "; the file was not changed"));
 }
 
 }  // namespace redlease::cli

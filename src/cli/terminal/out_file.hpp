@@ -1,11 +1,13 @@
 #pragma once
+// The file into which `trace --output` writes its drawing, on the main thread.
 #include <string>
 #include <string_view>
 
 namespace redlease::cli {
 
-/// Writes a file completely or not at all: it writes a temporary file next to it and renames that at the end. An
-/// existing path that is not a regular file (/dev/full, a pipe) is written directly. Throws Failure (no_output).
+/// Writes a file completely or not at all, by writing a temporary file next to it and renaming that at the end. An
+/// existing path that is not a regular file, such as a device or a pipe, is written directly. Errors are thrown as
+/// Failure with Exit::no_output.
 class OutFile {
  public:
   /// Opens the file at once, so that an unwritable path is reported before any work.
@@ -20,7 +22,7 @@ class OutFile {
   [[noreturn]] void fail(int error) const;
 
   std::string path_;
-  std::string beside_;  // the temporary file; empty: writes directly
+  std::string temporary_path_;  // empty if there is no temporary file, as when path_ is written directly
   int descriptor_{-1};
 };
 

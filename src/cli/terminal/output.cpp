@@ -18,15 +18,16 @@ namespace redlease::cli {
 
 namespace {
 
-constexpr std::string_view speaker = "redlease: ";
+constexpr std::string_view tool_prefix = "redlease: ";
 
 bool is_set(const char* variable) {
   const char* value = std::getenv(variable);
   return value != nullptr && *value != '\0';
 }
 
-// Whether a write of up to PIPE_BUF bytes would not block: a stopped reader must not keep us from handling signals.
-bool takes_some(int descriptor, int limit_ms) noexcept {
+// Waits up to `limit_ms` until PIPE_BUF bytes can be written without blocking, and returns whether they can. A blocking
+// write to a reader that has stopped would keep the tool from reacting to signals.
+bool wait_until_writable(int descriptor, int limit_ms) noexcept {
   pollfd of{descriptor, POLLOUT, 0};
   return ::poll(&of, 1, limit_ms) > 0;
 }
@@ -37,11 +38,22 @@ winsize size_of(int descriptor) {
   return size;
 }
 
+int ansi_code(Tint tint) {
+  switch (tint) {
+    case Tint::good: return 32;  // green
+    case Tint::bad: return 31;   // red
+    case Tint::warn: return 33;  // yellow
+    case Tint::faint: return 2;
+    case Tint::plain: break;
+  }
+  return 0;
+}
+
 }  // namespace
 
 int write_all(int descriptor, std::string_view text, std::string_view name) {
   while (!text.empty()) {
-    if (!takes_some(descriptor, 100)) {
+    if (!wait_until_writable(descriptor, 100)) {
       if (const int signal = StopOnSignal::pending())
         throw interrupted(signal, fmt::format("while blocked writing to {}", name));
       continue;
@@ -63,22 +75,23 @@ void print(std::string_view text) {
                 fmt::format("could not write to standard output: {}", std::generic_category().message(error)));
 }
 
-std::string_view without_speaker(std::string_view text) noexcept {
-  return text.starts_with(speaker) ? text.substr(speaker.size()) : text;
+std::string_view without_tool_prefix(std::string_view text) noexcept {
+  return text.starts_with(tool_prefix) ? text.substr(tool_prefix.size()) : text;
 }
 
 void print_error(std::string_view text) {
-  std::string lines(speaker);
+  std::string lines(tool_prefix);
   for (;;) {
     const auto end = text.find('\n');
     lines += printable(text.substr(0, end)) + "\n";
-    if (end == text.npos) return put_error(lines);
+    if (end == text.npos) break;
     text.remove_prefix(end + 1);
   }
+  put_error(lines);
 }
 
 void put_error(std::string_view text) noexcept {
-  while (!text.empty() && takes_some(STDERR_FILENO, 1'000)) {
+  while (!text.empty() && wait_until_writable(STDERR_FILENO, 1'000)) {
     const ssize_t n = ::write(STDERR_FILENO, text.data(), std::min<std::size_t>(text.size(), PIPE_BUF));
     if (n < 0 && errno != EINTR) return;
     if (n > 0) text.remove_prefix(static_cast<std::size_t>(n));
@@ -93,8 +106,7 @@ Screen::Screen(int descriptor) : terminal(::isatty(descriptor) == 1), descriptor
 
 std::string Screen::tinted(Tint tint, std::string_view text) const {
   if (!colours || tint == Tint::plain) return std::string(text);
-  const int code = tint == Tint::good ? 32 : tint == Tint::bad ? 31 : tint == Tint::warn ? 33 : 2;
-  return fmt::format("\x1b[{}m{}\x1b[0m", code, text);
+  return fmt::format("\x1b[{}m{}\x1b[0m", ansi_code(tint), text);
 }
 
 int Screen::columns() const {

@@ -1,4 +1,6 @@
 #pragma once
+// The functions with which all commands write to stdout and stderr. They do not buffer, and a reader that has stopped
+// cannot keep the tool from reacting to signals. Any thread may call them.
 #include <string>
 #include <string_view>
 
@@ -6,21 +8,21 @@
 
 namespace redlease::cli {
 
-/// Writes to stdout without buffering. Throws Failure if that fails (no_output) or the reader is gone (no_reader), so
-/// that the caller can release a lease whose token nobody saw.
+/// Writes to stdout. Throws Failure with the code "no_reader" if the pipe was closed, and "no_output" for other write
+/// errors. That lets `acquire` release a lease whose owner token nobody has received.
 void print(std::string_view);
 
-/// Writes everything to a descriptor, waiting for a slow reader. Returns 0 or errno. Throws Failure (interrupted) if a
-/// signal comes while it waits; `name` names the output in that error.
+/// Writes the whole text to a descriptor, and waits if the reader is slow. Returns 0 on success, or else errno. If a
+/// signal arrives while it waits, it throws a Failure whose message calls the output `name`.
 int write_all(int descriptor, std::string_view text, std::string_view name);
 
 /// Prints "redlease: text" and a line end on stderr. Ignores errors.
 void print_error(std::string_view);
 
 /// Removes the "redlease: " with which the library's exceptions begin, since print_error adds it.
-std::string_view without_speaker(std::string_view text) noexcept;
+std::string_view without_tool_prefix(std::string_view text) noexcept;
 
-/// Writes to stderr unchanged and ignores errors. Drops what the reader does not take within a second.
+/// Writes the text to stderr unchanged, and ignores errors. If stderr is blocked for a second, the rest is dropped.
 void put_error(std::string_view) noexcept;
 
 enum class Tint { plain, good, bad, warn, faint };
@@ -29,7 +31,7 @@ enum class Tint { plain, good, bad, warn, faint };
 struct Screen {
   explicit Screen(int descriptor);
   bool terminal;
-  bool movable;  ///< a terminal whose cursor can be moved
+  bool movable;  ///< whether the stream is a terminal whose cursor can be moved
   bool colours;
   std::string tinted(Tint, std::string_view) const;
   /// The terminal's size; 80 by 24 if unknown.

@@ -1,13 +1,15 @@
 #pragma once
+// Formats the name of a participant, which is a process that holds a lease or waits for it. All commands use these
+// functions, so that a process has the same name everywhere. Any thread may call them.
 #include <string>
 #include <string_view>
 
 namespace redlease::cli {
 
-/// How people are told of somebody who holds or waits: "host:pid (label)". Safe to show on a terminal.
+/// Returns "host:pid (label)", or "host:pid" if the label is empty. Control characters are escaped.
 std::string participant(std::string_view host_and_pid, std::string_view label);
 
-/// The same from the text in which the library has both: "host:pid label". Other text stays as it is.
+/// Converts the library's form "host:pid label" to "host:pid (label)". Text of any other form is only escaped.
 std::string participant(std::string_view text);
 
 }  // namespace redlease::cli

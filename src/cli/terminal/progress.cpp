@@ -19,17 +19,24 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// The error text without its `inspect "key": ` prefix, since a terminal line is short.
+// Returns the error's message without its `inspect "key": ` prefix, to save space on the status line.
 std::string cause(const Error& error) {
   const std::string text = user_message(error);
   const auto begin = text.find("\": ");
   return begin == text.npos || !text.starts_with("inspect ") ? text : text.substr(begin + 3);
 }
 
-std::string lease_wait_line(const Client& client, const LeaseKey& key, bool errors_only) {
+std::string wait_expiry_text(const LeaseInfo& info) {
+  if (!info.remaining) return "without an expiry";
+  if (info.released) return fmt::format("busy for another {}", show(*info.remaining));
+  return fmt::format("for another {} unless renewed", show(*info.remaining));
+}
+
+std::string lease_wait_line(const Client& client, const LeaseKey& key, Progress::Scope scope) {
   const auto info = client.inspect(key);
   if (!info.has_value()) return fmt::format("waiting for {}; {}", printable(key.str()), printable(cause(info.error())));
-  return errors_only ? "" : wait_line("waiting", key, info.value(), this_process());
+  if (scope == Progress::Scope::errors_only) return "";
+  return wait_line("waiting", key, info.value(), this_process());
 }
 
 }  // namespace
@@ -46,7 +53,8 @@ std::string this_process() {
 std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInfo& info, std::string_view waiter) {
   std::string line = fmt::format("{} for {}: ", what, printable(key.str()));
   if (!info.held) {
-    line += "free, but not granted yet";  // the server refuses for now, or a quorum is in quarantine
+    // A free lease can be refused for a while, for example by servers of a quorum that have just restarted.
+    line += "free, but not granted yet";
   } else if (info.may_be_data) {
     line += "this key may be data, and never expires. Use another name or --prefix";
   } else if (is_shared(info)) {
@@ -55,9 +63,7 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
     line += (info.released ? "released by " : "held by ") + holder_name(first_holder(info));
     const std::optional<Millis> held_for = first_holder(info).held_for;
     if (held_for && !info.released) line += fmt::format(" for {}", show(*held_for));
-    line += !info.remaining ? ", without an expiry"
-            : info.released ? fmt::format(", busy for another {}", show(*info.remaining))
-                            : fmt::format(", for another {} unless renewed", show(*info.remaining));
+    line += ", " + wait_expiry_text(info);
   }
   const auto place = std::ranges::find(info.waiting, waiter, &LeaseInfo::Waiter::holder);
   if (place != info.waiting.end()) {
@@ -67,17 +73,24 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
 }
 
 Progress::Progress(const Context& context, const Client& client, const LeaseKey& key)
-    : Progress(context, [client, key](bool errors_only) { return lease_wait_line(client, key, errors_only); }) {}
+    : Progress(context, [client, key](Scope scope) { return lease_wait_line(client, key, scope); }) {}
 
 Progress::Progress(const Context& context, Describe describe) : describe_(std::move(describe)) {
   if (context.quiet()) return;
   reporter_ = std::jthread([this](const std::stop_token& over) {
     auto delay = 1'000ms;
-    for (int look = 1;; ++look) {
+    for (bool first = true;; first = false) {
       sleep_until(deadline_in(delay), over);
       if (over.stop_requested()) return;
-      report(!line_.works() && look == 1);
-      if (!line_.works()) delay = look == 1 ? 4'000ms : 60'000ms;
+      if (line_.works()) {
+        report(Scope::everything);
+      } else if (first) {
+        report(Scope::errors_only);
+        delay = 4s;
+      } else {
+        report(Scope::everything);
+        delay = 60s;
+      }
     }
   });
 }
@@ -88,11 +101,14 @@ Progress::~Progress() {
   reporter_.join();
 }
 
-void Progress::report(bool errors_only) {
-  const std::string line = describe_(errors_only);
+void Progress::report(Scope scope) {
+  const std::string line = describe_(scope);
   if (line.empty()) return;
-  if (!line_.works()) return print_error(line);
-  line_.draw(line);
+  if (line_.works()) {
+    line_.draw(line);
+  } else {
+    print_error(line);
+  }
 }
 
 }  // namespace redlease::cli

@@ -1,4 +1,6 @@
 #pragma once
+// The messages that tell the user what `run`, `acquire` or `wait` is waiting for. The main thread is blocked in the
+// wait, so a Progress prints them from a thread of its own.
 #include <functional>
 #include <string>
 #include <thread>
@@ -8,11 +10,12 @@
 
 namespace redlease::cli {
 
-/// One line about a wait, most important part first: the place of `waiter` in the queue, `what` ("waiting") and the
-/// key, the holder, and how long it may still hold the lease.
+/// Describes a wait in one line, such as "place 2 of 3, waiting for KEY: held by host:pid ...". The most important part
+/// comes first, because a terminal may cut the line. `what` is the verb, here "waiting". `waiter` is the "host:pid"
+/// whose place in the queue is shown.
 std::string wait_line(std::string_view what, const LeaseKey&, const LeaseInfo&, std::string_view waiter);
 
-/// "host:pid", the library's name for this process as holder or waiter.
+/// Returns "host:pid", the name under which the library records this process as a holder or waiter.
 std::string this_process();
 
 /// While it lives, reports on stderr what a long wait is for. On a terminal it redraws one line each second. Otherwise
@@ -20,8 +23,10 @@ std::string this_process();
 /// --quiet.
 class Progress {
  public:
-  /// Returns the line, or an empty text if there is nothing to report. It is called on another thread.
-  using Describe = std::function<std::string(bool errors_only)>;
+  /// Whether a progress message is wanted in any case, or only if the server cannot be queried.
+  enum class Scope { everything, errors_only };
+  /// A callback that returns the progress message, or an empty text to print none. It runs on the Progress's thread.
+  using Describe = std::function<std::string(Scope)>;
 
   Progress(const Context&, Describe);
   /// Reports who holds this lease.
@@ -31,7 +36,7 @@ class Progress {
   Progress& operator=(const Progress&) = delete;
 
  private:
-  void report(bool errors_only);
+  void report(Scope);
 
   StatusLine line_;
   const Describe describe_;

@@ -11,9 +11,9 @@ StatusLine::~StatusLine() {
   if (drawn_columns_ > 0) draw({});
 }
 
-// Leaves the cursor at the start of the line. If the terminal became narrower, it may have wrapped the line into
-// several rows with the cursor on the first, so everything below is cleared. That is done only then, since some
-// terminals copy a cleared screen into their history.
+// The cursor is left at the start of the line, so that the next call can overwrite it. If the terminal was resized in
+// between, it may have wrapped the old line into several rows, so everything below the cursor is cleared. Otherwise
+// only one row is cleared, because some terminals copy a cleared screen into their scrollback.
 void StatusLine::draw(std::string_view line) {
   if (!works()) return;
   const int columns = screen_.columns();

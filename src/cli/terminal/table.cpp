@@ -35,7 +35,7 @@ Layout narrowed(Layout layout, std::size_t width) {
   return layout;
 }
 
-// Returns false if no column may be dropped.
+// Removes the least important column from the layout. Returns false if no column may be dropped.
 bool drop_column(Layout& layout) {
   const auto least_important = std::ranges::max_element(layout, {}, &Column::drop);
   if (least_important->drop == 0) return false;
@@ -43,15 +43,17 @@ bool drop_column(Layout& layout) {
   return true;
 }
 
-// The least important column goes before any text is cut. More columns go until the names in the first column fit, or
-// have a little over half the width, which at 80 columns holds a short prefix and a UUID.
+// Fits a table into `width`. If it is too wide, the least important column is dropped before any text is cut. More
+// columns are dropped until the names in the first column either fit or get 55% of the width. On a terminal of 80
+// columns, that is enough for a short prefix and a UUID.
 Layout fitted_layout(Layout layout, std::size_t width) {
   if (total(layout) > width) drop_column(layout);
   layout.front().min_width = width * 55 / 100;
   while (total(narrowed(layout, width)) > width) {
     if (!drop_column(layout)) break;
   }
-  // Cut the other columns first, then the names, then everything.
+  // While the table is too wide, first narrow the columns other than the names, then the names, and finally all of them
+  // below their min_width.
   layout.front().min_width = layout.front().width;
   layout = narrowed(layout, width);
   layout.front().min_width = Column{}.min_width;
@@ -65,15 +67,15 @@ std::string table_line(const Layout& layout, const std::vector<Cell>& row, std::
   std::size_t used = 0;
   for (const ShownColumn& column : layout) {
     const Cell& cell = row[column.index];
-    const std::size_t room = width == 0 ? column.width : std::min(column.width, width - std::min(width, used));
-    const std::string text = fitted_in_middle(cell.text, room);
-    const std::string pad(room - std::min(room, columns_of(text)), ' ');
+    const std::size_t cell_width = width == 0 ? column.width : std::min(column.width, width - std::min(width, used));
+    const std::string text = fitted_in_middle(cell.text, cell_width);
+    const std::string pad(cell_width - std::min(cell_width, columns_of(text)), ' ');
     const bool last = &column == &layout.back();
     if (column.right) out += pad;
     out += screen.tinted(cell.tint, text);
     if (!column.right && !last) out += pad;
-    if (!last && (width == 0 || used + room + gap <= width)) out += std::string(gap, ' ');
-    used += room + gap;
+    if (!last && (width == 0 || used + cell_width + gap <= width)) out += std::string(gap, ' ');
+    used += cell_width + gap;
   }
   return out;
 }

@@ -14,15 +14,24 @@ namespace {
 
 struct Character {
   char32_t code;
-  std::size_t size;  // in bytes; 0: these bytes are not UTF-8
+  std::size_t size;  // the character's length in bytes, or 0 if the bytes are not valid UTF-8
 };
 
-// The first character of a text that is not empty.
+// Returns the length of the multi-byte UTF-8 sequence that begins with this byte, or 0 if none can begin with it.
+std::size_t utf8_sequence_size(unsigned char first) noexcept {
+  if (first >= 0xf5) return 0;
+  if (first >= 0xf0) return 4;
+  if (first >= 0xe0) return 3;
+  if (first >= 0xc2) return 2;
+  return 0;
+}
+
+// Decodes the first UTF-8 character of the text, which must not be empty.
 Character first_character(std::string_view text) noexcept {
   const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
   const unsigned char first = byte(0);
   if (first < 0x80) return {first, 1};
-  const std::size_t size = first >= 0xf5 ? 0 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 0;
+  const std::size_t size = utf8_sequence_size(first);
   if (size == 0 || text.size() < size) return {first, 0};
   char32_t code = first & (0xffU >> (size + 1));
   for (std::size_t i = 1; i < size; ++i) {
@@ -37,8 +46,8 @@ Character first_character(std::string_view text) noexcept {
 struct Range {
   char32_t from, to;
 };
-// Control characters, line separators, characters that change the writing direction, and Unicode's "default ignorable"
-// ones. They can make two different names look the same, or a name look like something else.
+// The characters that printable() escapes: control characters, line separators, characters that change the writing
+// direction, and invisible ones (Unicode's "default ignorable"). They could make two different names look the same.
 constexpr std::array hidden{
     Range{0x00, 0x1f},     Range{0x7f, 0x9f},       Range{0xad, 0xad},       Range{0x34f, 0x34f},
     Range{0x61c, 0x61c},   Range{0x115f, 0x1160},   Range{0x17b4, 0x17b5},   Range{0x180b, 0x180f},
@@ -51,7 +60,8 @@ bool is_hidden(char32_t code) noexcept {
   return std::ranges::any_of(hidden, [code](const Range& range) { return range.from <= code && code <= range.to; });
 }
 
-// Uses the C library's tables, which follow Unicode. wcwidth depends on the thread's locale.
+// Returns how many terminal columns the character occupies. wcwidth() depends on the thread's locale, so this switches
+// to a UTF-8 locale for the call.
 std::size_t width_of(const Character& character) noexcept {
   static const locale_t utf8 = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   if (character.code < 0x80 || character.size == 0 || utf8 == nullptr) return 1;
@@ -95,7 +105,8 @@ std::string printable_json(std::string_view document) {
   while (!document.empty()) {
     const auto [code, size] = first_character(document);
     const auto unit = static_cast<unsigned>(code);
-    if (code < ' ' || !is_hidden(code)) {  // JSON strings hold no raw line ends, so these are layout
+    // A raw line end cannot be inside a JSON string. It belongs to the document's layout, and is kept.
+    if (code < ' ' || !is_hidden(code)) {
       out += document.substr(0, std::max<std::size_t>(size, 1));
     } else if (code > 0xffff) {
       out += fmt::format("\\u{:04x}\\u{:04x}", 0xd7c0 + (unit >> 10), 0xdc00 + (unit & 0x3ff));

@@ -1,4 +1,6 @@
 #pragma once
+// Functions that escape, measure, shorten and wrap UTF-8 text for a terminal. All commands use them for their output,
+// and any thread may call them.
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -11,7 +13,8 @@ namespace redlease::cli {
 /// UTF-8.
 std::string printable(std::string_view);
 
-/// Escapes the same characters in a JSON document without changing its data. Requires valid UTF-8.
+/// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not
+/// change. The document must be valid UTF-8.
 std::string printable_json(std::string_view document);
 
 /// The width of a UTF-8 text in terminal columns.

@@ -8,7 +8,8 @@
 namespace redlease::cli {
 namespace {
 
-// The server reports how long ago a waiter arrived. Network delays make the arrival vary by up to this much.
+// A waiter is recognised from one poll to the next by its name and its time of arrival. That time is computed from the
+// server's reply and varies with the network's delay, so two times count as equal if they differ by at most this much.
 constexpr Millis same_arrival{100};
 
 std::string who_holds(const LeaseInfo::Holder& holder) {
@@ -16,7 +17,8 @@ std::string who_holds(const LeaseInfo::Holder& holder) {
   return holder.label.empty() ? holder.holder : holder.holder + " " + holder.label;
 }
 
-// The age of the oldest grant that can have followed one which has ended since the name had `last_fence`.
+// When a holder has disappeared, the start of the next grant helps to estimate when it left. This returns how long ago
+// that next grant was made, if it is known. `last_fence` is the key's fence at the previous poll.
 std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fence) {
   if (!is_shared(now)) return first_holder(now).held_for;
   const auto next =
@@ -26,7 +28,7 @@ std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fenc
 
 }  // namespace
 
-// Ends the spans of the holders that the look at `at` is the first to lack.
+// Ends the spans of the holders that were present at the previous poll and are missing from this one.
 void TimelineBuilder::end_holds(Seen& seen, Millis at, Millis margin, const LeaseInfo& now) {
   std::map<FencingToken, Hold> ended = std::exchange(seen.holds, {});
   for (const LeaseInfo::Holder& holder : holders_of(now)) seen.holds.insert(ended.extract(own_fence(holder)));
@@ -36,18 +38,19 @@ void TimelineBuilder::end_holds(Seen& seen, Millis at, Millis margin, const Leas
     span.to = age ? std::clamp(at - *age, *seen.last, at) : *seen.last;
     const bool may_overlap = is_shared(span.share) && is_shared(now);
     const Millis latest_end = age && !may_overlap ? span.to : at;
-    // Allow for the margins of both looks, so that a slow reply does not make an expiry look like a release.
+    // The lease counts as expired if its remaining time can have run out. The timing errors of both polls are allowed
+    // for, so that a slow reply does not make an expiry look like a release.
     if (hold.remaining && *seen.last - seen.margin + *hold.remaining <= latest_end + margin) {
       span.to = std::min(*seen.last + *hold.remaining, latest_end + margin);
       span.expired = true;
     }
     span.to = std::max(span.to, span.from);
     seen.free_from = std::max(seen.free_from, may_overlap ? *seen.last : span.to);
-    seen.over.emplace_back(std::move(hold.who), span);
+    seen.ended_spans.emplace_back(std::move(hold.who), span);
   }
 }
 
-// Begins the spans of new holders, and notes the remaining time of all.
+// Begins a span for each new holder, and records for every holder how long its lease has left.
 void TimelineBuilder::add_holds(Seen& seen, Millis at, const LeaseInfo& now) {
   for (const LeaseInfo::Holder& holder : holders_of(now)) {
     const Millis granted = at - holder.held_for.value_or(Millis(0));
@@ -59,8 +62,9 @@ void TimelineBuilder::add_holds(Seen& seen, Millis at, const LeaseInfo& now) {
   }
 }
 
-// Keeps the waiters that are still in the queue, in its order, and adds new ones.
-void TimelineBuilder::end_waits(Seen& seen, Millis at, const LeaseInfo& now) {
+// Begins a span for each new waiter, and ends the spans of those that have left the queue. If a waiter has become a
+// holder, its wait ends where its hold begins.
+void TimelineBuilder::update_waits(Seen& seen, Millis at, const LeaseInfo& now) {
   std::vector<Wait> left;
   for (const LeaseInfo::Waiter& waiter : now.waiting) {
     const std::string who = waiter.label.empty() ? waiter.holder : waiter.holder + " " + waiter.label;
@@ -84,7 +88,7 @@ void TimelineBuilder::end_waits(Seen& seen, Millis at, const LeaseInfo& now) {
       return hold.who == wait.who && hold.span.from >= wait.span.from;
     });
     wait.span.to = std::max(wait.span.from, served != seen.holds.end() ? served->second.span.from : *seen.last);
-    seen.over.emplace_back(std::move(wait.who), wait.span);
+    seen.ended_spans.emplace_back(std::move(wait.who), wait.span);
   }
   seen.waits = std::move(left);
 }
@@ -103,7 +107,7 @@ void TimelineBuilder::see(const std::string& key, Millis at, const std::optional
   end_holds(seen, at, margin, now);
   add_holds(seen, at, now);
   if (seen.last && now.fence != seen.fence && !seen.holds.contains(now.fence)) seen.unseen.push_back(at);
-  end_waits(seen, at, now);
+  update_waits(seen, at, now);
   seen.last = at;
   seen.margin = margin;
   seen.fence = now.fence;
@@ -116,18 +120,19 @@ KeyTimeline TimelineBuilder::timeline_of(const std::string& key, Seen seen, Mill
     span.goes_on = true;
     return span;
   };
-  for (const auto& [fence, hold] : seen.holds) seen.over.emplace_back(hold.who, goes_on(hold.span));
-  for (const Wait& wait : seen.waits) seen.over.emplace_back(wait.who, goes_on(wait.span));
+  for (const auto& [fence, hold] : seen.holds) seen.ended_spans.emplace_back(hold.who, goes_on(hold.span));
+  for (const Wait& wait : seen.waits) seen.ended_spans.emplace_back(wait.who, goes_on(wait.span));
   if (seen.is_silent) seen.silent.back().second = length;
 
-  std::ranges::stable_sort(seen.over, {}, [](const auto& one) {
+  std::ranges::stable_sort(seen.ended_spans, {}, [](const auto& one) {
     return std::tuple(one.second.from, one.second.to, one.first, one.second.held);
   });
   KeyTimeline out{key, {}, std::move(seen.unseen), std::move(seen.silent)};
-  for (const auto& one : seen.over) {
+  for (const auto& one : seen.ended_spans) {
     const std::string& who = one.first;
     Span span = one.second;
-    span.to = std::min(span.to, length);  // an expiry within the margin of the last look may lie beyond the end
+    // The estimated time of an expiry can lie slightly after the end of the trace.
+    span.to = std::min(span.to, length);
     span.from = std::min(span.from, span.to);
     auto track = std::ranges::find_if(
         out.tracks, [&](const Track& other) { return other.who == who && other.spans.back().to <= span.from; });

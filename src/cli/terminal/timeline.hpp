@@ -1,4 +1,6 @@
 #pragma once
+// The data behind the drawing of `trace`: who held each lease and who waited for it, and when. `trace` passes the
+// result of each poll to a TimelineBuilder on the main thread, and prints the finished Timeline as SVG or JSON.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -12,42 +14,44 @@ namespace redlease::cli {
 
 /// A time in which someone held a key or waited for it. Times count from the start of the trace.
 struct Span {
-  bool held{};  ///< false: waited
+  bool held{};  ///< true if the participant held the lease, false if it waited
   Millis from{}, to{};
-  FencingToken fence{};  ///< for held; 0: the holder does not use this library
-  bool began_before{};   ///< the trace
-  bool goes_on{};        ///< it had not ended when the trace ended
-  bool expired{};        ///< for held: it ended by expiry
+  FencingToken fence{};  ///< the holder's fence, or 0 for a waiter and for a holder without a fence
+  bool began_before{};   ///< whether the span began before the trace did
+  bool goes_on{};        ///< whether the span had not ended when the trace did
+  bool expired{};        ///< whether the lease expired instead of being released
   Share share{};
   std::optional<std::uint32_t> slot{};
 };
 
-/// Spans of one participant, in order and without overlap. A participant that does several things at once has several
-/// tracks.
+/// One row of the drawing: spans of one process, in order and without overlap. A process that holds or waits several
+/// times at once gets several tracks.
 struct Track {
-  std::string who;  ///< "host:pid label"
+  std::string who;  ///< the process, in the form "host:pid label"
   std::vector<Span> spans;
 };
 
 struct KeyTimeline {
   std::string key;
   std::vector<Track> tracks;
-  std::vector<Millis> unseen;                     ///< at least one whole grant was missed before this time
-  std::vector<std::pair<Millis, Millis>> silent;  ///< when the server did not answer
+  /// The times of the polls at which the fence showed that a grant had begun and ended since the previous poll.
+  std::vector<Millis> unseen;
+  /// The start and end of each interval in which the server did not reply.
+  std::vector<std::pair<Millis, Millis>> silent;
 };
 
 struct Timeline {
   Millis length{};
-  std::vector<KeyTimeline> keys;  ///< by name
+  std::vector<KeyTimeline> keys;  ///< sorted by the key's name
 };
 
-/// Builds a timeline from repeated looks at keys. Anything shorter than the time between two looks can be missed. The
-/// server reports since when a grant or a wait has lasted, so the start of a seen span is exact. Its end is known to
-/// within the time between two looks. The same looks always give the same timeline.
+/// Builds a timeline from repeated polls of keys. A hold or a wait that begins and ends between two polls is missed.
+/// The start of a span is exact, because the server reports how long each grant or wait has lasted. Its end is known
+/// only to within the time between two polls. The same input always gives the same timeline.
 class TimelineBuilder {
  public:
-  /// Adds a look at a key. No LeaseInfo: the server did not answer. The times of one key must not decrease.
-  /// The server read the key at most `margin` before or after `at`.
+  /// Adds the result of polling one key at the time `at`, which must not be before that key's previous poll. The server
+  /// read the key at most `margin` before or after `at`. Pass no LeaseInfo if the server did not reply.
   void see(const std::string& key, Millis at, const std::optional<LeaseInfo>&, Millis margin = {});
   Timeline finish(Millis length) const;
 
@@ -60,23 +64,24 @@ class TimelineBuilder {
   struct Hold {
     std::string who;
     Span span;
-    std::optional<Millis> remaining{};  // at the latest look
+    std::optional<Millis> remaining{};  // how long the lease had left at the latest poll
   };
-  struct Seen {                          // of one key
-    std::optional<Millis> last;          // latest look that the server answered
-    Millis margin{};                     // of that look
-    FencingToken fence{};                // of that look
-    std::map<FencingToken, Hold> holds;  // by own_fence()
-    Millis free_from{};                  // the next holder's span starts no earlier
+  // What the polls of one key have shown so far.
+  struct Seen {
+    std::optional<Millis> last;          // the time of the latest successful poll
+    Millis margin{};                     // by how much the time in `last` may be wrong
+    FencingToken fence{};                // the key's fence at the latest successful poll
+    std::map<FencingToken, Hold> holds;  // the current holders, by the fence of their grant
+    Millis free_from{};                  // the earliest time at which the next holder's span may start
     std::vector<Wait> waits;
-    std::vector<std::pair<std::string, Span>> over;
+    std::vector<std::pair<std::string, Span>> ended_spans;
     std::vector<Millis> unseen;
     std::vector<std::pair<Millis, Millis>> silent;
     bool is_silent{};
   };
   static void end_holds(Seen&, Millis at, Millis margin, const LeaseInfo&);
   static void add_holds(Seen&, Millis at, const LeaseInfo&);
-  static void end_waits(Seen&, Millis at, const LeaseInfo&);
+  static void update_waits(Seen&, Millis at, const LeaseInfo&);
   static KeyTimeline timeline_of(const std::string& key, Seen, Millis length);
 
   std::map<std::string, Seen> keys_;

@@ -20,7 +20,7 @@ constexpr double head = 92, key_height = 30, track_height = 24, bar_height = 16,
 constexpr double fence_letter = 6.4;  // width of a letter in the bars' monospaced font
 constexpr std::size_t name_columns = 40, title_columns = 120;
 
-// Dark enough for white letters, and distinguishable with red-green colour blindness.
+// The colours of the bars. They are dark enough for white text, and distinguishable with red-green colour blindness.
 constexpr std::array<std::string_view, 8> colours{"#0b6e99", "#a84f12", "#4a7429", "#7b3fa0",
                                                   "#a6204f", "#00756a", "#7a6100", "#475a8f"};
 
@@ -103,7 +103,7 @@ class Drawing {
     return names_width + std::clamp(part, 0.0, 1.0) * chart;
   }
 
-  // `what` is escaped.
+  // Appends a text element with the CSS class `kind`. The caller must already have escaped `what` for XML.
   void text(double at_x, double at_y, std::string_view what, std::string_view kind) {
     fmt::format_to(std::back_inserter(body_), "<text x=\"{:.1f}\" y=\"{:.1f}\" class=\"{}\">{}</text>\n", at_x, at_y,
                    kind, what);
@@ -191,12 +191,12 @@ class Drawing {
     if (span.expired) line(x2 - 1.5, y - 3, x2 - 1.5, y + bar_height + 3, "lost");
   }
 
-  // Draws the whole fencing token, its last digits, or nothing, depending on the room.
+  // Labels a bar with its fencing token. A narrow bar gets only the last digits, or no label at all.
   void fence(FencingToken token, double x1, double x2, double y) {
     std::string digits = fmt::format("{}", static_cast<std::uint64_t>(token));
-    const auto room = static_cast<std::size_t>(std::max(0.0, (x2 - x1 - 8) / fence_letter));
-    if (room < digits.size()) {
-      if (room < 7) return;
+    const auto max_digits = static_cast<std::size_t>(std::max(0.0, (x2 - x1 - 8) / fence_letter));
+    if (max_digits < digits.size()) {
+      if (max_digits < 7) return;
       digits = "…" + digits.substr(digits.size() - 6);
     }
     text(x1 + 5, y + 12, digits, "fence");

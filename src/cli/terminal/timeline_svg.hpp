@@ -1,4 +1,5 @@
 #pragma once
+// Draws a Timeline as an SVG image. `trace` calls this on the main thread when it has finished polling.
 #include <string>
 
 #include "cli/terminal/timeline.hpp"
@@ -7,9 +8,9 @@ namespace redlease::cli {
 
 /// The texts around the drawing.
 struct Caption {
-  std::string title;  ///< the followed keys and the server
-  std::string begun;  ///< when
-  Millis interval{};  ///< time between two looks
+  std::string title;  ///< names the traced keys and the server
+  std::string begun;  ///< the time at which the trace began, in UTC
+  Millis interval{};  ///< the time between two polls
 };
 
 /// Draws the timeline as SVG on white: a track for each participant under each key, solid bars for holding and hatched

@@ -49,7 +49,10 @@ class Lines : public View {
   explicit Lines(const Context& context) : context_(context) {}
 
   void changed(const std::string& key, const Change& change) override {
-    if (!context_.json()) return print(fmt::format("{} {}\n", utc_now(), sentence(key, change)));
+    if (!context_.json()) {
+      print(fmt::format("{} {}\n", utc_now(), sentence(key, change)));
+      return;
+    }
     const LeaseInfo::Holder& holder = change.holder;
     Json line{{"at", utc_now()}, {"event", name_of(change.kind)}, {"key", key}};
     line["holder"] = holder.holder;
@@ -62,12 +65,14 @@ class Lines : public View {
   }
 
   void show_error(const std::string& text) override {
-    if (text.empty() == !failing_) return;
-    failing_ = !text.empty();
+    const bool fails_now = !text.empty();
+    if (fails_now == failing_) return;
+    failing_ = fails_now;
     if (context_.json()) {
       Json line{{"at", utc_now()}, {"event", failing_ ? "unavailable" : "back"}};
       if (failing_) line["message"] = text;
-      return Context::print_json(line, Context::one_line);
+      Context::print_json(line, Context::one_line);
+      return;
     }
     print(fmt::format("{} {}\n", utc_now(),
                       failing_ ? printable(text) + "; retrying" : context_.server() + " is reachable again"));
@@ -76,9 +81,11 @@ class Lines : public View {
   void round(const std::map<std::string, LeaseInfo>&) override {}
 
   bool idle() override {
-    // Notices a closed reader even if there is nothing to print.
+    // Check whether the reader has closed stdout, so that `watch` ends even if it has nothing to print. A closed pipe
+    // reports POLLERR, and a closed socket POLLHUP.
     pollfd out{STDOUT_FILENO, 0, 0};
-    return ::poll(&out, 1, 0) <= 0 || (out.revents & (POLLERR | POLLHUP)) == 0;  // of a pipe, of a socket
+    if (::poll(&out, 1, 0) <= 0) return true;
+    return (out.revents & (POLLERR | POLLHUP)) == 0;
   }
 
  private:
@@ -97,13 +104,14 @@ class LiveTable : public View {
   ~LiveTable() override {
     live_.reset();
     std::string text;
-    // The rows that matter are at the top, so neither the table nor the shell's prompt may push them off the screen.
+    // Print the final table on the normal screen. Leave one row for the shell's prompt, so that the most important
+    // rows, at the top, do not scroll away.
     const auto height = static_cast<std::size_t>(std::max(screen_.rows() - 1, 1));
     for (const std::string& line : lines(height)) text += line + "\n";
     try {
       print(text);
     } catch (const Failure&) {
-      // The terminal is gone.
+      // The terminal has been closed, so there is nowhere to report the error.
     }
   }
 
@@ -143,14 +151,14 @@ class LiveTable : public View {
     LiveScreen::draw(lines(static_cast<std::size_t>(rows_)));
   }
 
-  std::vector<std::string> lines(std::size_t room) const {
+  std::vector<std::string> lines(std::size_t height) const {
     const auto width = static_cast<std::size_t>(screen_.columns());
     std::vector<std::string> out{fitted(fmt::format("{}  {}  {}", lease_totals(leases_), utc_now(), title_), width)};
     if (!last_error_.empty()) out.push_back(screen_.tinted(Tint::bad, fitted(last_error_ + "; retrying", width)));
     out.emplace_back();
     auto table = lease_lines(leases_, SortBy::waiters, width, screen_);
     const std::size_t other_lines = out.size() + (scans_ ? 1 : 0);
-    const std::size_t left = room > other_lines ? room - other_lines : 1;
+    const std::size_t left = height > other_lines ? height - other_lines : 1;
     if (table.size() > left) {
       const std::size_t missing = table.size() - left + 1;
       table.resize(left);
@@ -158,13 +166,13 @@ class LiveTable : public View {
     }
     out.insert(out.end(), table.begin(), table.end());
     if (scans_) out.push_back(screen_.tinted(Tint::faint, fitted(unfenced_note, width)));
-    if (out.size() > room) out.resize(room);
+    if (out.size() > height) out.resize(height);
     return out;
   }
 
   const Screen screen_;
   const std::string title_;
-  const bool scans_;  // the pattern has wildcards
+  const bool scans_;  // whether the pattern has wildcards, so that leases are found by scanning the keys
   Millis last_round_{0};
   std::map<std::string, LeaseInfo> leases_;
   std::string last_error_;

@@ -1,4 +1,6 @@
 #pragma once
+// The two forms of output of `watch`: a live table for terminals, and a line per change for pipes and --json. `watch`
+// calls its View on the main thread.
 #include <map>
 #include <memory>
 #include <stop_token>
@@ -9,7 +11,8 @@
 
 namespace redlease::cli {
 
-/// The output of watch. All functions may throw Failure; no_reader means that the reader is gone.
+/// Displays what `watch` finds. Any function may throw Failure if the output cannot be written. The Failure's code is
+/// "no_reader" if the reader has closed the pipe.
 class View {
  public:
   View() = default;
@@ -17,10 +20,11 @@ class View {
   View& operator=(const View&) = delete;
   virtual ~View() = default;
   virtual void changed(const std::string& key, const Change&) = 0;
-  /// Reports a problem with the server. Empty: the server answers.
+  /// Reports why a poll has failed. It is called with an empty text after each successful poll, to clear the error.
   virtual void show_error(const std::string&) = 0;
+  /// Receives all leases that are held or waited for, after each successful poll.
   virtual void round(const std::map<std::string, LeaseInfo>&) = 0;
-  /// Called regularly between rounds. Returns false if the reader is gone.
+  /// Is called regularly between polls. Returns false if nobody reads the output any more, which ends `watch`.
   virtual bool idle() = 0;
 };
 
