@@ -634,11 +634,11 @@ mutant 'the first renewal of a quorum reaches all servers' backend/quorum/quorum
   quorum_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
 mutant 'a server restarted after the last reply of its previous run' backend/quorum/fan_out.ipp '/nodes.on_alive(/d' \
   quorum_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
-mutant 'URLs without a vote are checked again' backend/quorum/fan_out.ipp '/nodes.recheck_twins(now);/d' \
+mutant 'URLs without a vote are checked again' backend/quorum/fan_out.ipp '/nodes.recheck_duplicates(now);/d' \
   quorum_test_real QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
-mutant 'a connection to the former server of a URL has no vote' backend/quorum/quorum_nodes.ipp '/before the votes change/d' \
+mutant 'a connection to the former server of a URL has no vote' backend/quorum/quorum_nodes.ipp '/if (node.run_id != run_id)/d' \
   quorum_test_real QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
-mutant 'an unreachable URL does not keep another from voting' backend/quorum/quorum_nodes.ipp '/leads_to(nodes_\[node\], {});/d' \
+mutant 'an unreachable URL does not keep another from voting' backend/quorum/quorum_nodes.ipp '/set_run_id(nodes_\[node\], {});/d' \
   quorum_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
 mutant 'a quarantined server grants nothing' backend/quorum/quorum_acquire.ipp '/out.refusal = servers_.nodes.quarantined(/d' \
   quorum_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
@@ -698,7 +698,7 @@ mutant 'one host name may stand for all sentinels' route/sentinel/sentinel_query
   's/if (std::ranges::count(sentinels, .* == 0)/if (sentinels.empty())/' simulate sentinel
 script "a quorum's fence does not come from the client's guess of the time" quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
   simulate quorum
-mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/asked_ = outage_ = true/asked_ = true/' simulate single
+mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/outage_ = true;//' simulate single
 mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
   simulate quorum
 mutant 'a reply proves which request it answers' resp/request_id.hpp \
@@ -748,7 +748,7 @@ script "a result does not overwrite another run's record" common/record "s/^if r
   simulate single
 script 'a stale fence writes no value' fenced/set "/return {'stale'/d" \
   simulate single
-mutant 'a wait does not end early' plan/wait_plan.ipp 's/deadline_after(config_.give_up, -room_)/deadline_after(config_.give_up, -5 * room_)/' \
+mutant 'a wait does not end early' plan/wait_plan.ipp 's/deadline_after(config_.give_up, -reply_slack_)/deadline_after(config_.give_up, -5 * reply_slack_)/' \
   simulate single
 mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate single
 mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single

@@ -22,15 +22,15 @@ plan 'the answer to a renewal counts even if the renewal was given up' \
   '/::on_renewed/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
   ReplyToTimedOutRenewalStillCounts
 plan 'the answer to an earlier renewal does not end the wait for the later one' \
-  's/if (number == number_) limit_/limit_/' ReplyToEarlierRenewalLeavesLaterOnePending
+  's/if (number == number_) give_up_at_/give_up_at_/' ReplyToEarlierRenewalLeavesLaterOnePending
 plan 'a failed renewal does not move the deadline' \
-  '/::on_failed/,/^}/s/limit_ = Deadline::max();/limit_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
+  '/::on_failed/,/^}/s/give_up_at_ = Deadline::max();/give_up_at_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
   AFailedRenewalDoesNotMoveTheDeadline
 plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != number_ || //' \
   AFailureOfARenewalThatIsNotInFlightChangesNothing
-plan 'a failed renewal is tried again' 's/renew_at(left < min_retry_backoff.*/renew_at(Deadline::max());/' \
+plan 'a failed renewal is tried again' 's/renew_at(now + std::clamp.*/renew_at(Deadline::max());/' \
   RenewalWithoutReplyIsRetriedAfterOpTimeout
-plan 'a failed renewal is tried again before the deadline' 's/std::clamp(backoff, min_retry_backoff, left)/backoff * 32/' \
+plan 'a failed renewal is tried again before the deadline' 's/std::clamp(backoff, min_retry_backoff, max_backoff)/backoff * 32/' \
   FailedRenewalIsRetriedWithBackoffBeforeDeadline
 plan 'the pauses between failed renewals grow' 's/ \* (1 << failures_)//' \
   FailedRenewalIsRetriedWithBackoffBeforeDeadline
@@ -68,9 +68,9 @@ plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'a renewal is due sooner if margin and stop_before leave little of the ttl' \
-  's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/whole/' TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop
+  's/std::clamp(work_time \* 9 \/ 4, whole \/ 4, whole)/whole/' TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop
 plan 'there is a pause between renewals even if margin and stop_before leave nothing of the ttl' \
-  's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/std::min(room * 9 \/ 4, whole)/' \
+  's/std::clamp(work_time \* 9 \/ 4, whole \/ 4, whole)/std::min(work_time * 9 \/ 4, whole)/' \
   WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced
 plan 'the work is asked to stop before the deadline' 's/if (asked_ || stop_before_ == 0)/if (true)/' \
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
@@ -99,7 +99,7 @@ rounds 'an attempt ends when no majority can grant the lease any more' \
 rounds 'the outcome is unknown if a majority may have granted the lease' 's/if (ballot_.may_be_done()) return.*//' \
   "$decides"
 rounds 'a lease is busy only if a majority names the same holder' \
-  's/largest_share().nodes >= ballot_.majority()/true/' "$decides"
+  's/leading_holder().nodes >= ballot_.majority()/true/' "$decides"
 rounds 'the main holder is the one that the most servers name' 's/if (one.nodes > largest.nodes) largest/largest/' \
   TheMainHolderIsTheOneWithTheMostServers
 rounds 'a contended attempt does not wait for a much slower server' 's/ballot_.count(Vote::no) > 0 ? straggler_deadline_ : //' \
@@ -115,7 +115,7 @@ rounds 'a later answer does not extend a contended attempt' 's/straggler_deadlin
 
 waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*//' \
   WaiterSendsFirstRequestEvenPastDeadline
-waits 'a waiter without time for a second request takes no place in the queue' 's/latest() > config_.start/true/' \
+waits 'a waiter without time for a second request takes no place in the queue' 's/last_request_at() > config_.start/true/' \
   VeryShortWaitSendsOneRequestWithoutQueueing
 waits 'a waiter opens no subscription if the store has no queue' 's/!first || !config_.queue/!first/' \
   WaiterWithoutQueuePollsAndDoesNotSubscribe
@@ -127,7 +127,7 @@ waits 'a waiter that polls pauses for at most 250 ms' \
 waits 'the pauses of a waiter that polls vary by up to 25 %' \
   's/interval_ \* 3 \/ 4 + jitter(interval_ \/ 2)/interval_/' JitterFillsItsRange
 waits 'a waiter opens a subscription once another client holds the lease' \
-  's/if (subscription_ == SubscriptionState::none) subscribe_at_ = now;//' WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue
+  '/::on_busy/,/^}/s/subscribe_at_ = now;//' WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue
 waits 'a waiter with a new subscription asks for a place in the queue at once' '/::on_subscribed(/,/^}/s/ask_at_ = now;//' \
   WaiterEnqueuesImmediatelyAfterSubscribing
 waits 'the first request asks for a place in the queue if a subscription is open already' \
@@ -144,13 +144,13 @@ waits 'a waiter in the queue asks again within a heartbeat' 's/ \* 9 \/ 10 + jit
   QueuedWaiterPollsAfter90To100PercentOfHeartbeat
 waits 'a waiter in the queue does not ask again before 0.9 heartbeats' \
   's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' QueuedWaiterPollsAfter90To100PercentOfHeartbeat
-waits 'a waiter asks again when the ttl of the holder ends' 's/no_later(std::clamp.*//' \
+waits 'a waiter asks again when the ttl of the holder ends' 's/no_later(until_expiry.*//' \
   WaitersStaggerRequestsWhenHolderExpires
-waits 'each waiter asks 5 ms after the one ahead when the ttl of the holder ends' 's/near \* in_turn + //' \
+waits 'each waiter asks 5 ms after the one ahead when the ttl of the holder ends' 's/ahead_in_head \* head_stagger + //' \
   WaitersStaggerRequestsWhenHolderExpires
 waits 'from the eighteenth on, waiters ask 20 ms apart when the ttl of the holder ends' \
-  's/ + (turns - near) \* far_back//' WaitersStaggerRequestsWhenHolderExpires
-waits 'a waiter adds up to 10 ms at random when the ttl of the holder ends' 's/ + turn + jitter(spread)/ + turn/' \
+  's/ + (ahead - ahead_in_head) \* tail_stagger//' WaitersStaggerRequestsWhenHolderExpires
+waits 'a waiter adds up to 10 ms at random when the ttl of the holder ends' 's/ + stagger + jitter(expiry_jitter)/ + stagger/' \
   WaitersStaggerRequestsWhenHolderExpires
 waits 'an extremely long ttl of the holder does not make a waiter ask at once' \
   's/std::clamp(\*position.remaining, Millis{0}, heartbeat_)/std::max(*position.remaining, Millis{0})/' \
@@ -160,18 +160,18 @@ waits 'a waiter asks again at once if the lease is free but too many dead waiter
 waits 'a waiter asks more often if the holder does not use redlease' 's/if (position.foreign).*//' \
   WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'waiters further back ask less often if the holder does not use redlease' \
-  's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersPollForeignHolderFasterAndTheFirstFastest
+  's/(ahead + 1) \* (Millis(20)/(Millis(20)/' WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'a waiter asks again after a failed request' \
   '/::on_failure/,/^}/s/ask_at_ = .*/ask_at_ = Deadline::max();/' \
   BackoffGrowsAfterFailuresUntilServerReplies
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
   BackoffGrowsAfterFailuresUntilServerReplies
-waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= latest()) return.*//' \
+waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= last_request_at()) return.*//' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
 waits 'the last request leaves time for two round trips' 's/delay_allowance + 2 \* std::clamp.*/delay_allowance;/' \
   TheLastRequestLeavesTimeForTwoRoundTrips
 waits 'a waiter stops opening a subscription when its last request is due' \
-  's/std::min(latest(), deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
+  's/std::min(last_request_at(), deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
   WaiterStopsSubscribingWhenLastRequestIsDue
 waits 'the last request leaves the queue' 's/{Step::ask, QueueMode::last, {}}/{Step::ask, how(), {}}/' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
@@ -187,10 +187,10 @@ waits 'a waiter that cannot open a subscription asks at once' 's/if (!polling) a
   WaiterPollsAfterFailedSubscribeAndRetriesLater
 waits 'the pauses between attempts to open a subscription grow' 's/} else if (subscription_ != SubscriptionState::none) {/} else {/' \
   SubscribeBackoffGrowsThoughServerReplies
-waits 'a waiter that gets no subscription for a heartbeat goes on without one' 's/if (for_long) subscription_.*//' \
+waits 'a waiter that gets no subscription for a heartbeat goes on without one' '/if (keeps_failing)/,/}/s/subscription_ = .*//' \
   WaiterContinuesUnsubscribedAfterAHeartbeat
 waits 'a waiter that gets no subscription for a heartbeat tries again after six heartbeats' \
-  's/for_long ? heartbeat_ \* once_more : next_backoff()/next_backoff()/' \
+  '/if (keeps_failing)/,/}/s/heartbeat_ \* resubscribe_heartbeats/next_backoff()/' \
   UnsubscribedWaiterRetriesAfterSixHeartbeats
 waits 'time without a subscription counts only since the waiter last had one' \
   '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' UnsubscribedTimeCountsFromLastSubscription
@@ -198,9 +198,9 @@ waits 'a waiter that goes on without a subscription asks the server to reserve i
   's/if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;//' WaiterDeniedSubscriptionRequestsReservation
 waits 'a subscription that the server cannot reach is replaced' 's/subscription_ == SubscriptionState::up \&\& !position.subscribed/false/' \
   UnreachableSubscriptionIsReplacedOnlyOnce
-waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/++no_subscriber_count_ < 2/true/' \
+waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/no_subscriber_count_ < 2/true/' \
   UnreachableSubscriptionIsReplacedOnlyOnce
-waits 'a subscription is replaced again if the server could reach it meanwhile' '/^  no_subscriber_count_ = 0;$/d' \
+waits 'a subscription is replaced again if the server could reach it meanwhile' '/::on_queued/,/^}/s/no_subscriber_count_ = 0;//' \
   SubscriptionIsReplacedAgainIfReachableInBetween
 waits 'the loss of a subscription does not matter to a waiter that goes on without one' \
   's/polling = subscription_ == SubscriptionState::refused;/polling = (subscription_ = SubscriptionState::none, false);/' \
@@ -209,9 +209,9 @@ waits 'the first waiter in the queue polls if it has no subscription' \
   's/subscription_ == SubscriptionState::refused || //' \
   UnsubscribedFirstWaiterPollsWithBackoff
 waits 'a waiter polls if the server cannot publish' 's/ || position.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
-waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
+waits 'a waiter far back polls less often' 's/ahead \* poll_per_position/Millis(0)/' \
   WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
-waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
+waits 'a waiter subscribes again after an outage' 's/outage_ = true;//' WaiterSubscribesAtTheFirstReplyAfterAnOutage
 waits 'a waiter that gets a hint asks at once' '/::on_hint/,/^}/s/ask_at_ = at;//' HintTriggersImmediateRequest
 waits 'a grant counts from the earliest time at which the server can have made it' \
   's/const Deadline from = .*/const Deadline from = now;/' GrantCountsFromEarliestPossibleTime
@@ -224,14 +224,14 @@ waits 'a grant message of an earlier turn is not believed' 's/ || server_time < 
 waits 'a grant message is not believed if the clock of the server was set forward' \
   's/if (deadline_after(reference_->sent, nanos(since \/.*//' GrantMessageIsDistrustedAfterServerClockJumpsForward
 waits 'a grant message that comes late is not believed' \
-  's/if (deadline_after(deadline_after(reference_->sent, nanos(since)), room_) < now).*//' \
+  's/if (deadline_after(deadline_after(reference_->sent, nanos(since)), reply_slack_) < now).*//' \
   LateGrantMessageIsDistrusted
 waits 'a grant message is not believed if less than two thirds of the ttl are left' \
   's/if (deadline_after(from, whole - .*//' GrantMessageIsDistrustedBelowTwoThirdsOfTtl
 waits 'a grant message is not believed after a failed request' '/::on_failure/,/^}/s/reference_.reset();//' \
   GrantMessageIsDistrustedAfterFailedRequest
 waits 'a grant message is not believed if the server could not reach the subscription' \
-  '/::on_queued/,/^}/s/reference_.reset();//' GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
+  '/::on_subscriber_missing/,/^}/s/reference_.reset();//' GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the subscription was lost' '/::on_unsubscribed/,/^}/s/reference_.reset();//' \
   GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the server refused a subscription' \

@@ -94,7 +94,7 @@ class QuorumUrlVotes : public ::testing::Test {
 TEST_F(QuorumUrlVotes, DuplicateServerRegainsNoVoteDuringRecheck) {
   for (const std::size_t url : {0U, 1U}) connect(url, "a");
   ASSERT_FALSE(votes(0) || votes(1));
-  nodes.recheck_twins(now);
+  nodes.recheck_duplicates(now);
   connect(0, "a");
   EXPECT_FALSE(votes(0) || votes(1));
 }

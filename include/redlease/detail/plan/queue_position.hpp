@@ -1,4 +1,7 @@
 #pragma once
+// The values that a WaitPlan and a Backend exchange about the queue of a lease. The plan chooses a QueueMode for each
+// acquire request, and the backend reports a QueuePosition if it has put the waiter into the queue. Both are plain
+// data, which any thread may use.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -7,23 +10,23 @@
 
 namespace redlease::inline v0::detail {
 
-/// How a waiter asks for a lease.
+// What an acquire request does if the lease is busy.
 enum class QueueMode : std::uint8_t {
-  once,     ///< takes no position in the queue if another holds the lease
-  queue,    ///< takes or keeps a position in the queue, and is woken through its subscription
-  reserve,  ///< takes or keeps a position without a subscription: its turn is reserved until it asks again
-  last,     ///< leaves the queue if another holds the lease
+  once,     // The waiter does not join the queue.
+  queue,    // The waiter joins the queue or stays in it, and will be woken through its subscription.
+  reserve,  // The waiter queues without a subscription. In its turn, the lease is reserved until it polls.
+  last,     // The waiter leaves the queue, because this is its last request.
 };
 
-/// A waiter's position in the queue of a lease, as its backend reported it.
+// A waiter's position in the queue of a lease, as its backend reported it.
 struct QueuePosition {
-  std::optional<Millis> remaining{};  ///< of the holder's ttl; none: the key never expires
-  std::size_t ahead{};                ///< how many waiters come first
-  bool foreign{false};                ///< the holder does not use this library, so nobody will wake us
-  bool subscribed{true};              ///< this waiter's channel has a subscriber
-  Deadline sent{};                    ///< read before the request left
-  std::int64_t server_time{};         ///< of the reply, in microseconds
-  bool must_poll{false};              ///< the backend reserves this waiter's turn, but cannot announce it
+  std::optional<Millis> remaining{};  // what is left of the holder's ttl, or empty if the key never expires
+  std::size_t ahead{};                // how many waiters are ahead of this one
+  bool foreign{false};                // The holder does not use redlease, so its release will wake nobody.
+  bool subscribed{true};              // The server sees a subscriber on this waiter's channel.
+  Deadline sent{};                    // the client's time just before the request was sent
+  std::int64_t server_time{};         // the server's time in the reply, in microseconds
+  bool must_poll{false};              // The server cannot publish, so the waiter must poll to learn of its turn.
 };
 
 }  // namespace redlease::inline v0::detail

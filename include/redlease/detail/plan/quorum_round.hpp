@@ -1,4 +1,9 @@
 #pragma once
+// The voting rules of a quorum. Ballot counts the servers' replies to any request, and AcquireRound decides whether an
+// acquire has succeeded and with which fence. The quorum backend creates them for each request, and uses them under its
+// loop's lock. They do no I/O and read no clock, so tests can try every order of replies.
+//
+// A "node" is one server of the quorum, identified by its index.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -9,29 +14,31 @@
 
 namespace redlease::inline v0::detail {
 
-/// The largest quorum.
+// The largest number of servers that a quorum can have.
 inline constexpr std::size_t max_nodes = 15;
 
 constexpr std::size_t majority_of(std::size_t nodes) noexcept { return nodes / 2 + 1; }
 
-/// The fence that stands for this time, in microseconds since the epoch. See src/lua/lib/meta.lua.
+// Converts a time, in microseconds since the epoch, to the fence that a server would derive from it. This must match
+// the computation in src/lua/lib/meta.lua.
 constexpr std::uint64_t fence_of_time(std::int64_t micros) noexcept {
   const auto time = static_cast<std::uint64_t>(micros);
   return (time / 1'000'000 << 20) + time % 1'000'000;
 }
 
-/// Until when to wait for the other servers, if a majority has answered by `now`.
+// Returns when to stop waiting for the slowest servers (the stragglers), for a request that was sent at `begun` and
+// that a majority has answered by `now`.
 Deadline straggler_deadline(Deadline begun, Deadline now) noexcept;
 
-/// Counts the replies of a quorum's servers to one request. No I/O, no clock.
+// Counts the replies of a quorum's servers to one request. Each server has one vote.
 class Ballot {
  public:
   enum class Vote : std::uint8_t {
-    open,         ///< no reply yet
-    yes,          ///< the server did it
-    no,           ///< the server refused, since another holds the lease or nobody does
-    unavailable,  ///< nothing was executed
-    unknown,      ///< it may have been executed, and no reply will come
+    open,         // The server has not replied yet.
+    yes,          // The server did what it was asked to do.
+    no,           // The server refused, for example because another client holds the lease there.
+    unavailable,  // The request failed without taking effect.
+    unknown,      // The request failed, but the server may have executed it.
   };
 
   explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) {}
@@ -42,13 +49,13 @@ class Ballot {
   std::size_t majority() const noexcept { return majority_of(nodes_); }
   std::size_t count(Vote) const noexcept;
 
-  /// A majority said yes.
+  // Whether a majority of the servers has voted yes.
   bool has_majority() const noexcept { return count(Vote::yes) >= majority(); }
-  /// So many said no that the others are no majority.
+  // Whether so many servers have voted no that the rest cannot form a majority.
   bool refused() const noexcept { return count(Vote::no) > nodes_ - majority(); }
-  /// No open reply can change whether it has a majority.
+  // Whether has_majority() is final, whatever the outstanding replies will say.
   bool decided() const noexcept { return has_majority() || count(Vote::yes) + count(Vote::open) < majority(); }
-  /// A majority may have done it, answered or not.
+  // Whether a majority may have executed the request, counting the servers whose reply is outstanding or lost.
   bool may_be_done() const noexcept {
     return count(Vote::yes) + count(Vote::open) + count(Vote::unknown) >= majority();
   }
@@ -58,53 +65,63 @@ class Ballot {
   std::array<Vote, max_nodes> votes_{};
 };
 
-/// Decides about one attempt to acquire a lease at the servers of a quorum. No I/O, no clock.
-///
-/// Each server grants the lease with a fence of its own choice. The lease is acquired once a majority that granted it
-/// also stores one fence: then any later majority has a server that grants a higher one. The servers mostly choose the
-/// same fence, and one round is enough. If they do not, those with lower ones are raised to the highest.
-///
-/// Servers may forget their fences, so the fence must also keep up with their clocks. Each grant names a time, and the
-/// fence is raised to the earliest of them. A minority of fast clocks therefore cannot push it ahead.
+// Decides the outcome of one attempt to acquire a lease at the servers of a quorum.
+//
+// Each server grants the lease with a fence of its own choice, above the last one that it stored. A majority of grants
+// is not enough: that majority must also store the fence that the holder will use. Any later majority shares a server
+// with this one, and that server then forces a higher fence. If only one server knew our fence, the next holder could
+// get a lower one from the others.
+//
+// Usually the servers choose the same fence, and one round trip is enough. Otherwise the client sends a second request,
+// called a raise, which makes the servers with lower fences store the highest one.
+//
+// A server that has forgotten its last fence derives the next one from its clock, so fences must also keep up with the
+// clocks. Each grant therefore reports a time, and the fence is raised to the earliest of these times. Taking the
+// earliest keeps a minority of fast clocks from pushing the fence into the future.
 class AcquireRound {
  public:
   enum class Outcome : std::uint8_t {
     acquired,
-    busy,         ///< another holds it, at a majority
-    contested,    ///< others have grants too, and nobody a majority: withdraw, and try again after a random backoff
-    unknown,      ///< a majority may have granted it
-    unavailable,  ///< so few servers can be reached that there is no majority
+    busy,         // One other client holds the lease at a majority.
+    contested,    // The grants are split among clients, and none is known to have a majority.
+    unknown,      // Replies are missing, and a majority may have granted the lease.
+    unavailable,  // Too few servers are available to form a majority.
   };
 
-  /// `begun`: the time before the first request left.
+  // `begun` is the time just before the first request is sent.
   AcquireRound(std::size_t nodes, Deadline begun) noexcept : ballot_(nodes), begun_(begun) {}
 
-  /// What a server answered. `holder` identifies the one who holds the lease there. `fence_time`: in server
-  /// microseconds; 0: none.
+  // Records a server's grant. `fence_time` is the time that the fence must keep up with, in microseconds since the
+  // epoch, or 0 if the reply has no such time.
   void on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
+  // Records that the lease is busy at a server. `holder` is any number that identifies the holder, such as a hash of
+  // its owner token.
   void on_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept;
-  /// It will not answer. `executed`: the request may have been executed.
+  // Records that the request to a server has failed. `executed` is true if the server may have executed it anyway.
   void on_failure(std::size_t node, bool executed, Deadline now) noexcept;
-  /// The server still holds the lease for us, and now stores this fence, as raise() asked.
+  // Records a server's reply to a raise: the server still has our lease, and now stores the fence `stored`.
   void on_raised(std::size_t node, FencingToken stored) noexcept;
 
-  /// The fence that this server is to be raised to, if one is to be sent to it now. Each is returned once.
+  // Returns the fence that this server must now be asked to store, or nothing if no request is needed. The caller must
+  // send that request, because the same fence is not returned twice for a server.
   std::optional<FencingToken> raise(std::size_t node) noexcept;
 
-  /// Nothing more is to be waited for.
+  // Whether the caller can stop waiting for replies and read outcome().
   bool decided(Deadline now) const noexcept;
-  /// When it will be decided without another answer. If another client has grants too, this one does not keep its own
-  /// for long to wait for a server that is much slower than the others.
+  // Returns when to stop waiting for further replies. There is such a limit only once a server has reported another
+  // holder. Two clients that each have some of the grants would otherwise block each other for as long as the remaining
+  // server is silent.
   Deadline until() const noexcept;
 
-  /// The outcome now. Servers that have not answered may still grant the lease.
+  // Returns the outcome according to the replies so far. Servers that have not replied may still grant the lease.
   Outcome outcome() const noexcept;
-  /// Of `busy` and `contested`: the one who holds the lease at most servers.
-  std::uint64_t main_holder() const noexcept { return largest_share().holder; }
-  /// Of `acquired`.
+  // Returns the holder that the largest number of servers has reported to on_busy(), or 0 if none has reported one.
+  std::uint64_t main_holder() const noexcept { return leading_holder().holder; }
+  // Returns the fence of the lease. Call it only if the outcome is `acquired`.
   FencingToken fence() const noexcept { return *fence_; }
   const Ballot& ballot() const noexcept { return ballot_; }
-  /// Whether the server may hold the lease for us. If the lease is not acquired, that is to be withdrawn.
+  // Whether this server has granted us the lease or may still do so. If the attempt fails, the token must be withdrawn
+  // there.
   bool may_have_granted(std::size_t node) const noexcept {
     const Vote vote = ballot_.vote(node);
     return vote == Vote::yes || vote == Vote::unknown || vote == Vote::open;
@@ -112,20 +129,25 @@ class AcquireRound {
 
  private:
   using Vote = Ballot::Vote;
-  // The fence that a server granted, what it stores now, and what it is to store.
+  // What this attempt knows about one server.
   struct Node {
-    std::uint64_t granted{0}, stored{0}, wanted{0}, holder{0};
-    std::uint64_t clock{0};  // its fence_time as a fence
+    std::uint64_t granted{0};  // the fence that the server chose for its grant
+    std::uint64_t stored{0};   // the fence that the server is known to store now
+    std::uint64_t wanted{0};   // the highest fence that the server has been asked to store
+    std::uint64_t holder{0};   // who holds the lease at the server, if it voted no
+    std::uint64_t clock{0};    // the time that the server's grant reported, converted to a fence
   };
-
-  std::uint64_t min_fence() const noexcept;
-  void record(std::size_t node, Vote, Deadline now) noexcept;
-  void settle() noexcept;
-  struct Share {
+  // Another client, and the number of servers at which it holds the lease.
+  struct HolderVotes {
     std::uint64_t holder{0};
     std::size_t nodes{0};
   };
-  Share largest_share() const noexcept;
+
+  std::uint64_t min_fence() const noexcept;
+  std::uint64_t target_fence() const noexcept;
+  void record(std::size_t node, Vote, Deadline now) noexcept;
+  void choose_fence() noexcept;
+  HolderVotes leading_holder() const noexcept;
 
   Ballot ballot_;
   const Deadline begun_;

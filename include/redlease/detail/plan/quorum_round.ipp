@@ -6,7 +6,8 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// How much longer than the majority a server may take while others contend for the lease.
+// Once a majority has replied, the other servers get this multiple of the time that the majority took. The minimum
+// allows for scheduling delays on a fast network.
 constexpr int times_slower = 4;
 constexpr Millis min_straggler_timeout{10};
 
@@ -22,15 +23,16 @@ std::size_t Ballot::count(Vote vote) const noexcept {
 
 void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
   ballot_.record(node, vote);
-  if (straggler_deadline_ == Deadline::max() && ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority()) {
+  const bool majority_has_voted = ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority();
+  if (straggler_deadline_ == Deadline::max() && majority_has_voted) {
     straggler_deadline_ = straggler_deadline(begun_, now);
   }
-  settle();
+  choose_fence();
 }
 
 void AcquireRound::on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
   const auto number = static_cast<std::uint64_t>(fence);
-  // A repeated request names no time.
+  // A server that had already granted the lease to this token reports no time, so any earlier time is kept.
   nodes_[node] = {
       .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
   record(node, Vote::yes, now);
@@ -47,13 +49,15 @@ void AcquireRound::on_failure(std::size_t node, bool executed, Deadline now) noe
 
 void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   nodes_[node].stored = static_cast<std::uint64_t>(stored);
-  settle();
+  choose_fence();
 }
 
-// The fence is no lower than any raise that was sent, since a raise cannot be taken back. Otherwise a majority could
-// store a higher fence than the holder has, and `inspect` would show that one.
+// Returns the lowest fence that the lease may get. The fence must keep up with the slowest clock among the granting
+// servers. It must also be no lower than any fence that a server has been asked to store, since that request cannot be
+// undone. Otherwise a majority could store a higher fence than the holder has, and `inspect` would show the wrong one.
 std::uint64_t AcquireRound::min_fence() const noexcept {
-  std::uint64_t slowest_clock = ~std::uint64_t{0}, highest_raise = 0;
+  std::uint64_t slowest_clock = ~std::uint64_t{0};
+  std::uint64_t highest_raise = 0;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) == Vote::yes) slowest_clock = std::min(slowest_clock, nodes_[i].clock);
     highest_raise = std::max(highest_raise, nodes_[i].wanted);
@@ -61,9 +65,11 @@ std::uint64_t AcquireRound::min_fence() const noexcept {
   return std::max(slowest_clock, highest_raise);
 }
 
-// Looks for a fence that a majority stores and that none of them had to exceed when it granted the lease. So it is
-// higher than all fences that this majority had stored before.
-void AcquireRound::settle() noexcept {
+// Sets fence_ as soon as a majority of the servers agrees on a fence. A server agrees on two conditions:
+//
+// - Its own grant was no higher than the fence. So the fence exceeds those of all earlier holders at that server.
+// - It now stores at least that fence. So it will give every later holder a higher one.
+void AcquireRound::choose_fence() noexcept {
   if (fence_) return;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) != Vote::yes || nodes_[i].stored < min_fence()) continue;
@@ -77,12 +83,20 @@ void AcquireRound::settle() noexcept {
   }
 }
 
-std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
-  if (ballot_.vote(node) != Vote::yes || !ballot_.has_majority()) return std::nullopt;
-  std::uint64_t target = fence_ ? static_cast<std::uint64_t>(*fence_) : min_fence();
-  for (std::size_t i = 0; !fence_ && i < ballot_.nodes(); ++i) {
+// Returns the fence that all granting servers should store. Until the lease's fence is chosen, that is the highest one
+// so far, because a server's fence can only be raised.
+std::uint64_t AcquireRound::target_fence() const noexcept {
+  if (fence_) return static_cast<std::uint64_t>(*fence_);
+  std::uint64_t target = min_fence();
+  for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) == Vote::yes) target = std::max(target, nodes_[i].stored);
   }
+  return target;
+}
+
+std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
+  if (ballot_.vote(node) != Vote::yes || !ballot_.has_majority()) return std::nullopt;
+  const std::uint64_t target = target_fence();
   Node& own = nodes_[node];
   if (own.stored >= target || own.wanted >= target) return std::nullopt;
   own.wanted = target;
@@ -99,11 +113,11 @@ Deadline AcquireRound::until() const noexcept {
   return ballot_.count(Vote::no) > 0 ? straggler_deadline_ : Deadline::max();
 }
 
-AcquireRound::Share AcquireRound::largest_share() const noexcept {
-  Share largest;
+AcquireRound::HolderVotes AcquireRound::leading_holder() const noexcept {
+  HolderVotes largest;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) != Vote::no) continue;
-    Share one{nodes_[i].holder, 0};
+    HolderVotes one{nodes_[i].holder, 0};
     for (std::size_t j = 0; j < ballot_.nodes(); ++j) {
       if (ballot_.vote(j) == Vote::no && nodes_[j].holder == one.holder) ++one.nodes;
     }
@@ -117,7 +131,7 @@ AcquireRound::Outcome AcquireRound::outcome() const noexcept {
   if (ballot_.may_be_done()) return Outcome::unknown;
   const std::size_t unavailable = ballot_.count(Vote::unavailable);
   if (ballot_.nodes() - unavailable < ballot_.majority()) return Outcome::unavailable;
-  return largest_share().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
+  return leading_holder().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
 }
 
 }  // namespace redlease::inline v0::detail

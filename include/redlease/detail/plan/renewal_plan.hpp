@@ -1,4 +1,7 @@
 #pragma once
+// The timing rules for keeping one lease. Each guarded lease has a RenewalPlan, whose steps the Renewer carries out on
+// the thread redlease-renew. The plan is not thread-safe. It does no I/O, reads no clock and takes its randomness from
+// a seed, so its rules can be tested without a server and without waiting.
 #include <cstdint>
 #include <optional>
 
@@ -7,97 +10,111 @@
 
 namespace redlease::inline v0::detail {
 
-/// How to keep one lease.
+// The options of a lease that affect its renewals.
 struct RenewalConfig {
-  Millis ttl{};                   ///< requested with every renewal
-  LeaseClock::duration margin{};  ///< how much earlier than the ttl the holder's deadline is
-  Millis op_timeout{};            ///< how long to wait for the reply to one renewal
-  Millis stop_before{0};          ///< how long before the deadline to ask the work to stop
-  Deadline cap{Deadline::max()};  ///< the latest possible deadline, from max_hold
-  bool renew{true};               ///< false: only watch the deadline
+  Millis ttl{};                   // the ttl that each renewal requests
+  LeaseClock::duration margin{};  // the allowance for clock drift: the deadline is this long before the ttl ends
+  Millis op_timeout{};            // how long to wait for the reply to one renewal
+  Millis stop_before{0};          // how long before the deadline to ask the work to stop
+  Deadline cap{Deadline::max()};  // the latest possible deadline, from max_hold
+  bool renew{true};               // If false, the lease is never renewed, and is lost at its first deadline.
 };
 
-/// Decides when to renew one lease, when to ask its work to stop, and when it is lost. No I/O, no threads, no clock;
-/// the randomness comes from the seed.
-///
-/// Usage: next() returns the next step and its time. Do it, then call the function of the same name. Report each reply
-/// with an on_ function. The rules:
-///
-/// - The next renewal is due a third of the ttl after the time from which the last one counted, give or take 10 %, so
-///   that many clients do not renew at the same time. It is due sooner if margin and stop_before leave the work less
-///   than 4/9 of the ttl.
-/// - A renewal that failed or got no reply within op_timeout is retried with growing pauses, always before the
-///   deadline. A failure never moves the deadline.
-/// - A reply counts from a time before its request was sent. It counts only if it arrives before the deadline and
-///   before any reply to a later request. It counts even if the renewal was given up.
-/// - The lease is lost as soon as the server says that it is not ours, or when the deadline passes. A lost or ended
-///   lease stays so.
-/// - The deadline never moves past the cap. Once it has reached the cap, no renewal is sent.
+// Decides when to renew one lease, when to ask the holder's work to stop, and when the lease is lost.
+//
+// next() returns the next step and its time. The caller carries out the step, reports that as described at Step, and
+// passes each reply to one of the on_ functions. The rules are:
+//
+// - A renewal is due a third of the ttl after the last successful one was sent, which leaves time for retries. The
+//   interval varies by 10 % either way, so that many clients do not renew at the same time. It is shorter if margin and
+//   stop_before leave the work less than 4/9 of the ttl.
+// - A renewal that fails, or gets no reply within op_timeout, is retried with a backoff before the deadline. A failure
+//   never moves the deadline, since the server may not have extended the key.
+// - The new deadline counts from a time before the request was sent. If it counted from the reply, the holder would
+//   believe in more time than the key has.
+// - A reply is ignored if it arrives after the deadline, because the holder may already have seen the lease as lost. It
+//   is also ignored after a reply to a later request, which is newer information. Otherwise it counts, even if its
+//   request has timed out.
+// - The lease is lost as soon as the server says that it is not ours, or when the deadline passes. Nothing revives a
+//   lease that was lost or released.
+// - The deadline never moves past the cap that max_hold sets. Once it has reached the cap, no renewal is sent.
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
-    renew,        ///< send a renewal, then sent()
-    give_up,      ///< the renewal in flight got no reply in time: gave_up()
-    ask_to_stop,  ///< ask the work to stop, then asked(); the lease is still held and renewed
-    lose,         ///< the deadline has passed: lost()
-    nothing,      ///< the lease is lost or ended
+    renew,        // Send a renewal, and call sent().
+    give_up,      // The renewal in flight has timed out. Call gave_up().
+    ask_to_stop,  // Ask the holder's work to stop, and call asked(). The lease is still held and renewed.
+    lose,         // The lease's deadline has passed. Call lost().
+    nothing,      // The lease was lost or released, so no step is left.
   };
   struct Next {
     Step step{};
-    Deadline at{};  ///< a time in the past means now
+    Deadline at{};  // when the step is due, which may be in the past
   };
 
-  /// Plans for a lease that is held until `deadline`.
+  // Plans for a lease that is held until `deadline`.
   RenewalPlan(const RenewalConfig&, Deadline deadline, std::uint64_t seed) noexcept;
 
   Next next() const noexcept;
-  /// The next step if no renewal succeeds: ask_to_stop, lose or nothing.
+  // Returns what the holder must be told next if no renewal succeeds. The step is ask_to_stop, lose or nothing.
   Next signal() const noexcept;
   Deadline deadline() const noexcept { return deadline_; }
   Deadline cap() const noexcept { return cap_; }
   Millis ttl() const noexcept { return Millis(ttl_); }
   Millis op_timeout() const noexcept { return Millis(op_timeout_); }
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }
-  /// Set once the lease is lost.
+  // Returns why the lease was lost, or nothing if it was not.
   std::optional<LossCause> loss() const noexcept { return loss_; }
-  /// How much earlier than due a renewal may be sent, to share a batch with others. A repair keeps its backoff.
+  // Returns how long before it is due a renewal may be sent, so that it can share a pipeline with others. A renewal
+  // that repair() has scheduled is never sent early, because that would skip its short backoff.
   LeaseClock::duration early() const noexcept { return repairing_ ? Millis(0) : Millis(ttl_) / 60; }
 
-  /// A renewal is sent now. Returns its number, which the on_ functions take.
+  // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
   std::uint32_t sent(Deadline now) noexcept;
   void gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
   void asked() noexcept { asked_ = true; }
   void lost() noexcept;
-  /// The lease was released, or need not be kept any more.
+  // Ends the plan without a loss, because the lease was released or need not be kept any more.
   void end() noexcept { ended_ = true; }
 
-  /// Returns true if the deadline was moved.
+  // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts and has
+  // set a new deadline.
   bool on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept;
-  /// The outcome is unknown, or the server was unavailable: try again. Returns false if this renewal was no longer in
-  /// flight.
+  // Records that a renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and changes
+  // nothing, if that renewal was no longer in flight.
   bool on_failed(std::uint32_t number, Deadline now) noexcept;
-  /// The server no longer has the lease, or another holder has it. Returns false if the reply came too late to count.
+  // Records that the key is gone or belongs to another holder, so that the lease is lost. Returns false if the reply
+  // came too late to count.
   bool on_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
-  /// Some servers of a quorum may lack the lease, so one failure could end it. Brings the next renewal forward to 10 ms
-  /// after `from`. That backoff doubles with each renewal sent, until the usual time comes first.
+  // Schedules an early renewal because some servers of a quorum may lack the lease. A renewal restores it there; until
+  // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
+  // each renewal sent, and has no effect once the regular renewal comes first.
   void repair(Deadline from) noexcept;
 
  private:
-  bool in_flight() const noexcept { return limit_ != Deadline::max(); }
+  bool in_flight() const noexcept { return give_up_at_ != Deadline::max(); }
   void schedule(Deadline counted_from) noexcept;
   void renew_at(Deadline) noexcept;
   LeaseClock::duration jittered(LeaseClock::duration) noexcept;
 
-  Deadline deadline_, cap_;
-  Deadline due_{Deadline::max()};    // the next renewal; max: none
-  Deadline limit_{Deadline::max()};  // when to give up the renewal in flight; max: none
-  LeaseClock::duration term_;        // ttl minus margin
-  std::int32_t ttl_, op_timeout_, stop_before_;
-  std::uint32_t number_{0}, answered_{0};  // numbers of the latest renewal sent and the latest answered
+  Deadline deadline_;
+  Deadline cap_;
+  Deadline due_{Deadline::max()};         // when to send the next renewal, or max() if none is planned
+  Deadline give_up_at_{Deadline::max()};  // when the renewal in flight times out, or max() if none is in flight
+  LeaseClock::duration term_;             // how long the holder can rely on a renewal: the ttl less the drift margin
+  // These three durations are in milliseconds. The types are small because a Client may hold very many leases.
+  std::int32_t ttl_;
+  std::int32_t op_timeout_;
+  std::int32_t stop_before_;
+  std::uint32_t number_{0};    // the sequence number of the latest renewal that was sent
+  std::uint32_t answered_{0};  // the sequence number of the latest renewal that succeeded
   std::uint32_t random_;
   std::optional<LossCause> loss_{};
-  std::uint8_t failures_{0};
-  bool renew_ : 1, asked_ : 1 {false}, ended_ : 1 {false}, repairing_ : 1 {false};
+  std::uint8_t failures_{0};  // how many renewals in a row have failed, counted until the backoff stops growing
+  bool renew_ : 1;
+  bool asked_ : 1 {false};      // The holder's work has been asked to stop.
+  bool ended_ : 1 {false};      // The lease was lost, or end() was called.
+  bool repairing_ : 1 {false};  // repair() has brought the next renewal forward.
 };
 
 }  // namespace redlease::inline v0::detail

@@ -6,11 +6,14 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// After a shorter backoff than this, a retry could not be answered before the deadline.
+// The shortest pause before a failed renewal is retried. If the deadline is too near even for this pause, there is no
+// retry, since its reply would come too late.
 constexpr LeaseClock::duration min_retry_backoff = std::chrono::microseconds(300);
 
-// Time for rivals to withdraw their grants. A lease that is released sooner costs no renewal.
+// The delay before the first early renewal at a quorum. It gives the clients that lost the vote time to release the
+// servers that they got. It also saves the renewal altogether if the lease is held only briefly.
 constexpr Millis first_repair_backoff{10};
+// Only this many of a lease's first renewals can be brought forward. The bound keeps the doubling from overflowing.
 constexpr std::uint32_t max_repairs = 12;
 
 }  // namespace
@@ -35,13 +38,13 @@ RenewalPlan::Next RenewalPlan::signal() const noexcept {
 
 RenewalPlan::Next RenewalPlan::next() const noexcept {
   const Next signal = this->signal();
-  const Deadline renewal = in_flight() ? limit_ : due_;
+  const Deadline renewal = in_flight() ? give_up_at_ : due_;
   if (ended_ || renewal >= signal.at) return signal;
   return {in_flight() ? Step::give_up : Step::renew, renewal};
 }
 
 std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
-  limit_ = std::min(deadline_after(now, op_timeout()), deadline_);
+  give_up_at_ = std::min(deadline_after(now, op_timeout()), deadline_);
   return ++number_;
 }
 
@@ -56,18 +59,23 @@ bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadli
   answered_ = number;
   deadline_ = std::min(deadline_after(counted_from, term_), cap_);
   failures_ = 0;
-  if (number == number_) limit_ = Deadline::max();
+  if (number == number_) give_up_at_ = Deadline::max();
   schedule(counted_from);
   return true;
 }
 
 bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   if (ended_ || number != number_ || !in_flight()) return false;
-  limit_ = Deadline::max();
-  const LeaseClock::duration left = (deadline_ - now) / 2;
+  give_up_at_ = Deadline::max();
+  // The backoff takes at most half of the time until the deadline. The other half is left for the retry's reply.
+  const LeaseClock::duration max_backoff = (deadline_ - now) / 2;
   const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
   failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
-  renew_at(left < min_retry_backoff ? Deadline::max() : now + std::clamp(backoff, min_retry_backoff, left));
+  if (max_backoff < min_retry_backoff) {
+    renew_at(Deadline::max());
+  } else {
+    renew_at(now + std::clamp(backoff, min_retry_backoff, max_backoff));
+  }
   return true;
 }
 
@@ -89,17 +97,20 @@ void RenewalPlan::repair(Deadline from) noexcept {
 void RenewalPlan::schedule(Deadline counted_from) noexcept {
   repairing_ = false;
   const LeaseClock::duration whole = ttl();
-  // If margin and stop_before leave little of the ttl, a third of it would be too late.
-  const LeaseClock::duration room = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
-  renew_at(deadline_after(counted_from, jittered(std::clamp(room * 9 / 4, whole / 4, whole)) / 3));
+  // The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
+  // asked to stop by then, so the renewal comes after 3/4 of the work's time at the latest. But it waits for at least a
+  // twelfth of the ttl, so that renewals never follow each other without a pause.
+  const LeaseClock::duration work_time = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
+  const LeaseClock::duration interval = jittered(std::clamp(work_time * 9 / 4, whole / 4, whole)) / 3;
+  renew_at(deadline_after(counted_from, interval));
 }
 
-// Schedules no renewal once the deadline has reached the cap.
+// Sets the time of the next renewal, unless renewing is switched off or max_hold allows no later deadline.
 void RenewalPlan::renew_at(Deadline at) noexcept { due_ = renew_ && deadline_ < cap_ ? at : Deadline::max(); }
 
-// Up to 10 % shorter or longer.
+// Returns `d`, made up to 10 % shorter or longer at random. The random generator is xorshift32.
 LeaseClock::duration RenewalPlan::jittered(LeaseClock::duration d) noexcept {
-  random_ ^= random_ << 13;  // xorshift
+  random_ ^= random_ << 13;
   random_ ^= random_ >> 17;
   random_ ^= random_ << 5;
   return d - d / 10 + d / 5 * static_cast<int>(random_ % 1'024) / 1'024;

@@ -1,4 +1,7 @@
 #pragma once
+// The timing rules of waiting for a lease. Each acquire has a WaitPlan, whose steps Wait::run (lease/wait.ipp) carries
+// out under the lock of its event loop. The plan does no I/O, reads no clock and takes its randomness from a seed, so
+// its rules can be tested without a server and without waiting. "Waiting" in docs/design.md gives an overview.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,111 +11,136 @@
 
 namespace redlease::inline v0::detail {
 
-/// Decides what one waiter does and when. No I/O, no threads, no clock; the randomness comes from the seed.
-/// docs/design.md explains the rules.
-///
-/// Usage: next(now) returns the next step. Report its result with an on_ function. The waiter first asks once, in case
-/// the lease is free. If another holder has it, the waiter opens a subscription and asks for a place in the queue. Then
-/// it listens. It still asks now and then, as a sign of life and in case a wake-up was lost. If the backend has no
-/// queue, the waiter polls.
-///
-/// The last request is sent 20 ms and two round trips before the end, so that its reply arrives in time and its outcome
-/// is known. One round trip is for the request, one for delays such as a busy connection.
+// Decides what one waiter does and when. The caller carries out the step that next() returns, and reports the result to
+// one of the on_ functions.
+//
+// The waiter first sends one acquire request, in case the lease is free. If the lease is busy, the waiter opens a
+// subscription, joins the queue and listens for the hand-over. It still repeats its request every 1 to 5 s. This
+// heartbeat tells the server that the waiter is alive, and finds a hand-over whose message was lost. If the backend has
+// no queue, the waiter polls instead.
+//
+// The last request is sent 20 ms and two round trips before the wait ends. If its reply came after the end, the outcome
+// of the call would be unknown. One round trip is for the request itself, and one for delays such as a busy connection.
 class WaitPlan {
  public:
-  static constexpr Millis first_interval{10};  ///< grows by a factor of 1.6; 25 % of jitter either way
-  static constexpr Millis max_interval{250};   ///< jitter included
+  // The backoff for polling and retries starts at first_interval, and grows by a factor of 1.6. Each pause varies by 25
+  // % either way, but never exceeds max_interval.
+  static constexpr Millis first_interval{10};
+  static constexpr Millis max_interval{250};
 
   struct Config {
     Deadline start{};
-    Deadline give_up{};  ///< may be Deadline::max()
+    Deadline give_up{};  // when the wait ends, or Deadline::max() to wait for ever
     Millis ttl{};
-    LeaseClock::duration margin{};  ///< how much earlier than the ttl the holder's deadline is
-    double drift{0.01};             ///< how much the clock rates of client and server may differ
-    bool queue{true};               ///< whether the backend has a queue
-    bool subscribed{false};         ///< whether there is a subscription already
-    std::uint64_t seed{};           ///< different seeds keep waiters from asking at the same time
+    LeaseClock::duration margin{};  // how much of the ttl a holder gives up to allow for clock drift
+    double drift{0.01};             // the fraction by which the clock rates of client and server may differ
+    bool queue{true};               // whether the backend has a queue
+    bool subscribed{false};         // whether the waiter has a subscription from the start
+    std::uint64_t seed{};           // seeds the jitter, which keeps waiters from sending their requests together
   };
 
-  enum class Step : std::uint8_t { ask, subscribe, listen, give_up };
+  enum class Step : std::uint8_t {
+    ask,        // Send an acquire request.
+    subscribe,  // Open the subscription through which the server wakes this waiter.
+    listen,     // Sleep until a message arrives.
+    give_up,    // End the wait without the lease.
+  };
   struct Next {
     Step step{};
-    QueueMode how{};   ///< for ask
-    Deadline until{};  ///< for listen and subscribe: when the next step is due
+    QueueMode how{};   // what the request of an `ask` step does if the lease is busy
+    Deadline until{};  // when a `listen` or `subscribe` step must end
   };
 
   explicit WaitPlan(const Config&) noexcept;
 
   Next next(Deadline now) const noexcept;
 
-  /// How long a round trip to the backend takes; zero if not known yet.
+  // Tells the plan how long a round trip to the server takes. Pass zero if that is not known yet.
   void on_round_trip(LeaseClock::duration) noexcept;
 
-  /// Replies to a request. Busy: another holder has the lease, and this waiter has no place in a queue. `remaining` is
-  /// what is left of the holder's ttl, if it has one; 0 or less means: ask again soon.
+  // Records the reply that the lease is busy and that this waiter is not in a queue. `remaining` is what is left of the
+  // holder's ttl, or empty if the key never expires. If it is zero or less, the waiter retries within about 12 ms.
   void on_busy(Deadline now, std::optional<Millis> remaining) noexcept;
+  // Records the reply that the lease is busy and that this waiter is in the queue.
   void on_queued(Deadline now, const QueuePosition&) noexcept;
   struct Failure {
-    bool maybe_executed{true};
-    bool timed_out{false};  ///< the server hangs or is overloaded
+    bool maybe_executed{true};  // The request may have put the waiter into the queue.
+    bool timed_out{false};      // The request timed out, so the server hangs or is overloaded.
   };
-  /// The server could not be reached, or the outcome of the request is unknown. After a timeout, a waiter that has a
-  /// position in the queue asks no sooner than it would have anyway. Others back off from max_interval to a heartbeat.
+  // Records that a request has failed or that its outcome is unknown, and schedules a retry. The backoff is longer
+  // after a timeout, so that waiters do not add to an overload.
   void on_failure(Deadline now, Failure) noexcept;
 
-  /// The state of the subscription: it is open; it was lost or could not be opened; it is not to be used. If none can
-  /// be opened for a heartbeat, the plan does without and tries again only every six heartbeats, or at the first reply
-  /// after an outage.
+  // Records that the waiter's subscription is open.
   void on_subscribed(Deadline now) noexcept;
+  // Records that the subscription was lost or could not be opened. If the attempts fail for a whole heartbeat interval,
+  // the waiter falls back to polling. It then tries to subscribe only every six heartbeats, or when the server replies
+  // again after an outage.
   void on_unsubscribed(Deadline now) noexcept;
+  // Records that the server does not allow the subscription. The waiter falls back to polling at once.
   void on_subscription_refused(Deadline now) noexcept;
 
-  /// A message says that the lease may be kept for this waiter: ask at this time.
+  // Records a message which says that the lease may be free, or reserved for this waiter. The next request is then due
+  // at the time `at`.
   void on_hint(Deadline at) noexcept;
-  /// A grant for this waiter was received; the server made it at `server_time` (microseconds). Returns the time from
-  /// which the lease counts. Returns nothing if the grant cannot be trusted or too little of its time is left; the next
-  /// step is then to ask.
-  ///
-  /// Say the latest "queued" reply gave the server time S, and its request was sent at L. Then the grant was made no
-  /// earlier than L + (server_time - S), less the drift. A grant from before S belongs to an earlier turn. A grant that
-  /// arrives later than a reply may take is not trusted either: the server's clock may have been set forward.
+  // Records a message which says that the lease was handed over to this waiter at `server_time`, in microseconds.
+  // Returns the local time from which the lease's ttl counts. Returns nothing if that time cannot be trusted, or if too
+  // little of the ttl is left. The next step is then a request, which fetches the grant.
+  //
+  // The ttl cannot count from the message's arrival: if the message was delayed, the holder would outlast its key. So
+  // the plan relates the two clocks by the most recent "queued" reply. If that reply had the server time S, and its
+  // request was sent at the local time L, the grant was made no earlier than L + (server_time - S), less the drift.
   std::optional<Deadline> on_grant(Deadline now, std::int64_t server_time) noexcept;
 
-  /// The backend drops this waiter's queue entry this long after its last request.
+  // Returns how long the backend should keep this waiter in the queue after a request, before it takes it for dead.
   Millis lifetime() const noexcept { return 3 * heartbeat_; }
-  /// Whether the backend may have a queue entry of this waiter, so that it has to leave the queue.
+  // Whether the backend may have a queue entry of this waiter, so that it has to leave the queue.
   bool in_queue() const noexcept { return in_queue_; }
 
  private:
   void on_reply(Deadline now) noexcept;
   QueueMode how() const noexcept;
   bool near_end(Deadline now) const noexcept;
+  void on_subscriber_missing(Deadline now) noexcept;
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
   LeaseClock::duration next_backoff() noexcept;
   LeaseClock::duration after_timeout(Deadline now) noexcept;
-  Deadline latest() const noexcept;
+  Deadline last_request_at() const noexcept;
 
-  enum class SubscriptionState : std::uint8_t { none, up, refused };
+  enum class SubscriptionState : std::uint8_t {
+    none,     // The waiter has not subscribed yet, or has lost its subscription.
+    up,       // The subscription is open.
+    refused,  // Subscribing does not work, so the waiter polls.
+  };
+  // Relates the client's clock to the server's, so that on_grant() can tell when a hand-over happened.
+  struct TimeReference {
+    Deadline sent;             // the client's time before a request was sent
+    std::int64_t server_time;  // the server's time in the reply to that request, in microseconds
+  };
 
   const Config config_;
-  const Millis heartbeat_;
+  const Millis heartbeat_;  // the longest pause between two requests of a queued waiter
   std::uint64_t random_;
-  LeaseClock::duration room_;  // time to leave for a reply
+  LeaseClock::duration reply_slack_;  // how long a reply is expected to take at most
   Deadline ask_at_;
   Deadline subscribe_at_{Deadline::max()};
-  std::optional<Deadline> unsubscribed_since_{};  // when opening one first failed
-  struct TimeReference {
-    Deadline sent;
-    std::int64_t server_time;
-  };
-  std::optional<TimeReference> reference_{};  // from the latest "queued" reply
+  std::optional<Deadline> unsubscribed_since_{};  // since when the attempts to subscribe have been failing
+  // The times of the most recent "queued" reply. They are discarded when a request fails or the subscription changes,
+  // because the next message may then come from another server, with another clock.
+  std::optional<TimeReference> reference_{};
   LeaseClock::duration interval_{first_interval};
   LeaseClock::duration timeout_backoff_{max_interval};
-  Deadline holder_expires_{Deadline::min()};  // by the latest reply, if this waiter expects to be notified
+  // When the holder's ttl ends, according to the most recent reply. It is Deadline::min() unless this waiter can expect
+  // to be woken by a release.
+  Deadline holder_expires_{Deadline::min()};
   SubscriptionState subscription_;
-  std::uint8_t no_subscriber_count_{0};
-  bool contended_{false}, in_queue_{false}, asked_{false}, had_subscription_{false}, over_{false};
-  bool outage_{false};  // the latest request failed
+  std::uint8_t no_subscriber_count_{0};  // how many subscriptions in a row the server has failed to see
+  bool contended_{false};                // The waiter has found the lease busy at least once.
+  bool in_queue_{false};
+  bool asked_{false};  // The waiter has sent its first request.
+  bool had_subscription_{false};
+  bool over_{false};    // No time is left for another request.
+  bool outage_{false};  // The most recent request failed.
 };
 
 }  // namespace redlease::inline v0::detail

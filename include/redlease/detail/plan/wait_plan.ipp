@@ -9,18 +9,27 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-constexpr Millis settle{2};     // the server counts whole milliseconds and expires a key only after the last
-constexpr Millis spread{10};    // jitter, so that waiters for the same expiry do not ask together
-constexpr Millis in_turn{5};    // per waiter ahead: it asks before us, unless it is dead
-constexpr Millis far_back{20};  // the same for each waiter beyond the first in_front
-constexpr LeaseClock::rep in_front{16};
-// Heartbeats between a polling waiter's attempts to subscribe. No refusal is final: broken connections can look like
-// one.
-constexpr int once_more{6};
-constexpr Millis poll_per_position{25};  // where nobody is woken, so that a long queue does not flood the server
-constexpr Millis delay_allowance{20};    // for delays in threads and the server, besides the round trip
+// A waiter sends its request this long after the holder's ttl should have ended. The server counts whole milliseconds,
+// and expires a key only when the last one is over.
+constexpr Millis key_expiry_margin{2};
+// The largest random delay after the holder's ttl has ended, so that the waiters do not all send at once.
+constexpr Millis expiry_jitter{10};
+// When a lease expires, no release wakes the waiters, so they send their requests in queue order. A waiter adds
+// head_stagger for each of the first queue_head_size waiters ahead of it, and tail_stagger for each further one. Those
+// ahead go first, but hold up the queue only briefly if they are dead.
+constexpr Millis head_stagger{5};
+constexpr Millis tail_stagger{20};
+constexpr LeaseClock::rep queue_head_size{16};
+// A waiter that has fallen back to polling tries to subscribe again after this many heartbeats. It never stops trying,
+// because a broken connection can look like a server that refuses subscriptions.
+constexpr int resubscribe_heartbeats{6};
+// A polling waiter pauses this long for each waiter ahead of it, so that a long queue does not flood the server.
+constexpr Millis poll_per_position{25};
+// The time that a reply may take in addition to the network's, for delays in the client's threads and in the server.
+constexpr Millis delay_allowance{20};
 constexpr Millis longest_trip{60'000};
 
+// Converts a number of nanoseconds to a duration. A number that is too large gives the longest duration.
 LeaseClock::duration nanos(double count) noexcept {
   constexpr auto max_duration = LeaseClock::duration::max();
   return count < static_cast<double>(max_duration.count()) ? LeaseClock::duration(static_cast<LeaseClock::rep>(count))
@@ -33,24 +42,28 @@ WaitPlan::WaitPlan(const Config& config) noexcept
     : config_(config),
       heartbeat_(std::clamp<Millis>(config.ttl / 6, Millis(1'000), Millis(5'000))),
       random_(config.seed),
-      room_(delay_allowance),
+      reply_slack_(delay_allowance),
       ask_at_(config.start),
       subscription_(config.subscribed ? SubscriptionState::up : SubscriptionState::none),
       had_subscription_(config.subscribed) {}
 
-Deadline WaitPlan::latest() const noexcept {
-  return config_.give_up == Deadline::max() ? config_.give_up : deadline_after(config_.give_up, -room_);
+Deadline WaitPlan::last_request_at() const noexcept {
+  return config_.give_up == Deadline::max() ? config_.give_up : deadline_after(config_.give_up, -reply_slack_);
 }
 
 void WaitPlan::on_round_trip(LeaseClock::duration trip) noexcept {
-  room_ = delay_allowance + 2 * std::clamp<LeaseClock::duration>(trip, {}, longest_trip);
+  reply_slack_ = delay_allowance + 2 * std::clamp<LeaseClock::duration>(trip, {}, longest_trip);
 }
 
-bool WaitPlan::near_end(Deadline now) const noexcept { return deadline_after(now, settle) >= latest(); }
+bool WaitPlan::near_end(Deadline now) const noexcept {
+  return deadline_after(now, key_expiry_margin) >= last_request_at();
+}
 
+// Chooses what the next request does if the lease is busy. A waiter joins the queue only once it has subscribed or has
+// fallen back to polling, because the server would skip it as dead before that.
 QueueMode WaitPlan::how() const noexcept {
-  const bool worth_it = latest() > config_.start;
-  if (!config_.queue || !worth_it) return QueueMode::once;
+  const bool has_time_to_wait = last_request_at() > config_.start;
+  if (!config_.queue || !has_time_to_wait) return QueueMode::once;
   if (!contended_ && !in_queue_) return subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once;
   if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;
   return had_subscription_ ? QueueMode::queue : QueueMode::once;
@@ -60,17 +73,20 @@ WaitPlan::Next WaitPlan::next(Deadline now) const noexcept {
   if (over_) return {Step::give_up, {}, {}};
   if (!asked_) return {Step::ask, how(), {}};
   if (now >= config_.give_up) return {Step::give_up, {}, {}};
-  if (now >= latest()) return {Step::ask, QueueMode::last, {}};
-  if (now >= subscribe_at_) return {Step::subscribe, {}, std::min(latest(), deadline_after(now, heartbeat_))};
+  if (now >= last_request_at()) return {Step::ask, QueueMode::last, {}};
+  if (now >= subscribe_at_) return {Step::subscribe, {}, std::min(last_request_at(), deadline_after(now, heartbeat_))};
   if (now >= ask_at_) return {Step::ask, how(), {}};
-  return {Step::listen, {}, std::min({ask_at_, subscribe_at_, latest()})};
+  return {Step::listen, {}, std::min({ask_at_, subscribe_at_, last_request_at()})};
 }
 
-// Subscriptions that failed during an outage say nothing about the server that replies now.
 void WaitPlan::on_reply(Deadline now) noexcept {
   timeout_backoff_ = max_interval;
   holder_expires_ = Deadline::min();
-  if (!std::exchange(outage_, false) || !config_.queue || !contended_ || subscription_ == SubscriptionState::up) return;
+  const bool ends_outage = std::exchange(outage_, false);
+  const bool needs_subscription = config_.queue && contended_ && subscription_ != SubscriptionState::up;
+  if (!ends_outage || !needs_subscription) return;
+  // Attempts to subscribe that failed during the outage do not show that the server refuses them. The waiter tries
+  // again at once, since it might otherwise go on polling for six heartbeats.
   unsubscribed_since_.reset();
   subscribe_at_ = now;
 }
@@ -84,60 +100,87 @@ void WaitPlan::on_busy(Deadline now, std::optional<Millis> remaining) noexcept {
   contended_ = true;
   LeaseClock::duration delay = next_backoff();
   if (remaining && *remaining < max_interval) {
-    delay = std::min<LeaseClock::duration>(delay, std::max(*remaining, Millis{0}) + settle + jitter(spread));
+    delay = std::min<LeaseClock::duration>(delay,
+                                           std::max(*remaining, Millis{0}) + key_expiry_margin + jitter(expiry_jitter));
   }
   ask_at_ = deadline_after(now, delay);
   if (!first || !config_.queue) return;
   // Another holder has the lease, so a subscription and a queue entry are now worth their cost.
-  if (subscription_ == SubscriptionState::none) subscribe_at_ = now;
-  if (subscription_ != SubscriptionState::none) ask_at_ = now;
+  if (subscription_ == SubscriptionState::none) {
+    subscribe_at_ = now;
+  } else {
+    ask_at_ = now;
+  }
+}
+
+// Handles a reply in which the server sees no subscriber on our channel, although we believe that we have subscribed.
+// The subscription's connection may have broken unnoticed, so the waiter subscribes again. If the server does not see
+// the new subscription either, that connection probably leads to another server, and the waiter falls back to polling.
+void WaitPlan::on_subscriber_missing(Deadline now) noexcept {
+  ++no_subscriber_count_;
+  if (no_subscriber_count_ < 2) {
+    subscription_ = SubscriptionState::none;
+    subscribe_at_ = now;
+  } else {
+    subscription_ = SubscriptionState::refused;
+    subscribe_at_ = deadline_after(now, heartbeat_ * resubscribe_heartbeats);
+  }
+  ask_at_ = now;
+  reference_.reset();
 }
 
 void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
-  asked_ = contended_ = in_queue_ = true;
+  asked_ = true;
+  contended_ = true;
+  in_queue_ = true;
   on_reply(now);
   if (subscription_ == SubscriptionState::up && !position.subscribed) {
-    // The server has no subscriber for our channel. Either its connection broke and we have not noticed yet, or it
-    // leads to another server. In that case a new subscription would not help.
-    subscription_ = ++no_subscriber_count_ < 2 ? SubscriptionState::none : SubscriptionState::refused;
-    subscribe_at_ = subscription_ == SubscriptionState::none ? now : deadline_after(now, heartbeat_ * once_more);
-    ask_at_ = now;
-    reference_.reset();
+    on_subscriber_missing(now);
     return;
   }
   no_subscriber_count_ = 0;
   reference_ = TimeReference{position.sent, position.server_time};
+  // The next request is the heartbeat, unless one of the cases below needs it sooner.
   LeaseClock::duration delay = LeaseClock::duration(heartbeat_) * 9 / 10 + jitter(heartbeat_ / 10);
   const auto no_later = [&](LeaseClock::duration than) { delay = std::min(delay, than); };
-  const auto turns = static_cast<LeaseClock::rep>(std::min<std::size_t>(position.ahead, 10'000));
+  const auto ahead = static_cast<LeaseClock::rep>(std::min<std::size_t>(position.ahead, 10'000));
   if (position.remaining) {
-    const auto near = std::min(turns, in_front);
-    const auto turn = near * in_turn + (turns - near) * far_back;
-    no_later(std::clamp(*position.remaining, Millis{0}, heartbeat_) + settle + turn + jitter(spread));
-    if (*position.remaining <= Millis{0})
-      no_later(settle + jitter(spread));  // free, but too many dead waiters were ahead
+    // If the holder has crashed, its key expires without a message, so the waiter checks when the ttl ends.
+    const auto ahead_in_head = std::min(ahead, queue_head_size);
+    const auto stagger = ahead_in_head * head_stagger + (ahead - ahead_in_head) * tail_stagger;
+    const Millis until_expiry = std::clamp(*position.remaining, Millis{0}, heartbeat_);
+    no_later(until_expiry + key_expiry_margin + stagger + jitter(expiry_jitter));
+    // The lease is free, but more dead waiters were ahead than one request may remove. The next request removes more.
+    if (*position.remaining <= Millis{0}) no_later(key_expiry_margin + jitter(expiry_jitter));
   }
-  // Nobody wakes us: a foreign holder does not know the queue, and the server does not announce a turn it keeps for us.
-  if (position.foreign) no_later((turns + 1) * (Millis(20) + jitter(Millis(80))));
+  // A holder that uses another library knows nothing of the queue and wakes nobody, so the waiter has to poll.
+  if (position.foreign) no_later((ahead + 1) * (Millis(20) + jitter(Millis(80))));
   if (subscription_ == SubscriptionState::refused || position.must_poll) {
-    no_later(std::max<LeaseClock::duration>(next_backoff(), turns * poll_per_position));
+    no_later(std::max<LeaseClock::duration>(next_backoff(), ahead * poll_per_position));
   } else if (subscription_ != SubscriptionState::none) {
-    interval_ = first_interval;  // otherwise it paces the attempts to get a subscription
+    // The backoff is reset only while the subscription is open. Without one, it must keep growing, because it also
+    // spaces the attempts to subscribe.
+    interval_ = first_interval;
     if (!position.foreign) holder_expires_ = deadline_after(now, position.remaining.value_or(forever));
   }
   ask_at_ = deadline_after(now, delay);
 }
 
 void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
-  asked_ = outage_ = true;
-  no_subscriber_count_ = 0;  // the outage explains why the server lacks the next subscription too
-  if (failure.maybe_executed && (how() == QueueMode::queue || how() == QueueMode::reserve)) in_queue_ = true;
+  asked_ = true;
+  outage_ = true;
+  // An outage breaks subscriptions too, so a subscription that is missing afterwards is no reason to start polling.
+  no_subscriber_count_ = 0;
+  const bool asked_to_queue = how() == QueueMode::queue || how() == QueueMode::reserve;
+  if (failure.maybe_executed && asked_to_queue) in_queue_ = true;
   over_ = near_end(now);
   reference_.reset();
   ask_at_ = deadline_after(now, failure.timed_out ? after_timeout(now) : next_backoff());
 }
 
-// Waiters that ask sooner because the server is slow would keep it slow.
+// Returns the pause after a request has timed out. Quick retries by all waiters would keep a slow server slow. So a
+// waiter that expects to be woken waits for its next heartbeat or the end of the holder's ttl, as it would have anyway.
+// Other waiters back off from max_interval up to a heartbeat interval.
 LeaseClock::duration WaitPlan::after_timeout(Deadline now) noexcept {
   const LeaseClock::duration heartbeat = heartbeat_;
   const LeaseClock::duration backoff = std::exchange(timeout_backoff_, std::min(2 * timeout_backoff_, heartbeat));
@@ -150,7 +193,7 @@ void WaitPlan::on_subscribed(Deadline now) noexcept {
   subscription_ = SubscriptionState::up;
   had_subscription_ = true;
   unsubscribed_since_.reset();
-  reference_.reset();  // the earlier reply may come from another server
+  reference_.reset();  // The new subscription may lead to another server, with another clock.
   subscribe_at_ = Deadline::max();
   ask_at_ = now;
 }
@@ -165,16 +208,21 @@ void WaitPlan::on_unsubscribed(Deadline now) noexcept {
     return;
   }
   if (!unsubscribed_since_) unsubscribed_since_ = now;
-  const bool for_long = now >= deadline_after(*unsubscribed_since_, heartbeat_);
-  if (for_long) subscription_ = SubscriptionState::refused;
-  subscribe_at_ = deadline_after(now, for_long ? heartbeat_ * once_more : next_backoff());
-  if (!polling) ask_at_ = now;  // a grant published meanwhile was not received
+  const bool keeps_failing = now >= deadline_after(*unsubscribed_since_, heartbeat_);
+  if (keeps_failing) {
+    subscription_ = SubscriptionState::refused;
+    subscribe_at_ = deadline_after(now, heartbeat_ * resubscribe_heartbeats);
+  } else {
+    subscribe_at_ = deadline_after(now, next_backoff());
+  }
+  // The waiter may have missed a hand-over while it had no subscription. A request finds that grant.
+  if (!polling) ask_at_ = now;
 }
 
 void WaitPlan::on_subscription_refused(Deadline now) noexcept {
   reference_.reset();
   subscription_ = SubscriptionState::refused;
-  subscribe_at_ = deadline_after(now, heartbeat_ * once_more);
+  subscribe_at_ = deadline_after(now, heartbeat_ * resubscribe_heartbeats);
   ask_at_ = now;
 }
 
@@ -185,22 +233,27 @@ void WaitPlan::on_hint(Deadline at) noexcept {
 
 std::optional<Deadline> WaitPlan::on_grant(Deadline now, std::int64_t server_time) noexcept {
   on_hint(now);
+  // A grant that is older than the most recent "queued" reply is stale: that reply showed that we did not have the
+  // lease.
   if (!reference_ || server_time < reference_->server_time) return std::nullopt;
-  // Floating point, since a message may hold any number and integers could overflow.
+  // `since` is the server's time from the "queued" reply to the grant, in nanoseconds. It is a double because a message
+  // may contain any number, with which integers could overflow.
   const double since = 1e3 * (static_cast<double>(server_time) - static_cast<double>(reference_->server_time));
-  // The grant would lie in the future, so the server's clock was set forward at an unknown time. A lease must never
-  // count from later than now.
+  // If the grant appears to lie in the future, the server's clock was set forward, and the real time of the grant is
+  // unknown. Counting from the apparent time would let the holder outlast its key.
   if (deadline_after(reference_->sent, nanos(since / (1 + config_.drift))) > now) return std::nullopt;
-  // The delay of a late message may hide such a jump, so a late message is not believed either.
-  if (deadline_after(deadline_after(reference_->sent, nanos(since)), room_) < now) return std::nullopt;
+  // A message that took longer than a reply should is not trusted either, because its delay could hide a jump of the
+  // server's clock from the check above.
+  if (deadline_after(deadline_after(reference_->sent, nanos(since)), reply_slack_) < now) return std::nullopt;
   const Deadline from = deadline_after(reference_->sent, nanos(since * (1 - config_.drift)));
+  // With less than two thirds of the ttl left, the first renewal would already be overdue. A request gets a fresh ttl.
   const LeaseClock::duration whole = LeaseClock::duration(config_.ttl) - config_.margin;
   if (deadline_after(from, whole - LeaseClock::duration(config_.ttl) * 2 / 3) < now) return std::nullopt;
   return from;
 }
 
 LeaseClock::duration WaitPlan::jitter(LeaseClock::duration below) noexcept {
-  // SplitMix64: two plans whose seeds differ by one bit have nothing in common.
+  // The random generator is SplitMix64, which gives unrelated sequences even for seeds that differ in only one bit.
   std::uint64_t z = random_ += 0x9e3779b97f4a7c15U;
   z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9U;
   z = (z ^ (z >> 27)) * 0x94d049bb133111ebU;
@@ -210,7 +263,7 @@ LeaseClock::duration WaitPlan::jitter(LeaseClock::duration below) noexcept {
 
 LeaseClock::duration WaitPlan::next_backoff() noexcept {
   const LeaseClock::duration delay = interval_ * 3 / 4 + jitter(interval_ / 2);
-  // The average stays below max_interval, so that the jitter still fits.
+  // The interval stops growing at 4/5 of max_interval, so that it stays within max_interval with 25 % of jitter added.
   interval_ = std::min<LeaseClock::duration>(interval_ * 8 / 5, LeaseClock::duration(max_interval) * 4 / 5);
   return delay;
 }

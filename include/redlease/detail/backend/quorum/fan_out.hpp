@@ -1,4 +1,7 @@
 #pragma once
+// How the quorum backend reaches its servers. QuorumServers owns the connections, and FanOut sends one operation's
+// requests over them in parallel. Each of a Client's two event loops has its own QuorumServers, and both classes are
+// used only under that loop's lock.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -12,12 +15,12 @@
 
 namespace redlease::inline v0::detail {
 
-// Servers of a quorum, a bit for each.
+// A set of a quorum's servers, in which bit i stands for the server with index i.
 using ServerSet = std::uint32_t;
 inline constexpr ServerSet all_servers = ~0U;
 constexpr ServerSet only(std::size_t server) noexcept { return 1U << server; }
 
-// The servers of a quorum, as one loop uses them.
+// One event loop's connections to all servers of a quorum.
 class QuorumServers {
  public:
   QuorumServers(Loop&, QuorumNodes&, NodeConfig);
@@ -25,21 +28,26 @@ class QuorumServers {
   std::size_t size() const noexcept { return routers_.size(); }
   SingleRouter& operator[](std::size_t server) noexcept { return *routers_[server]; }
 
-  // Begins a call. Waits a moment for servers that are being connected to: if a lease reached only a bare majority, the
-  // failure of one server would end it, and a release would leave it at the server that reconnects last.
+  // Starts connecting to the servers that have no connection, and waits for them for up to 100 ms. Each operation
+  // begins with this. Without the wait, the first majority to connect would decide, and the other servers would never
+  // get the request. A new lease could then be ended by the failure of one server, and a release would leave a key
+  // behind.
   Task<void> connect(const Cancellation&);
-  // Begins an acquire. Waits until a majority of the servers would admit its requests: if each server
-  // chose among the waiting calls by itself, few would get a majority. In quorum_admission.ipp.
+  // Calls connect(), and then holds an acquire back while the quorum is overloaded (quorum_admission.ipp). Returns
+  // nothing once the acquire may be sent, or an error if the deadline passes or a stop is requested while it waits.
   Task<std::optional<Error>> admit(const Cancellation&);
-  // Whether the server has failed lately, while a majority is connected. Then no call waits for it.
+  // Whether requests to this server should fail at once instead of waiting for a connection. That is so if its
+  // connection has failed and a majority of the servers is connected, so that the quorum can do without it.
   bool is_skipped(std::size_t server) noexcept;
-  // The median of upper bounds of the servers' clocks, in microseconds; 0: none is known.
+  // Estimates the servers' current time in microseconds, or returns 0 if no server's clock is known yet. It takes the
+  // median, so that a minority of wrong clocks does not spoil the estimate.
   std::int64_t server_time() noexcept;
 
   Loop& loop;
   QuorumNodes& nodes;
 
  private:
+  // An acquire that admit() is holding back.
   struct Waiting : ListHook<> {
     Waiting(Loop& loop, const RequestTime& of) : time(of), turn(loop) {}
     const RequestTime time;
@@ -53,24 +61,24 @@ class QuorumServers {
   std::vector<std::unique_ptr<SingleRouter>> routers_;
 };
 
-// Concurrent requests to the servers of a quorum, one at a time to each. Destroying it abandons those that are pending,
-// so none of them is sent afterwards.
+// Sends requests to several servers in parallel, and returns their results as they arrive. Each server may have one
+// request at a time. Destroying the FanOut cancels the pending requests, so none of them is sent afterwards.
 class FanOut {
  public:
   using Encode = FunctionRef<void(Encoder&, std::size_t server)>;
   struct Result : Execution {
-    std::size_t index{0};  // of the server
+    std::size_t index{0};  // the index of the server that this result comes from
   };
 
-  // `command`: all but its `encode`.
+  // `command` has the settings of all requests. Its `encode` member is ignored, since send() supplies that.
   FanOut(QuorumServers&, const Command& command, Cancellation);
 
-  // `encode` must outlive the request. Its former result is no longer valid.
+  // Sends a request to one server. `encode` must outlive the request. This invalidates the server's previous Result.
   void send(std::size_t server, Encode encode) { send(server, encode, command_.priority); }
   void send(std::size_t server, Encode, Link::Priority);
   void send_all(Encode, ServerSet = all_servers);
-  // The next result. Null: none is pending, or none has come by then. A request that got no reply within the limits
-  // has none, so its vote stays open.
+  // Waits for the next result. Returns null if no request is pending, or if no result has arrived by `until`. A request
+  // that was sent but timed out or was cancelled yields no result, so callers count its server as not having voted.
   Task<Result*> next(Deadline until = Deadline::max());
   void cancel() noexcept;
 
@@ -79,10 +87,11 @@ class FanOut {
   bool is_pending(std::size_t server) const noexcept { return ((running_ | finished_) & only(server)) != 0; }
   Deadline deadline() const noexcept { return cancellation_.deadline; }
   ServerSet running() const noexcept { return running_; }
-  // That of the latest request to the server; 0: none was sent.
+  // Returns the ID of the connection on which the latest request to this server was sent, or 0 if none was sent.
   std::uint64_t connection(std::size_t server) const noexcept { return connections_[server]; }
+  // Returns the time after which the servers reject these requests as too late, should they still arrive.
   Deadline refused_after() const noexcept { return refused_after_; }
-  // The servers that may still execute their latest request.
+  // Returns the servers that have not replied to their latest request, and so may still execute it.
   ServerSet unanswered() const noexcept { return unanswered_; }
 
  private:
@@ -93,7 +102,9 @@ class FanOut {
   const Cancellation cancellation_;
   std::vector<Result> results_;
   std::array<std::uint64_t, max_nodes> connections_{};
-  ServerSet running_{0}, finished_{0}, unanswered_{0};
+  ServerSet running_{0};   // the servers whose request has not ended yet
+  ServerSet finished_{0};  // the servers with a result that next() has not returned yet
+  ServerSet unanswered_{0};
   Deadline refused_after_{Deadline::min()};
   Signal changed_;
   TaskGroup tasks_;

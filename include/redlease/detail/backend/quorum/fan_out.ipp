@@ -23,7 +23,7 @@ QuorumServers::QuorumServers(Loop& on, QuorumNodes& of, NodeConfig config) : loo
 Task<void> QuorumServers::connect(const Cancellation& cancellation) {
   const Deadline now = loop.cached_now();
   if (now >= cancellation.deadline || cancellation.stop.stop_requested()) co_return;
-  nodes.recheck_twins(now);
+  nodes.recheck_duplicates(now);
   ServerSet connecting = 0;
   for (std::size_t i = 0; i < size(); ++i) {
     Link& link = routers_[i]->node.commands;
@@ -31,7 +31,8 @@ Task<void> QuorumServers::connect(const Cancellation& cancellation) {
     link.reconnect(cancellation.deadline);
     connecting |= only(i);
   }
-  const auto nothing = [](Encoder&) {};  // ends as soon as a connection takes it
+  // To wait for a connection, we submit an empty request, which completes as soon as a connection takes it.
+  const auto nothing = [](Encoder&) {};
   for (std::size_t i = 0; i < size(); ++i) {
     Link& link = routers_[i]->node.commands;
     if ((connecting & only(i)) == 0 || link.last_error().code) continue;
@@ -39,7 +40,8 @@ Task<void> QuorumServers::connect(const Cancellation& cancellation) {
         std::min(link.attempt_starts_at() + max_connect_wait, now + (cancellation.deadline - now) / 4),
         cancellation.stop};
     if (loop.expired(brief)) continue;
-    // With the brief deadline, the link would take its attempt for hung and start another.
+    // The request has the call's full deadline, and only our wait for it is brief. If the request itself expired, the
+    // link would conclude that its attempt to connect hangs, and start another.
     Response ignored;
     Request probe(loop, nothing, cancellation.deadline, ignored);
     link.submit(probe, Link::Priority::release);
@@ -49,8 +51,9 @@ Task<void> QuorumServers::connect(const Cancellation& cancellation) {
 
 bool QuorumServers::is_skipped(std::size_t server) noexcept {
   const auto is_connected = [](const auto& router) { return router->node.commands.connection() != nullptr; };
-  return routers_[server]->node.commands.last_error().code && !is_connected(routers_[server]) &&
-         static_cast<std::size_t>(std::ranges::count_if(routers_, is_connected)) >= majority_of(size());
+  const bool has_failed = routers_[server]->node.commands.last_error().code && !is_connected(routers_[server]);
+  if (!has_failed) return false;
+  return static_cast<std::size_t>(std::ranges::count_if(routers_, is_connected)) >= majority_of(size());
 }
 
 std::int64_t QuorumServers::server_time() noexcept {
@@ -85,7 +88,8 @@ void FanOut::send_all(Encode encode, ServerSet servers) {
 }
 
 Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priority) {
-  // Who the server is shows only when it is connected.
+  // Whether the server may vote is checked only when the request is encoded. By then the server is connected, and we
+  // know whether another URL of the quorum leads to it too.
   const auto encode_if_it_votes = [&](Encoder& out) {
     out.refusal = servers_.nodes.no_vote(server);
     if (!out.refusal) encode(out, server);
@@ -119,7 +123,10 @@ Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priorit
 }
 
 Task<FanOut::Result*> FanOut::next(Deadline until) {
-  for (bool changed = true; changed && finished_ == 0 && running_ != 0;) changed = co_await changed_.wait(until);
+  while (finished_ == 0 && running_ != 0) {
+    const bool changed = co_await changed_.wait(until);
+    if (!changed) break;
+  }
   if (finished_ == 0) co_return nullptr;
   const auto server = static_cast<std::size_t>(std::countr_zero(finished_));
   finished_ &= ~only(server);

@@ -1,14 +1,23 @@
 #pragma once
+// Sends the requests by which a majority of a quorum's servers comes to store the same fence for a lease. The quorum
+// backend uses this, under its loop's lock, to acquire a lease and to adopt one that another Client has acquired.
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "redlease/detail/backend/quorum/vote_count.hpp"
 
 namespace redlease::inline v0::detail {
 
-// A request that ends with one fence at a majority. AcquireRound decides, and servers with lower fences are raised by
-// src/lua/quorum/raise.lua.
+// Sends one request to all servers, and then src/lua/quorum/raise.lua to those whose fence is too low. This class only
+// does the I/O. AcquireRound (plan/quorum_round.hpp) makes the decisions, and explains why a common fence is needed.
 struct FencedRound {
+  // How the round treats servers that are much slower than the majority.
+  enum class Stragglers : std::uint8_t {
+    wait,               // They are waited for as long as their vote can decide the round.
+    skip_if_contended,  // They are not waited for if another client competes, since our grants would block it.
+  };
+
   FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Cancellation& cancellation)
       : votes(servers.size(), servers.loop.cached_now()),
         errors(servers.nodes),
@@ -17,10 +26,11 @@ struct FencedRound {
         key_(command.key),
         token_(token) {}
 
-  // `on_result` gets the results of `encode`, and counts them. `contended`: after a refusal, slow servers are not
-  // waited for, since a rival may need the grants that this round has.
-  Task<void> run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended);
+  // Runs the round, whose outcome is then in `votes`. `encode` writes the first request to each server. `on_result`
+  // receives the results of those requests, and must record them in `votes` or through on_failure().
+  Task<void> run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, Stragglers);
   void on_failure(std::size_t server, Error, bool maybe_executed);
+  // Returns the servers that have granted the lease or may still do so.
   ServerSet maybe_granted() const noexcept;
 
   AcquireRound votes;

@@ -9,32 +9,41 @@
 
 namespace redlease::inline v0::detail {
 
-Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended) {
+Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result,
+                            Stragglers stragglers) {
   std::array<FencingToken, max_nodes> raised_to{};
   const auto encode_raise = [&](Encoder& out, std::size_t server) {
     encode_quorum_raise(out, key_, token_, raised_to[server]);
   };
   requests.send_all(encode);
   while (!votes.decided(Deadline::min()) || requests.has_result()) {
-    const Deadline until = contended ? votes.until() : Deadline::max();
+    const Deadline until = stragglers == Stragglers::skip_if_contended ? votes.until() : Deadline::max();
     FanOut::Result* const result = co_await requests.next(until);
     if (result == nullptr) break;
-    raised_to[result->index] == FencingToken{} ? on_result(*result) : on_raised(*result);
+    const bool answers_first_request = raised_to[result->index] == FencingToken{};
+    if (answers_first_request) {
+      on_result(*result);
+    } else {
+      on_raised(*result);
+    }
 
-    // Also after the decision, although nobody waits for these replies.
+    // Once all results that have arrived are counted, the servers whose fence is too low are asked to raise it. That
+    // is done even if the round is already decided, so that more servers store the fence; nobody waits for them then.
     for (std::size_t i = 0; i < servers_.size() && !requests.has_result(); ++i) {
-      const auto fence = requests.is_pending(i) ? std::nullopt : votes.raise(i);
+      if (requests.is_pending(i)) continue;
+      const auto fence = votes.raise(i);
       if (!fence) continue;
       raised_to[i] = *fence;
       requests.send(i, encode_raise, Link::Priority::release);
     }
   }
 
+  // A request that has not been sent by now never will be, so its server certainly has not granted the lease.
   requests.cancel();
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     if (votes.ballot().vote(i) != Ballot::Vote::open || requests.connection(i) != 0) continue;
     const Error& known = servers_[i].node.commands.last_error();
-    on_failure(i, known.code ? known : Error{Errc::timed_out, {}}, false);
+    on_failure(i, known.code ? known : Error{Errc::timed_out, {}}, /*maybe_executed=*/false);
   }
 }
 
@@ -42,10 +51,11 @@ void FencedRound::on_raised(FanOut::Result& result) {
   if (std::int64_t fence = 0; matches(result.reply, "stored", fence)) {
     votes.on_raised(result.index, to_fence(fence));
   } else if (matches(result.reply, "gone") || matches(result.reply, "taken")) {
-    on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)}, false);
+    on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)},
+               /*maybe_executed=*/false);
   } else {
     reject_reply(result);
-    on_failure(result.index, failure_of(result), true);
+    on_failure(result.index, failure_of(result), /*maybe_executed=*/true);
   }
 }
 
@@ -56,7 +66,9 @@ void FencedRound::on_failure(std::size_t server, Error error, bool maybe_execute
 
 ServerSet FencedRound::maybe_granted() const noexcept {
   ServerSet servers = 0;
-  for (std::size_t i = 0; i < servers_.size(); ++i) servers |= votes.may_have_granted(i) ? only(i) : 0;
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    if (votes.may_have_granted(i)) servers |= only(i);
+  }
   return servers;
 }
 

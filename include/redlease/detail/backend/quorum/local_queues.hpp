@@ -1,4 +1,9 @@
 #pragma once
+// The servers of a quorum keep no queue of waiters, so the waiters of one Client queue in the process. For each name,
+// only the first of them competes with other Clients; if all did, they would split the servers' votes among themselves.
+// That waiter polls, and sends its request sooner when a server announces a release by pub/sub.
+//
+// QuorumBackend owns the queues, and uses them under its loop's lock.
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -11,29 +16,34 @@
 
 namespace redlease::inline v0::detail {
 
-// The waiters of one Client at a quorum, whose servers keep no queue. For each name only the first competes with other
-// Clients. It polls, and sends its request sooner when a server announces a release.
 class LocalQueues {
  public:
   explicit LocalQueues(QuorumServers&);
   ~LocalQueues();
 
-  // These two are as in Backend.
+  // Appends the waiter to the queue of its name. The waiter leaves the queue when its mailbox is destroyed.
   void attach(Waiter&);
+  // Returns when the waiter may send its first request. While other waiters are ahead, that is Deadline::max(), and the
+  // waiter is woken once it is the first.
   Deadline turn_of(const Waiter&);
 
-  // A Client that has released a lease lets the waiters of other Clients go first.
+  // Called before this Client sends a release. It delays the next request of our own first waiter, so that other
+  // Clients get a turn. A busy Client could otherwise keep the lease among its own threads for ever.
   void on_releasing(std::string_view key) noexcept;
+  // Called when a server has announced our release to waiting Clients. If this Client begins a new wait for the name
+  // right away, that wait is delayed briefly, so that the others go first.
   void on_released_to_waiters(std::string_view key);
 
  private:
   struct Queue;
   class Ticket;
+  // A name that this Client has just released, and the time until which it lets other Clients go first.
   struct Yield {
     std::size_t key_hash;
     Deadline until;
   };
 
+  void drop_expired_yields() noexcept;
   Task<void> listen(Queue&, std::size_t server);
   void on_announcement(Queue&, std::string_view subscribers);
   LeaseClock::duration round_trip() noexcept;
@@ -41,7 +51,7 @@ class LocalQueues {
 
   QuorumServers& servers_;
   std::map<std::string, std::unique_ptr<Queue>, std::less<>> queues_;
-  std::deque<Yield> yields_;  // for names without a queue; the oldest first
+  std::deque<Yield> yields_;  // the released names for which nobody in this Client was waiting, oldest first
 };
 
 }  // namespace redlease::inline v0::detail

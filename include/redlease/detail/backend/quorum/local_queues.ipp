@@ -13,26 +13,29 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// For each Client that is notified of a release. Two requests at the same time may both fail.
+// After a release, each waiting Client delays its request at random, by up to this much for each other waiting Client.
+// Requests that are sent at the same time can split the votes, so that nobody gets a majority.
 constexpr std::chrono::microseconds spread_per_rival{300};
 constexpr std::int64_t max_rivals = 1'000;
-// For a rival's thread to be scheduled, besides the network.
+// How long we allow for another Client's thread to wake up after our release, in addition to the network's delay.
 constexpr Millis min_yield{2};
-// No refusal of SUBSCRIBE is final: broken connections can look like one.
+// The pause after a server has refused SUBSCRIBE. We keep trying, because a broken connection can look like a refusal.
 constexpr Millis refusal_backoff{5'000};
 
 }  // namespace
 
+// This Client's waiters for one name, and the subscriptions that they share.
 struct LocalQueues::Queue {
   std::string_view key;
   Millis subscribe_timeout{};
   IntrusiveList<Ticket> tickets;
-  Deadline released_at{Deadline::min()};  // by this Client
+  Deadline released_at{Deadline::min()};  // when this Client last released the lease
   std::size_t subscriptions{0};
-  std::array<Subscription*, max_nodes> channels{};  // by server, once there are listeners
+  std::array<Subscription*, max_nodes> channels{};  // the subscription at each server, or null before listen() starts
   TaskGroup listeners;
 };
 
+// One waiter's place in a Queue. The first ticket of a name creates the queue, and the last one removes it.
 class LocalQueues::Ticket final : public Mailbox, public ListHook<> {
  public:
   Ticket(LocalQueues& owner, Waiter& waiter) : owner_(owner), waiter_(waiter) {
@@ -62,8 +65,9 @@ class LocalQueues::Ticket final : public Mailbox, public ListHook<> {
     waiter_.wakeup.set();
   }
 
-  // It is called after a request has failed, so a free lease costs no subscription. All servers are needed: one that
-  // lacked the lease announces nothing.
+  // The first call also subscribes to announcements of releases. A waiter gets here only after a request has failed to
+  // get the lease, so a free lease costs no subscription. We subscribe at every server, because only those that had the
+  // lease announce its release.
   std::optional<Notification> take() override {
     if (queue_->listeners.empty()) {
       for (std::size_t i = 0; i < owner_.servers_.size(); ++i) queue_->listeners.spawn(owner_.listen(*queue_, i));
@@ -95,7 +99,7 @@ void LocalQueues::attach(Waiter& waiter) {
 
 Deadline LocalQueues::turn_of(const Waiter& waiter) {
   if (!static_cast<const Ticket&>(*waiter.mailbox).is_first()) return Deadline::max();
-  while (!yields_.empty() && yields_.front().until <= servers_.loop.cached_now()) yields_.pop_front();
+  drop_expired_yields();
   const auto yield = std::ranges::find(yields_, std::hash<std::string_view>{}(waiter.request.key), &Yield::key_hash);
   return yield != yields_.end() ? yield->until : Deadline::min();
 }
@@ -104,17 +108,22 @@ void LocalQueues::on_releasing(std::string_view key) noexcept {
   const auto found = queues_.find(key);
   if (found == queues_.end()) return;
   found->second->released_at = servers_.loop.cached_now();
-  // A poll right behind the release would beat every rival. The announcement tells whether there are any.
+  // If our own waiter polled right behind the release, it would always beat the other Clients, so its poll is
+  // postponed. If the announcement of the release shows that nobody else waits, on_announcement() lets it go at once.
   found->second->tickets.front()->notify(2 * yield_time());
 }
 
 void LocalQueues::on_released_to_waiters(std::string_view key) {
-  const Deadline now = servers_.loop.cached_now();
-  while (!yields_.empty() && yields_.front().until <= now) yields_.pop_front();
-  if (!queues_.contains(key)) yields_.push_back({std::hash<std::string_view>{}(key), now + yield_time()});
+  drop_expired_yields();
+  if (queues_.contains(key)) return;
+  yields_.push_back({std::hash<std::string_view>{}(key), servers_.loop.cached_now() + yield_time()});
 }
 
-// Until a majority has replied.
+void LocalQueues::drop_expired_yields() noexcept {
+  while (!yields_.empty() && yields_.front().until <= servers_.loop.cached_now()) yields_.pop_front();
+}
+
+// Returns how long a majority takes to reply, which is the median of the servers' round trips.
 LeaseClock::duration LocalQueues::round_trip() noexcept {
   std::array<LeaseClock::duration, max_nodes> times;
   const std::size_t count = servers_.size();
@@ -123,8 +132,10 @@ LeaseClock::duration LocalQueues::round_trip() noexcept {
   return times[count / 2];
 }
 
+// Returns how long another Client needs to learn of our release and acquire the lease.
 LeaseClock::duration LocalQueues::yield_time() noexcept { return min_yield + 2 * round_trip(); }
 
+// Stays subscribed to one server's announcements of releases, until the queue is destroyed.
 Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   Loop& loop = servers_.loop;
   Signal changed(loop);
@@ -136,7 +147,9 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
     if (subscribed == Subscribed::refused) co_await loop.sleep_until(loop.now() + refusal_backoff);
     if (subscribed == Subscribed::yes) {
       backoff.reset();
-      if (queue.subscriptions++ == 0) queue.tickets.front()->notify({});  // a release until now was not announced
+      ++queue.subscriptions;
+      // We may have missed a release while no subscription was open, so the first waiter polls now.
+      if (queue.subscriptions == 1) queue.tickets.front()->notify({});
       while (subscription.is_active()) {
         co_await changed.wait();
         if (const auto message = subscription.take_message()) on_announcement(queue, *message);
@@ -147,10 +160,17 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   }
 }
 
+// Schedules the first waiter's request after a server has announced a release. The message contains the number of
+// subscribed Clients, including this one. After our own release, we go last; otherwise we pick a random moment.
 void LocalQueues::on_announcement(Queue& queue, std::string_view subscribers) {
   const auto spread = spread_per_rival * std::clamp<std::int64_t>(to_number(subscribers) - 1, 0, max_rivals);
-  const bool own = servers_.loop.cached_now() < deadline_after(queue.released_at, 2 * yield_time());
-  queue.tickets.front()->notify(own && spread.count() > 0 ? spread + yield_time() : servers_.loop.random_below(spread));
+  const bool is_own_release = servers_.loop.cached_now() < deadline_after(queue.released_at, 2 * yield_time());
+  const bool has_rivals = spread.count() > 0;
+  if (is_own_release && has_rivals) {
+    queue.tickets.front()->notify(spread + yield_time());
+  } else {
+    queue.tickets.front()->notify(servers_.loop.random_below(spread));
+  }
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,4 +1,6 @@
 #pragma once
+// The servers of a quorum can disagree about who holds a lease. This function picks the one holder that the quorum
+// backend reports from a busy acquire or from inspect(). It has no state, so any thread may call it.
 #include <algorithm>
 #include <cstddef>
 #include <vector>
@@ -7,12 +9,15 @@
 
 namespace redlease::inline v0::detail {
 
-// Combines the replies of several servers that report the lease as held. Returns the holder that most of them name.
-// `remaining` is the time until `needed` of these servers are free. `Held`: Busy or LeaseInfo. `same`: whether two
-// answers name the same holder.
+// Takes the replies of the servers at which the lease is held, and returns one that names the most frequent holder. The
+// result's `remaining` is the time until the key has expired at `needed` of these servers.
+//
+// `Held` is Busy or LeaseInfo. `same(a, b)` tells whether two replies name the same holder. `needed` must be between 1
+// and the number of replies.
 template <class Held, class Same>
 Held main_holder(std::vector<const Held*> held, std::size_t needed, Same same) {
-  // A released lease may linger on a minority for its min_hold. It must not be reported as the holder.
+  // The key of a released lease can remain at some servers until its min_hold ends. It gets no votes here, so that a
+  // real holder is reported instead.
   const auto named_by = [&](const Held* one) {
     return one->released ? 0 : std::ranges::count_if(held, [&](const Held* other) { return same(*one, *other); });
   };

@@ -1,3 +1,5 @@
+// How QuorumBackend acquires a lease. An AcquireAttempt asks all servers once. win_majority() repeats such attempts
+// while competing clients split the votes, and cleans up after those that fail.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -18,14 +20,18 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// While several clients contend for a free lease and none gets a majority, the attempt is repeated. A client that is
-// found as the main holder this many times in a row has the lease: we cannot reach its other servers.
-constexpr int holds_after = 6;
-// The tolerance of src/lua/quorum/acquire.lua.
+// If no client has a majority, the attempt is repeated. But a real holder can look like such a competitor, if we cannot
+// reach some of its servers. So we stop once the same client has had the most servers in this many attempts in a row.
+constexpr int max_attempts_against_one_holder = 6;
+// How far the time that we propose for the fence may be ahead of a server's clock. This must equal TOLERANCE_US in
+// src/lua/quorum/acquire.lua.
 constexpr std::int64_t max_ahead_micros = 10'000;
 
-// One attempt at all servers: src/lua/quorum/acquire.lua. It does not use Command::expires: the majority would decide
-// while a distant server's time is being read, so that server would never get a lease.
+// One attempt to acquire the lease, which sends src/lua/quorum/acquire.lua to all servers.
+//
+// Unlike an acquire at a single server, it does not set Command::expires, which reads the server's clock first if that
+// is unknown. The nearer servers would decide the attempt during that extra round trip, and a distant server would
+// never get the lease.
 class AcquireAttempt {
  public:
   AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Cancellation& cancellation)
@@ -43,12 +49,20 @@ class AcquireAttempt {
         encode_quorum_acquire(out, servers_[server].config().retention, request_, deadline_, proposed_time_);
     };
     const auto count = [&](FanOut::Result& result) {
-      if (!on_result(result)) round.requests.send(result.index, encode);
+      std::int64_t now_us = 0;
+      if (matches(result.reply, "late", now_us)) {
+        // By the server's clock the request had expired, so nothing was done. We correct our estimate of that clock,
+        // and send the request again.
+        result.node->on_server_time(result, to_server_time(now_us));
+        round.requests.send(result.index, encode);
+      } else {
+        record_vote(result);
+      }
     };
-    co_await round.run(encode, count, true);
+    co_await round.run(encode, count, FencedRound::Stragglers::skip_if_contended);
   }
 
-  // Who holds it at most servers, and when a majority may be free.
+  // Returns who holds the lease at the largest number of servers, and how long it is until a majority may be free.
   Busy busy() const {
     const Ballot& ballot = round.votes.ballot();
     std::vector<const Busy*> holders;
@@ -56,7 +70,7 @@ class AcquireAttempt {
       if (ballot.vote(i) == Ballot::Vote::no) holders.push_back(&busy_[i]);
     }
     if (holders.empty()) return {};
-    // So many of them must become free.
+    // The servers that granted our request are free already. `needed` is how many more it takes for a majority.
     const std::size_t granted = std::min(ballot.count(Ballot::Vote::yes), ballot.majority() - 1);
     const std::size_t needed = std::min(ballot.majority() - granted, holders.size());
     return main_holder(std::move(holders), needed,
@@ -73,10 +87,12 @@ class AcquireAttempt {
     return error;
   }
 
-  // When a server's clock has reached the proposed time. The lease is not handed out before: if the servers lost their
-  // data, the next fence could be lower. Usually past, and at most 10 ms away.
+  // Returns when the first server's clock reaches the time that the fence was derived from. That is usually in the
+  // past, and at most 10 ms away. The caller must not get the lease earlier: if the servers then lost their data, they
+  // would derive the next fence from their clocks, and it could be lower than ours.
   Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
+  // Describes the requests of this attempt that are still in doubt. `connected` is a time before the first was sent.
   Unanswered unanswered(Deadline connected) const noexcept {
     ServerSet servers = round.maybe_granted();
     for (std::size_t i = 0; i < servers_.size(); ++i) {
@@ -88,28 +104,22 @@ class AcquireAttempt {
   FencedRound round;
 
  private:
-  // False: it came too late by the server's clock, and was not executed.
-  bool on_result(FanOut::Result& result) {
+  void record_vote(FanOut::Result& result) {
     const Reply& reply = result.reply;
     std::int64_t fence = 0;
     std::int64_t now_us = 0;
     std::int64_t fence_time_us = 0;
-    if (matches(reply, "late", now_us)) {
-      result.node->on_server_time(result, to_server_time(now_us));
-      return false;
-    }
     if (matches(reply, "granted", fence, now_us, fence_time_us) && to_fence(fence) != FencingToken{}) {
       on_granted(result, to_fence(fence), to_server_time(now_us), to_server_time(fence_time_us));
     } else if (std::optional<BusyState> state = busy_state_in(reply)) {
       busy_[result.index] = std::move(state->busy);
       round.votes.on_busy(result.index, std::hash<std::string_view>{}(state->value), result.received_at);
     } else if (matches(reply, "no_fence_left")) {
-      round.on_failure(result.index, no_higher_fence(result.server), false);
+      round.on_failure(result.index, no_higher_fence(result.server), /*maybe_executed=*/false);
     } else {
       reject_reply(result);
-      round.on_failure(result.index, failure_of(result), result.delivery == Delivery::in_doubt);
+      round.on_failure(result.index, failure_of(result), /*maybe_executed=*/result.delivery == Delivery::in_doubt);
     }
-    return true;
   }
 
   std::optional<BusyState> busy_state_in(const Reply& reply) const {
@@ -122,7 +132,9 @@ class AcquireAttempt {
     const Deadline now = result.received_at;
     const bool accepted = fence_time > 0 && fence_time == proposed_time_;
     if (Connection* const connection = result.node->commands.find(result.connection)) {
-      // A slow round trip would spoil a good estimate, and the next acquire would wait for the difference.
+      // If the server accepted our proposed time, our estimate of its clock is good, and only a more precise sample
+      // replaces it. A slow reply would push the estimate ahead, and the next acquire would have to wait for the
+      // server's clock to catch up with its fence.
       ServerClock& clock = connection->state().clock;
       if (!accepted || now - result.sent_at <= clock.error(now)) clock.on_sample(result.sent_at, now, server_time);
     }
@@ -140,12 +152,13 @@ class AcquireAttempt {
   const std::int64_t proposed_time_;
   std::optional<Deadline> fence_reached_at_;
   std::array<Busy, max_nodes> busy_{};
-  bool quarantined_{false};  // a server grants nothing because it has started lately
+  bool quarantined_{false};  // At least one server was not asked, because it has started too recently.
 };
 
 }  // namespace
 
 Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Cancellation& cancellation) {
+  // The waiter's previous request may have been granted. Its token is withdrawn first, or it could block this request.
   if (waiter.in_doubt) {
     const ReleaseRequest withdrawal{.key = waiter.request.key,
                                     .token = waiter.request.token,
@@ -155,8 +168,10 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
     if (!nothing_left(withdrawn.outcome)) co_return WaitReply{InDoubt{std::move(withdrawn.error)}};
     waiter.in_doubt_requests = {};
   }
-  // A release of the former token may still be on its way, and would end the next grant.
-  if (std::exchange(waiter.has_requested, true)) waiter.token = OwnerToken::generate();
+  // Each further request of a waiter has a new owner token. A release of the previous token may still be in flight, and
+  // would delete a new grant that had the same token.
+  if (waiter.has_requested) waiter.token = OwnerToken::generate();
+  waiter.has_requested = true;
   waiter.request.token = waiter.token.str();
 
   const Deadline begun = loop().now();
@@ -166,20 +181,23 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
   co_return WaitReply{std::move(outcome)};
 }
 
-// While several clients contend for a free lease and nobody gets a majority, each releases what it has got, and tries
-// again after a random backoff.
+// Makes attempts until one gets the lease, finds it busy or fails. Clients that compete for a free lease can split the
+// votes, so that nobody has a majority. Each then releases the servers that it got, and retries after a random backoff.
 Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InDoubtRequests& in_doubt_requests,
                                               const Cancellation& cancellation) {
   using Outcome = AcquireRound::Outcome;
-  if (auto error = refusal(cancellation, request.ttl)) co_return named("acquire", request.key, *std::move(error));
+  if (auto error = reason_not_to_send(cancellation, request.ttl))
+    co_return named("acquire", request.key, *std::move(error));
   std::optional<Error> overload = co_await servers_.admit(cancellation);
   if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
   Backoff backoff(std::chrono::microseconds(500), Millis(32));
-  std::uint64_t holder = 0;
-  for (int times_found = 0;;) {
-    const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
+  std::uint64_t previous_holder = 0;
+  int attempts_against_holder = 0;
+  for (;;) {
+    const Deadline begun = loop().cached_now();
+    const Deadline counted_from = servers_[0].lease_time();
     AcquireAttempt attempt(servers_, request, cancellation);
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
@@ -198,13 +216,19 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
                    .unanswered = unanswered},
                   now);
       if (now < attempt.fence_reached_at()) co_await loop().sleep_until(attempt.fence_reached_at(), cancellation);
-      co_return Granted{votes.fence(), counted_from, votes.ballot().count(Ballot::Vote::yes) < servers_.size()};
+      const bool partial = votes.ballot().count(Ballot::Vote::yes) < servers_.size();
+      co_return Granted{votes.fence(), counted_from, partial};
     }
 
     const bool contended = votes.ballot().count(Ballot::Vote::no) > 0;
-    times_found = std::exchange(holder, votes.main_holder()) == votes.main_holder() && contended ? times_found + 1 : 1;
-    const bool over = loop().expired(cancellation) || times_found == holds_after;
-    if (outcome == Outcome::unknown && (over || !contended)) {
+    const bool same_holder = contended && votes.main_holder() == previous_holder;
+    previous_holder = votes.main_holder();
+    attempts_against_holder = same_holder ? attempts_against_holder + 1 : 1;
+    const bool is_last_attempt =
+        loop().expired(cancellation) || attempts_against_holder == max_attempts_against_one_holder;
+
+    if (outcome == Outcome::unknown && (is_last_attempt || !contended)) {
+      // The caller will withdraw the token. We record which servers that withdrawal has to reach.
       in_doubt_requests.refused_after = attempt.round.requests.refused_after();
       grants_.put(request.token,
                   {.until = now + request.ttl + Millis(60'000),
@@ -215,40 +239,50 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
       co_return InDoubt{{Errc::unknown_outcome, attempt.error().detail + ". A majority may have granted the lease"}};
     }
 
-    if (!over && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
-      // A server that is much slower than the others is not waited for: the caller tries again with another token.
+    if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
+      // The releases get about as long as the attempt took. If a server is slower than that, we report the lease as
+      // busy, and a caller that waits will try again with a new token.
       const Cancellation soon{
           std::min(cancellation.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
           cancellation.stop};
-      const bool reusable = co_await take_back(request, attempt.round, soon);
+      const bool reusable = co_await release_for_retry(request, attempt.round, soon);
       if (reusable) {
         co_await loop().sleep_until(now + loop().random_below(backoff.next()), cancellation);
         if (!loop().expired(cancellation)) continue;
       }
     }
 
-    // Waiters are not told: they would get the same minority, give it back, and wake each other without end.
-    post_release({std::string(request.key), std::string(request.token), connected, false, {}, unanswered},
+    // We have no majority, so we release the servers that we did get. That release is not announced. Other waiters
+    // would get the same minority and release it in turn, and so keep waking each other.
+    post_release({.key = std::string(request.key),
+                  .token = std::string(request.token),
+                  .ordered_since = connected,
+                  .notifies = false,
+                  .unanswered = unanswered},
                  attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
     co_return attempt.busy();
   }
 }
 
-// Releases what the round may have got. True: every release has followed its acquire and has a reply, so nothing of the
-// token is on its way. Only then may it be used again: a late release would free the lease under its next holder.
-Task<bool> QuorumBackend::take_back(const AcquireRequest& request, const FencedRound& round,
-                                    const Cancellation& cancellation) {
-  const QuorumRelease release{std::string(request.key), std::string(request.token), Deadline::max(), false};
+// Releases the lease at all servers that may have granted it in a failed round. Returns whether the next attempt may
+// use the same owner token. It may only if each release was sent on the connection of its acquire and was answered,
+// which proves that neither is still in flight. A release that arrived later would delete the next attempt's grant.
+Task<bool> QuorumBackend::release_for_retry(const AcquireRequest& request, const FencedRound& round,
+                                            const Cancellation& cancellation) {
+  const QuorumRelease release{.key = std::string(request.key),
+                              .token = std::string(request.token),
+                              .ordered_since = Deadline::max(),
+                              .notifies = false};
   const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_release(out, retention_, release); };
-  ServerSet open = round.maybe_granted();
+  ServerSet unconfirmed = round.maybe_granted();
   FanOut requests(servers_, {}, cancellation);
-  requests.send_all(encode, open);
-  while (open != 0) {
+  requests.send_all(encode, unconfirmed);
+  while (unconfirmed != 0) {
     FanOut::Result* const result = co_await requests.next();
     if (result == nullptr || result->connection != round.requests.connection(result->index)) co_return false;
     if (decode_release(*result, ReleaseKind::release).error.code) co_return false;
-    open &= ~only(result->index);
+    unconfirmed &= ~only(result->index);
   }
   co_return true;
 }

@@ -1,4 +1,8 @@
-// Admission control for a quorum as a whole: see resp/admission.hpp.
+// The members of QuorumServers that hold acquires back while the servers are overloaded.
+//
+// With a single server, the connection decides which waiting acquire goes next (resp/admission.hpp). A quorum has to
+// decide that once for all its servers. If each connection chose for itself, the servers would work on different calls,
+// and few calls would get a majority.
 #include <utility>
 
 #include "redlease/detail/backend/backend.hpp"
@@ -6,10 +10,12 @@
 
 namespace redlease::inline v0::detail {
 
-// One of the links that keep a majority from admitting the request; null if it may go on. That includes the case that
-// too few servers are connected: the request then finds out why.
+// Returns the link to one of the overloaded servers if fewer than a majority would admit the request. Returns null if
+// the request may be sent. It may also be sent if no majority is connected, so that it fails with the real reason
+// instead of "overloaded". With `may_probe`, an idle connection admits any request, to measure the server anew.
 Link* QuorumServers::overloaded_link(const RequestTime& time, bool may_probe) const noexcept {
-  std::size_t connected = 0, admitting = 0;
+  std::size_t connected = 0;
+  std::size_t admitting = 0;
   Link* overloaded = nullptr;
   for (const auto& router : routers_) {
     Link& link = router->node.commands;
@@ -21,7 +27,9 @@ Link* QuorumServers::overloaded_link(const RequestTime& time, bool may_probe) co
       overloaded = &link;
     }
   }
-  return admitting < majority_of(size()) && connected >= majority_of(size()) ? overloaded : nullptr;
+  const std::size_t majority = majority_of(size());
+  if (admitting >= majority || connected < majority) return nullptr;
+  return overloaded;
 }
 
 QuorumServers::Waiting* QuorumServers::next_waiting() const noexcept {
@@ -35,15 +43,17 @@ void QuorumServers::wake_next() const noexcept {
 }
 
 Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation) {
-  // Slow servers choose different fences, so half of the time is kept for the round that raises them.
+  // Slow servers tend to choose different fences, and a second round trip is then needed to make them equal. So the
+  // first request must fit into half of the call's time.
   const RequestTime time{loop.cached_now(),
                          loop.cached_now() + time_left(cancellation.deadline, loop.cached_now()) / 2};
   co_await connect(cancellation);
-  if (waiting_.empty() && overloaded_link(time, true) == nullptr) co_return std::nullopt;
+  if (waiting_.empty() && overloaded_link(time, /*may_probe=*/true) == nullptr) co_return std::nullopt;
 
   Waiting self(loop, time);
   waiting_.push_back(self);
-  // The call that is woken next runs when this one has sent its requests, so it checks again.
+  // A call checks again after each wake-up. The call that woke it has sent its own requests in the meantime, and may
+  // have used up the servers' capacity.
   while (next_waiting() != &self && !loop.expired(cancellation)) {
     wake_next();
     co_await self.turn.wait(cancellation);
@@ -52,7 +62,7 @@ Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation
   wake_next();
   if (!loop.expired(cancellation)) co_return std::nullopt;
 
-  const Link* const overloaded = overloaded_link(time, false);
+  const Link* const overloaded = overloaded_link(time, /*may_probe=*/false);
   if (overloaded == nullptr || cancellation.stop.stop_requested())
     co_return not_sent("the quorum", cancellation.stop.stop_requested());
   Error error = overloaded->overload();

@@ -1,4 +1,10 @@
 #pragma once
+// The Backend for a `quorum:` URL, where a lease is held if a majority of independent servers has granted it (the
+// Redlock algorithm, with fencing tokens added). docs/quorum.md describes it for users.
+//
+// A Client has one QuorumBackend on its event loop for calls, and one on its loop for renewals. Each is used only under
+// the lock of its loop. Acquiring, renewing and releasing are in quorum_acquire.ipp, quorum_renew.ipp and
+// quorum_release.ipp, and the other operations are in quorum_backend.ipp.
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -15,14 +21,13 @@
 
 namespace redlease::inline v0::detail {
 
-// What both loops of a quorum's Client share.
+// What the two backends of a Client both need to know about the servers and the leases. It is thread-safe.
 struct Quorum {
   Quorum(std::vector<ServerConfig> servers, Millis quarantine) : nodes(std::move(servers), quarantine) {}
   QuorumNodes nodes;
   QuorumGrants grants;
 };
 
-// Leases that a majority of independent servers grants. Acquire, renew and release each have a source file.
 class QuorumBackend final : public Backend {
  public:
   QuorumBackend(Loop&, std::shared_ptr<Quorum>, const NodeConfig&, std::string_view name);
@@ -32,9 +37,10 @@ class QuorumBackend final : public Backend {
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
   struct Inspection {
-    std::vector<Result<LeaseInfo>> each;  // by node
-    std::optional<Error> error;           // unless a majority has answered
+    std::vector<Result<LeaseInfo>> each;  // each server's reply or error, in the order of the URL
+    std::optional<Error> error;           // set if fewer than a majority of the servers have replied
   };
+  // Inspects the lease at every server, without merging the replies as inspect() does.
   Task<Inspection> inspect_each(std::string_view key, const Cancellation&, VoteCount::Until);
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                  const Cancellation&) override;
@@ -60,7 +66,8 @@ class QuorumBackend final : public Backend {
  private:
   struct Release;
   class RenewalInFlight;
-  // The releases that a majority has confirmed, but one server has not.
+  // Retries, at one server, the releases that this server has not confirmed. A key that remained there would keep the
+  // server from voting for the next holder until the ttl ends.
   class DeferredReleases final : private WithdrawalQueue::Handler {
    public:
     DeferredReleases(QuorumBackend& backend, std::size_t server)
@@ -72,15 +79,18 @@ class QuorumBackend final : public Backend {
     Router& router_;
   };
 
-  // Why a call sends nothing. `ttl`: of the lease that it would create or renew.
-  std::optional<Error> refusal(const Cancellation&, Millis ttl = {}) const;
+  // Returns an error if a call must send nothing: its deadline has passed, a stop was requested, or the `ttl` that it
+  // would give a lease is longer than the quarantine. The quarantine is how long a restarted server grants nothing, so
+  // it protects only leases that expire within that time.
+  std::optional<Error> reason_not_to_send(const Cancellation&, Millis ttl = {}) const;
   // Sends one request to all servers, and counts the votes.
   Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Cancellation&);
 
   Task<Acquisition> win_majority(const AcquireRequest&, InDoubtRequests&, const Cancellation&);
-  Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Cancellation&);
+  Task<bool> release_for_retry(const AcquireRequest&, const FencedRound&, const Cancellation&);
   Task<Renewal> adopt(const RenewRequest&, const Cancellation&);
-  // `expires_by`: when the lease ends at the latest.
+  // Releases a lease at these servers in the background. `expires_by` is when the keys expire at the latest, which
+  // limits how long the release is retried.
   void post_release(QuorumRelease, ServerSet, Deadline expires_by);
   Task<void> finish_release(std::unique_ptr<Release>, Deadline expires_by);
   bool has_replied_since(std::string_view key, Deadline) override;
@@ -91,7 +101,7 @@ class QuorumBackend final : public Backend {
   const Millis retention_;
   QuorumServers servers_;
   LocalQueues queues_;
-  std::deque<DeferredReleases> deferred_;  // by server
+  std::deque<DeferredReleases> deferred_;  // one for each server
   TaskGroup releases_;
 };
 

@@ -19,48 +19,59 @@ Ballot::Vote vote_of_result(const Result<T>& result, Error& why) {
   return why.code == Errc::unknown_outcome ? Ballot::Vote::unknown : Ballot::Vote::unavailable;
 }
 
-// What the servers say of a lease. A majority has answered.
-LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
+// Merges the replies of the servers at which a lease is held. The lease becomes free once the key has expired at
+// `needed` of these servers.
+LeaseInfo merge_held_inspections(const std::vector<const LeaseInfo*>& held, std::size_t needed) {
+  const auto same = [](const LeaseInfo& one, const LeaseInfo& other) {
+    const LeaseInfo::Holder& first = one.holders.front();
+    const LeaseInfo::Holder& second = other.holders.front();
+    return first.holder == second.holder && first.label == second.label;
+  };
+  LeaseInfo info = main_holder(held, needed, same);
+
+  // A few servers may store a higher fence than the holder has, if a renewal restored the lease there after another
+  // client's failed attempt. So we report the most frequent fence, and the lowest one in a tie.
+  std::map<FencingToken, std::size_t> fences;
+  for (const LeaseInfo* one : held) {
+    if (same(*one, info)) ++fences[one->fence];
+  }
+  const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
+  const FencingToken fence = std::ranges::max_element(fences, fewer)->first;
+
+  // A server that got the lease late underestimates how long it has been held, so we report the longest time.
+  LeaseInfo::Holder& holder = info.holders.front();
+  for (const LeaseInfo* one : held) {
+    if (same(*one, info) && one->fence == fence)
+      holder.held_for = std::max(holder.held_for, one->holders.front().held_for);
+  }
+  holder.remaining = info.remaining;
+  if (holder.held_for) holder.fence = fence;
+  info.fence = fence;
+  return info;
+}
+
+// Merges the servers' replies to inspect() into one. A majority must have replied. The lease is reported as free only
+// if a majority says so, since nobody could acquire it otherwise.
+LeaseInfo merge_inspections(const std::vector<Result<LeaseInfo>>& each) {
   const std::size_t majority = majority_of(each.size());
-  std::vector<const LeaseInfo*> known, held;
+  std::vector<const LeaseInfo*> known;
+  std::vector<const LeaseInfo*> held;
   for (const Result<LeaseInfo>& one : each) {
     if (!one.has_value()) continue;
     known.push_back(&one.value());
     if (one.value().held) held.push_back(&one.value());
   }
-
-  // A majority stores the fence of the last grant, and less than a majority may store a higher one.
-  std::ranges::sort(known, std::greater<>(), [](const LeaseInfo* info) { return info->fence; });
-  FencingToken fence = known[majority - 1]->fence;
-  LeaseInfo info;
   const std::size_t free = known.size() - held.size();
-  if (free < majority) {
-    const auto same = [](const LeaseInfo& one, const LeaseInfo& other) {
-      const LeaseInfo::Holder &first = one.holders.front(), &second = other.holders.front();
-      return first.holder == second.holder && first.label == second.label;
-    };
-    info = main_holder(held, majority - free, same);
-    // Renewals may have put the lease back at a few servers with a higher fence, since others had asked for it there.
-    std::map<FencingToken, std::size_t> fences;
-    for (const LeaseInfo* one : held) {
-      if (same(*one, info)) ++fences[one->fence];
-    }
-    const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
-    fence = std::ranges::max_element(fences, fewer)->first;  // of several, the lowest
-    // A server that got the lease late, or had it put back, counts from then.
-    LeaseInfo::Holder& holder = info.holders.front();
-    for (const LeaseInfo* one : held) {
-      if (same(*one, info) && one->fence == fence)
-        holder.held_for = std::max(holder.held_for, one->holders.front().held_for);
-    }
-    holder.remaining = info.remaining;
-    if (holder.held_for) holder.fence = fence;
-  } else {
-    for (const LeaseInfo* one : known) {
-      if (one->fence == fence && one->last_holder) info.last_holder = one->last_holder;
-    }
+  if (free < majority) return merge_held_inspections(held, majority - free);
+
+  // The last holder's fence is the highest one that a majority has reached. A minority may store higher fences, from
+  // attempts that failed.
+  std::ranges::sort(known, std::greater<>(), [](const LeaseInfo* one) { return one->fence; });
+  LeaseInfo info;
+  info.fence = known[majority - 1]->fence;
+  for (const LeaseInfo* one : known) {
+    if (one->fence == info.fence && one->last_holder) info.last_holder = one->last_holder;
   }
-  info.fence = fence;
   return info;
 }
 
@@ -78,7 +89,7 @@ QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const N
   for (std::size_t i = 0; i < nodes_.size(); ++i) deferred_.emplace_back(*this, i);
 }
 
-std::optional<Error> QuorumBackend::refusal(const Cancellation& cancellation, Millis ttl) const {
+std::optional<Error> QuorumBackend::reason_not_to_send(const Cancellation& cancellation, Millis ttl) const {
   const bool stopped = cancellation.stop.stop_requested();
   if (stopped || loop().cached_now() >= cancellation.deadline) return not_sent(server(), stopped);
   const Millis quarantine = nodes_.quarantine();
@@ -118,7 +129,8 @@ Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key
     each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not reply in time", nodes_.server(i))});
   const auto encode = [&](Encoder& out, std::size_t) { encode_inspect(out, key); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
-    return vote_of_result(each[result.index] = decode_inspect(result), why);
+    each[result.index] = decode_inspect(result);
+    return vote_of_result(each[result.index], why);
   };
   VoteCount votes(servers_);
   co_await vote(votes, Link::Priority::acquire, encode, judge, until, cancellation);
@@ -128,15 +140,15 @@ Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key
 }
 
 Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Cancellation& cancellation) {
-  if (auto error = refusal(cancellation)) co_return named("inspect", key, *std::move(error));
+  if (auto error = reason_not_to_send(cancellation)) co_return named("inspect", key, *std::move(error));
   const Inspection inspection = co_await inspect_each(key, cancellation, VoteCount::Until::all_but_stragglers);
   if (inspection.error) co_return named("inspect", key, *inspection.error);
-  co_return merged(inspection.each);
+  co_return merge_inspections(inspection.each);
 }
 
 Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                               const Cancellation& cancellation) {
-  if (auto error = refusal(cancellation)) co_return named("break", key, *std::move(error));
+  if (auto error = reason_not_to_send(cancellation)) co_return named("break", key, *std::move(error));
   if (only) {
     const Error error{
         Errc::unsupported,
@@ -158,7 +170,7 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
 
 Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
                                                const Cancellation& cancellation) {
-  if (auto error = refusal(cancellation)) co_return named("write", key, *std::move(error));
+  if (auto error = reason_not_to_send(cancellation)) co_return named("write", key, *std::move(error));
   FencingToken highest = fence;
   const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
@@ -185,9 +197,9 @@ Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const
 }
 
 Task<Result<Unit>> QuorumBackend::ping(const Cancellation& cancellation) {
-  if (auto error = refusal(cancellation)) co_return *std::move(error);
-  // Without a key, which a user may be refused.
-  const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, 0, {}); };
+  if (auto error = reason_not_to_send(cancellation)) co_return *std::move(error);
+  // The ping is a script that touches no key, because the user's ACL rule might forbid any key that we chose.
+  const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, /*keys=*/0, {}); };
   const auto judge = [](FanOut::Result& result, Error& why) {
     why = std::move(result.error);
     return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;

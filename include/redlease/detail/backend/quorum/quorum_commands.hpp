@@ -1,5 +1,7 @@
 #pragma once
-// The requests of the scripts in src/lua/quorum.
+// Encodes the calls of the scripts in src/lua/quorum, whose opening comments describe the arguments and replies. The
+// quorum backend calls these functions once for each server, under its loop's lock. `retention` is always the option
+// fence_retention: how long a server remembers the last fence after the lease has ended.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,12 +12,14 @@
 
 namespace redlease::inline v0::detail {
 
-// `proposed_time`: of the fence, the same for all servers.
+// `proposed_time` is the time, in microseconds, from which the server should derive the fence. All servers get the same
+// value, so that they usually choose the same fence. It is 0 if the client does not know the servers' time yet.
 void encode_quorum_acquire(Encoder&, Millis retention, const AcquireRequest&, Deadline deadline,
                            std::int64_t proposed_time);
 void encode_quorum_raise(Encoder&, std::string_view key, std::string_view token, FencingToken);
 
-// A server that lacks the lease gets it back with this fence, if the request arrives by then.
+// Lets a renewal restore the lease, with this fence, at a server that lacks it. The server does so only if the request
+// arrives by `until`, because a request that was delayed for long could revive a lease that has ended.
 struct Repair {
   FencingToken fence;
   Deadline until;
@@ -23,10 +27,14 @@ struct Repair {
 void encode_quorum_renew(Encoder&, Millis retention, const RenewRequest&, const QuorumGrants::Grant&, Repair,
                          Deadline now);
 
+// A release, with its own copies of the key and token, since it can continue in the background after the call.
 struct QuorumRelease {
-  std::string key, token;
-  Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant
-  bool notifies{true};                      // waiters are notified that the lease may be free
+  std::string key;
+  std::string token;
+  // On a connection that was opened after this time, the release may overtake an earlier request of the token. The
+  // server is then told to revoke the token, so that the late request cannot create the lease again.
+  Deadline ordered_since{Deadline::min()};
+  bool notifies{true};  // whether the server announces the release to waiting Clients
   std::optional<Millis> min_hold{};
   Unanswered unanswered{};
 };

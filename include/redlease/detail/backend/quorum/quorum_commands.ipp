@@ -13,26 +13,28 @@ void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest&
                            std::int64_t proposed_time) {
   const HelperNames names(request.key);
   const Decimal not_after(out.not_after(deadline).value_or(largest_number));
-  out.script(Scripts::quorum_acquire, 2,
+  out.script(Scripts::quorum_acquire, /*keys=*/2,
              {request.key, names.meta(), request.token, Decimal(request.ttl), RequesterText(request),
               Decimal(request.floor.value_or(FencingToken{})), not_after, Decimal(retention), Decimal(proposed_time)});
 }
 
 void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {
   const HelperNames names(key);
-  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence)});
+  out.script(Scripts::quorum_raise, /*keys=*/2, {key, names.meta(), token, Decimal(fence)});
 }
 
 void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
                          Repair repair, Deadline now) {
   const HelperNames names(request.key);
-  // A key that is repaired must last for the rest of its min_hold too.
+  // A lease with a min_hold is renewed with `adopt` set. If this request restores its key, the key must last until the
+  // min_hold ends, which can be longer than the ttl.
   const Millis ttl =
       request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
   const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
-  // Without the server's clock, nothing is restored. The reply then tells that clock.
+  // If the server's clock is not known yet, the time limit is 0, so the server extends an existing key but restores no
+  // missing one. It replies "late" with its time instead, which lets the next renewal restore the key.
   const Decimal not_after(out.not_after(repair.until).value_or(0));
-  out.script(Scripts::quorum_renew, 2,
+  out.script(Scripts::quorum_renew, /*keys=*/2,
              {request.key, names.meta(), request.token, Decimal(ttl), grant.who, Decimal(repair.fence), not_after,
               Decimal(retention), Decimal(age), request.adopt ? "min_hold" : "none"});
 }
@@ -41,7 +43,7 @@ void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& 
   const HelperNames names(release.key);
   const bool may_overtake = out.connection.opened_at > release.ordered_since;
   const Decimal min_hold(release.min_hold.value_or(Millis(0)));
-  out.script(Scripts::quorum_release, 2,
+  out.script(Scripts::quorum_release, /*keys=*/2,
              {release.key, names.meta(), release.token, Decimal(retention), may_overtake ? "may_overtake" : "in_order",
               release.notifies ? "announce" : "silent", release.min_hold ? std::string_view(min_hold) : "none"});
 }
@@ -49,7 +51,7 @@ void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& 
 void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode) {
   const HelperNames names(key);
   const std::string_view target = mode == BreakMode::force ? "force" : "all";
-  out.script(Scripts::quorum_break, 2, {key, names.meta(), target, Decimal(retention)});
+  out.script(Scripts::quorum_break, /*keys=*/2, {key, names.meta(), target, Decimal(retention)});
 }
 
 }  // namespace redlease::inline v0::detail

@@ -12,7 +12,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Whether each change is on the disk before its reply is sent, so that a restart loses nothing.
+// Reads a reply to CONFIG GET. Returns whether the server syncs each change to its disk before it replies, so that a
+// restart loses nothing.
 bool always_syncs(const Reply& reply) noexcept {
   return reply.field("appendfsync") == "always" && reply.field("no-appendfsync-on-rewrite") != "yes";
 }
@@ -28,7 +29,8 @@ Task<Opened> QuorumDialer::open(const Cancellation& cancellation) {
       const Result<std::stop_token> admitted = nodes_.admit(node_, identity.value(), loop().now());
       if (!admitted.has_value()) co_return admitted.error();
       connection.close_on(admitted.value());
-      // Nobody waits for the slowest server, so it could not ask for a script's text.
+      // Each script is sent with its full text the first time. A call ends once a majority has replied, so after a
+      // NOSCRIPT from the slowest server, nobody would be left to send the request again.
       connection.state().missing_scripts = ~0U;
       co_return std::move(opened);
     }
@@ -38,7 +40,8 @@ Task<Opened> QuorumDialer::open(const Cancellation& cancellation) {
   co_return std::move(opened);
 }
 
-// The run_id is empty if the server does not report it and the quarantine is 0.
+// Asks the server for its identity and persistence settings. A server that reports no run_id is an error, because its
+// restarts could not be detected. It is accepted, with an empty run_id, only if ClientOptions::quarantine is 0.
 Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const Cancellation& cancellation) {
   const auto encode_info = [](Encoder& out) { out.command({"INFO"}); };
   const auto info = co_await connection.call(encode_info, cancellation);
@@ -46,7 +49,8 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
   const Reply& reply = info.value().front();
   NodeIdentity who;
   if (reply.kind == Reply::Kind::text) who = NodeIdentity::read(reply.text);
-  // A server reports no append-only file while it loads one, so it is judged afterwards.
+  // While a server loads its append-only file, INFO says that it has none. Accepting the connection now would
+  // quarantine a durable server as if it had lost its data.
   if (who.loading)
     co_return Error{Errc::not_ready, fmt::format("{} is loading its data; nothing was executed. Try again", server())};
   if (who.run_id.empty() && nodes_.quarantine() != Millis(0)) {
@@ -58,12 +62,13 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
                     server(), text)};
   }
   if (who.append_only && !who.run_id.empty()) {
-    // A surplus error would pass for a refusal of CONFIG, and cost the server its vote after the next restart. The
-    // request ID of the script behind it detects that.
+    // If a stray error reply arrived here, we would conclude that CONFIG is forbidden, and needlessly quarantine a
+    // durable server after a restart. So a script follows CONFIG. Its reply repeats a request ID, by which the
+    // connection notices if replies and requests no longer match.
     const auto encode_config = [](Encoder& out) {
       out.command({"CONFIG", "GET", "*appendfsync*"});
       out.must_run = true;
-      out.script(Scripts::time, 0, {});
+      out.script(Scripts::time, /*keys=*/0, {});
     };
     const auto config = co_await connection.call(encode_config, cancellation);
     if (!config.has_value()) co_return config.error();

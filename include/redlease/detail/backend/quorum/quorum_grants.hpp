@@ -1,5 +1,7 @@
 #pragma once
-// What a Client at a quorum remembers of its leases.
+// What a Client remembers about each lease that it holds, or may hold, at a quorum. A renewal needs the fence and the
+// holder's name to restore the lease at a server that lacks it. A release needs to know which earlier requests it may
+// overtake. The backends of the Client's two event loops share this table, so it is thread-safe.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -12,44 +14,48 @@
 
 namespace redlease::inline v0::detail {
 
-// The acquires and renewals of a token that got no reply. A release on another connection may overtake them, and they
-// would then put the lease back.
+// The acquires and renewals of one owner token that are in doubt. If a release on another connection overtakes such a
+// request, the request could create the key again after the release.
 struct Unanswered {
-  std::uint32_t servers{0};                 // a bit mask
-  Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant
+  std::uint32_t servers{0};  // a bit mask of the servers that have not replied
+  // A release cannot overtake these requests if its connection was already open at this time.
+  Deadline ordered_since{Deadline::min()};
+  // After this time, the servers no longer let these requests create the key.
   Deadline refused_after{Deadline::min()};
 };
 
-// By owner token: the fence and the holder's name, with which a renewal puts the lease back at a server that lost it,
-// and whether a request of the token may overtake its release. Thread-safe.
+// Maps owner tokens to what is known about their leases.
 class QuorumGrants {
  public:
   struct Grant {
-    std::string who{};      // "host:pid label"
-    FencingToken fence{0};  // 0: not granted yet
-    Deadline until{};       // when the lease ends at the latest, by LeaseClock
-    // All requests of the token went over the call loop's connections of this time, so a release over one that was
-    // opened by then follows them. Deadline::min(): a release may overtake one.
+    std::string who{};      // the holder's name as the servers store it: "host:pid label"
+    FencingToken fence{0};  // the lease's fence, or 0 if the acquire's outcome is unknown
+    Deadline until{};       // when the lease ends at the latest, by the event loop's clock
+    // A time before the acquire was sent. A connection that has been open since then has carried the acquire, so a
+    // release on it arrives in order. Renewals may use other connections, so the first one sets this to
+    // Deadline::min(), which means that any release may overtake a request.
     Deadline ordered_since{Deadline::min()};
-    std::uint32_t servers{~0U};            // those that may have the lease, as a bit mask
-    Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the Client's clock
-    Deadline granted_at{Deadline::max()};  // at the latest, by LeaseClock
+    std::uint32_t servers{~0U};            // a bit mask of the servers that may have the lease
+    Deadline renewed{Deadline::min()};     // when the latest successful renewal was sent, by ClientOptions::clock
+    Deadline granted_at{Deadline::max()};  // when this Client acquired or adopted the lease, by the event loop's clock
     Unanswered unanswered{};
   };
 
   // Adds a token or replaces what is known of it.
   void put(std::string_view token, Grant, Deadline now);
-  // A renewal is about to be sent. Returns the grant as it was; without a fence if the lease is unknown or has ended.
+  // Records that a renewal is about to be sent, and returns the entry as it was before. The result's fence is 0 if the
+  // token is unknown or its lease has expired.
   Grant renewing(std::string_view token, Millis ttl, Deadline now);
-  // These servers, a bit mask, may have got it by a renewal.
+  // Records that a renewal was sent to the servers in this bit mask, and so may have restored the lease there.
   void on_sent(std::string_view token, std::uint32_t servers) noexcept;
-  // These servers have not answered a renewal, and refuse to repair the lease by it after that time.
+  // Records that these servers have not replied to a renewal, which may restore the lease until `refused_after`.
   void on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after, Deadline now) noexcept;
-  // A majority has renewed it, by a request that was sent at this time.
+  // Records that a majority has confirmed the renewal that was sent at the time `sent`.
   void renewed(std::string_view token, Deadline sent) noexcept;
-  // Whether a majority may have renewed it by a later request. Also true if the lease is unknown.
+  // Whether a majority has confirmed a renewal that was sent after `sent`. For an unknown token that cannot be ruled
+  // out, so the result is true.
   bool may_be_renewed_after(std::string_view token, Deadline sent) noexcept;
-  // Forgets the token, and returns what was known.
+  // Removes the token's entry and returns it. For an unknown token, it returns a default Grant.
   Grant take(std::string_view token) noexcept;
 
  private:
@@ -60,7 +66,9 @@ class QuorumGrants {
 
   Mutex mutex_;
   std::unordered_map<std::string, Grant, Hash, std::equal_to<>> grants_ REDLEASE_GUARDED_BY(mutex_);
-  std::size_t sweep_at_ REDLEASE_GUARDED_BY(mutex_){64};  // an abandoned lease is never released
+  // When the table reaches this size, put() removes the expired entries. Leases that are never released would otherwise
+  // stay in it for ever.
+  std::size_t sweep_at_ REDLEASE_GUARDED_BY(mutex_){64};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,5 +1,12 @@
 #pragma once
-// The servers of a quorum: who they are, and whose replies count. No I/O.
+// Decides which servers ("nodes") of a quorum may vote. A majority proves nothing in two cases:
+//
+// - A server has restarted and forgotten a lease that is still held. It could help a second client to a majority. So it
+//   is put in quarantine: it grants nothing until all leases from before the restart have expired.
+// - Two URLs lead to the same server, which would then vote twice. Neither of these duplicates gets a vote.
+//
+// QuorumDialer reports what it learns from each new connection, and the backend checks here before it sends a request.
+// The Client's two event loops share one QuorumNodes, so it is thread-safe. It does no I/O.
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -18,21 +25,20 @@ namespace redlease::inline v0::detail {
 
 // What a server says of itself when a connection is made.
 struct NodeIdentity {
-  std::string run_id;   // new with each start; empty: it does not say
-  std::string primary;  // of a replica: its primary
+  std::string run_id;   // a random ID that changes with each start, or empty if the server reports none
+  std::string primary;  // the address of the server's primary, or empty if the server is not a replica
   Millis uptime{};
-  bool loading{false};      // it is still reading its data
-  bool append_only{false};  // it writes an append-only file
-  bool forgets{true};       // a restart after this run may lose leases. read() does not know it
+  bool loading{false};      // The server is still loading its data from disk.
+  bool append_only{false};  // The server writes an append-only file.
+  bool forgets{true};       // With its current settings, the server may lose leases when it restarts.
 
-  // From the reply to INFO.
+  // Parses the reply to INFO. It leaves `forgets` true, since only CONFIG GET shows whether the server is durable.
   static NodeIdentity read(std::string_view info);
 };
 
-// Thread-safe.
 class QuorumNodes {
  public:
-  // `quarantine`: how long a server that has restarted grants nothing. 0: off, and INFO is not needed.
+  // `quarantine` is how long a restarted server grants nothing. With 0, servers grant at once and need not allow INFO.
   QuorumNodes(std::vector<ServerConfig>, Millis quarantine);
 
   std::size_t size() const noexcept { return nodes_.size(); }
@@ -40,19 +46,24 @@ class QuorumNodes {
   const ServerConfig& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
   const std::string& server(std::size_t node) const noexcept { return endpoint(node).display; }
 
-  // A new connection has reached this server. A replica is refused. Two URLs that lead to one server (twins) have no
-  // vote. The token must close the connection: it stops when the URL leads to another server, whose vote the replies of
-  // this one would count as.
+  // Records which server a new connection has reached, and starts its quarantine if it may have forgotten leases.
+  // Returns an error for a replica, which is not an independent server.
+  //
+  // The caller must close the connection when the returned stop token is stopped. That happens when the URL turns out
+  // to lead to another server. The former server could otherwise go on voting in the new one's name.
   Result<std::stop_token> admit(std::size_t node, const NodeIdentity&, Deadline now);
+  // Records that an attempt to connect to this server has failed.
   void on_unreachable(std::size_t node);
-  // Closes the connections of twins, at most once a second. They may lead to two servers by now, and only a new
-  // connection shows that.
-  void recheck_twins(Deadline now);
-  // Notes that this server was running at that time. If its run_id changes, it has restarted since.
+  // Closes the connections of URLs that lead to the same server, at most once a second. Somebody may have corrected the
+  // addresses in the meantime, and only a new connection would show that.
+  void recheck_duplicates(Deadline now);
+  // Records that this server was still running at the time `at`. After a restart, that bounds its uptime, even if the
+  // server reports a wrong one.
   void on_alive(std::size_t node, Deadline at) noexcept;
 
-  // Why this server's replies do not count, or why it grants nothing now. Empty: they count.
+  // Returns an error if this server has no vote because two URLs lead to it, and nothing otherwise.
   std::optional<Error> no_vote(std::size_t node) const;
+  // Returns an error if this server must not grant leases yet because it has started recently, and nothing otherwise.
   std::optional<Error> quarantined(std::size_t node, Deadline now) const;
 
  private:
@@ -60,18 +71,20 @@ class QuorumNodes {
     explicit Node(ServerConfig at) : endpoint(std::move(at)) {}
     const ServerConfig endpoint;
     std::string run_id{};
-    bool forgets{false};             // whether a restart after this run may lose leases
-    std::atomic<Deadline> seen{};    // when this run was last connected to, or replied
-    std::stop_source connections{};  // closes them
+    bool forgets{false};             // whether the server may lose leases at its next restart
+    std::atomic<Deadline> seen{};    // the latest time at which the server is known to have been running
+    std::stop_source connections{};  // A stop request closes the connections to this server.
     std::atomic<Deadline> quarantined_until{Deadline::min()};
-    std::atomic<std::size_t> same_as;  // the number of its twin; size(): none
+    std::atomic<std::size_t> same_as;  // the index of another URL that leads to this server, or size() if none does
   };
 
-  // Notes which run of a server the URL leads to (empty: nobody knows), and which URLs have a vote.
-  void leads_to(Node&, const std::string& run_id) REDLEASE_REQUIRES(mutex_);
+  // Records which server process a URL leads to, and works out anew which URLs are duplicates. An empty `run_id` means
+  // that the process is unknown.
+  void set_run_id(Node&, const std::string& run_id) REDLEASE_REQUIRES(mutex_);
 
   const Millis quarantine_;
-  std::deque<Node> nodes_;  // never moved. The mutex guards run_id, forgets and connections
+  // This is a deque because a Node cannot be moved. mutex_ guards each Node's run_id, forgets and connections.
+  std::deque<Node> nodes_;
   Mutex mutex_;
   Deadline next_recheck_ REDLEASE_GUARDED_BY(mutex_){Deadline::min()};
 };

@@ -22,28 +22,40 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
 }
 
 QuorumNodes::QuorumNodes(std::vector<ServerConfig> endpoints, Millis quarantine) : quarantine_(quarantine) {
-  for (ServerConfig& endpoint : endpoints) nodes_.emplace_back(std::move(endpoint)).same_as = endpoints.size();
+  for (ServerConfig& endpoint : endpoints) {
+    Node& node = nodes_.emplace_back(std::move(endpoint));
+    node.same_as = endpoints.size();
+  }
 }
 
 Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity& who, Deadline now) {
   const MutexLock lock(mutex_);
   Node& own = nodes_[node];
   if (who.run_id.empty()) {
-    leads_to(own, {});
+    set_run_id(own, {});
     return std::stop_token();
   }
-  // The server subtracts two times in whole seconds, so its uptime may be too long by a second. If its clock was set,
-  // by more. It did not run when we last saw another run, unless the URL was corrected: then that was another server.
+  const bool is_new_process = own.run_id != who.run_id;
+
+  // An uptime that is too long would shorten the quarantine. The server computes it from whole seconds, so it may be
+  // too long by a second.
   Millis uptime = std::max(who.uptime - Millis(1'000), Millis(0));
-  if (own.same_as == size() && !own.run_id.empty() && own.run_id != who.run_id) {
+  // If the server's clock was set forward, its uptime is too long by more. But a restarted server cannot have been up
+  // for longer than since we last saw the previous process. That does not apply to a URL that was a duplicate: it has
+  // probably been corrected, and now leads to a different server.
+  const bool was_duplicate = own.same_as != size();
+  if (!was_duplicate && !own.run_id.empty() && is_new_process) {
     uptime = std::min(uptime, std::chrono::floor<Millis>(now - own.seen.load()));
   }
-  // A run that writes everything to disk has only what the run before it wrote. Never shortened: this may be late news
-  // of an earlier run, or an earlier start may have forgotten more than this one.
-  if (own.run_id != who.run_id && (who.forgets || own.forgets) && uptime < quarantine_) {
+
+  // The settings before the restart matter too: a server that is durable now has only what the previous process saved.
+  const bool may_have_forgotten = is_new_process && (who.forgets || own.forgets);
+  if (may_have_forgotten && uptime < quarantine_) {
+    // A quarantine is never shortened, because this may be a delayed reply from an earlier process, or an earlier
+    // restart may have lost leases that are still held.
     own.quarantined_until = std::max(own.quarantined_until.load(), deadline_after(now, quarantine_ - uptime));
   }
-  leads_to(own, who.run_id);
+  set_run_id(own, who.run_id);
   if (own.connections.stop_requested()) own.connections = {};
   own.forgets = who.forgets;
   on_alive(node, now);
@@ -55,8 +67,10 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
   return own.connections.get_token();
 }
 
-void QuorumNodes::leads_to(Node& node, const std::string& run_id) {
-  if (node.run_id != run_id) node.connections.request_stop();  // before the votes change: see admit()
+void QuorumNodes::set_run_id(Node& node, const std::string& run_id) {
+  // The connections to the former server are closed before the URL can regain its vote below. Otherwise their replies
+  // would count as votes of the new server.
+  if (node.run_id != run_id) node.connections.request_stop();
   node.run_id = run_id;
   // Two URLs that lead to one server would give it two votes.
   for (Node& one : nodes_) {
@@ -68,18 +82,24 @@ void QuorumNodes::leads_to(Node& node, const std::string& run_id) {
   }
 }
 
-// Otherwise a URL that can no longer be reached would keep the other one from voting for ever.
+// A duplicate URL that can no longer be reached stops counting as a duplicate. Otherwise the other URL of that server
+// would never get its vote back.
 void QuorumNodes::on_unreachable(std::size_t node) {
   const MutexLock lock(mutex_);
-  if (nodes_[node].same_as != size()) leads_to(nodes_[node], {});
+  if (nodes_[node].same_as != size()) set_run_id(nodes_[node], {});
 }
 
 void QuorumNodes::on_alive(std::size_t node, Deadline at) noexcept {
   std::atomic<Deadline>& seen = nodes_[node].seen;
-  for (Deadline known = seen; known < at && !seen.compare_exchange_weak(known, at);) continue;
+  // Both event loops write this time, and it must never move backwards.
+  Deadline known = seen;
+  while (known < at) {
+    const bool stored = seen.compare_exchange_weak(known, at);
+    if (stored) break;
+  }
 }
 
-void QuorumNodes::recheck_twins(Deadline now) {
+void QuorumNodes::recheck_duplicates(Deadline now) {
   const auto votes = [this](const Node& node) { return node.same_as == size(); };
   if (std::ranges::all_of(nodes_, votes)) return;
   const MutexLock lock(mutex_);

@@ -1,3 +1,6 @@
+// How QuorumBackend releases a lease or withdraws a token. The call returns as soon as the servers' votes decide its
+// outcome. The remaining replies are collected in the background, and the release is retried at each server that has
+// not confirmed it.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -12,25 +15,31 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis background_timeout{1'000};
-// For requests of a token that this backend has not sent, or that have no time limit at the server.
+// How long we assume that a request can be delayed on its way to a server. It matters for requests that the server
+// would not reject as too late, and for those of which we know nothing because another Client sent them.
 constexpr Millis assumed_max_delay{10'000};
+// How long a release is retried if this Client does not know when the lease expires.
 constexpr std::chrono::minutes assumed_max_ttl{10};
 
-// What the votes on a release prove, without an error. `taken`: some of those that voted `no` have another's lease.
-// `forgotten`: so many of those that voted `yes` did not have the lease, since they have restarted.
+// Derives the outcome of a release from the votes, and leaves the error for the caller to fill in. The lease counts as
+// released if a majority no longer has it and at least one server really had it, unless a majority says that it was not
+// ours.
+//
+// `taken` tells whether a server reported another holder. `forgotten` is the number of yes votes from servers that did
+// not have the lease, but have restarted recently.
 Released released_by(const Ballot& ballot, bool taken, std::size_t forgotten) noexcept {
   const std::size_t yes = ballot.count(Ballot::Vote::yes);
-  const bool settled = yes > forgotten && yes + ballot.count(Ballot::Vote::no) >= ballot.majority();
+  const bool is_released = yes > forgotten && yes + ballot.count(Ballot::Vote::no) >= ballot.majority();
   if (ballot.refused()) {
     return {ReleaseOutcome::not_held, taken ? LossCause::taken : LossCause::gone, {}};
   }
-  if (settled) return {ReleaseOutcome::released, {}, {}};
+  if (is_released) return {ReleaseOutcome::released, {}, {}};
   return {ballot.may_be_done() ? ReleaseOutcome::unknown : ReleaseOutcome::unavailable, {}, {}};
 }
 
 }  // namespace
 
-// A release at several servers. It goes on in the background when a majority has replied.
+// The requests of one release. After the call has returned, finish_release() owns them until the slower servers reply.
 struct QuorumBackend::Release {
   Release(QuorumServers& servers, QuorumRelease what, ServerSet holders, const Cancellation& cancellation,
           Deadline late_until)
@@ -45,7 +54,9 @@ struct QuorumBackend::Release {
     Released released = decode_release(result, kind);
     if (!nothing_left(released.outcome)) return released;
     unconfirmed &= ~only(result.index);
-    // A server refuses only the token that was given back last, so such a release is repeated.
+    // If the release may have overtaken an acquire or renewal, it is repeated after that request has expired. Revoking
+    // the token is not enough: a server remembers only the token that was revoked last, so the late request could still
+    // create the key.
     if (may_have_overtaken(result)) unconfirmed |= only(result.index);
     return released;
   }
@@ -58,35 +69,43 @@ struct QuorumBackend::Release {
 
   const QuorumRelease release;
   const Millis retention;
-  ServerSet unconfirmed;
+  ServerSet unconfirmed;  // the servers at which the key may still exist, or be created again
   FanOut requests;
 };
 
 Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cancellation& cancellation) {
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
   const std::string_view verb = withdrawal ? "withdraw" : "release";
-  if (auto error = refusal(cancellation)) co_return Released{.error = named(verb, request.key, *std::move(error))};
+  if (auto error = reason_not_to_send(cancellation))
+    co_return Released{.error = named(verb, request.key, *std::move(error))};
   co_await servers_.connect(cancellation);
 
   QuorumGrants::Grant grant = grants_.take(request.token);
   const bool known = grant.until != Deadline();
-  // Requests of an unknown token were sent by another Client, or by this one so long ago that a withdrawal is due.
+  // If we release a token that we do not know, another Client acquired it, and we have no request that could be
+  // overtaken. If we withdraw an unknown token, it may be our own and forgotten since, so we assume the worst.
   const Deadline ordered_since = known || withdrawal ? grant.ordered_since : Deadline::max();
   const Deadline expires_by = known ? grant.until : loop().cached_now() + assumed_max_ttl;
   auto release = std::make_unique<Release>(servers_,
-                                           QuorumRelease{std::string(request.key), std::string(request.token),
-                                                         ordered_since, true, request.min_hold, grant.unanswered},
+                                           QuorumRelease{.key = std::string(request.key),
+                                                         .token = std::string(request.token),
+                                                         .ordered_since = ordered_since,
+                                                         .min_hold = request.min_hold,
+                                                         .unanswered = grant.unanswered},
                                            grant.servers, cancellation, request.late_until);
   if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);
 
-  bool taken = false, has_waiters = false;
+  bool taken = false;
+  bool has_waiters = false;
   std::size_t forgotten = 0;
   const auto judge = [&](FanOut::Result& result, Error& why) {
     has_waiters = has_waiters || matches(result.reply, "released_to_waiters");
     Released released = release->on_result(result, request.kind);
     why = std::move(released.error);
-    // It has granted nothing since it started, so nobody else got the lease there. But one server must have had it.
+    // A server that has just restarted may have forgotten the lease. It has granted nothing since, so its "not held"
+    // does not show that the lease was lost, and counts as a yes. Such servers must not form a majority on their own,
+    // or the release of any token would succeed.
     const bool minority = forgotten + 1 < majority_of(nodes_.size());
     if (released.outcome == ReleaseOutcome::not_held && minority &&
         nodes_.quarantined(result.index, loop().cached_now())) {
@@ -97,27 +116,31 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
     return vote_of(released.outcome);
   };
   VoteCount votes(servers_);
-  // A withdrawal waits for late replies while all servers stall, but not for one that hangs alone.
+  // A withdrawal accepts replies after its timeout, so that it is not sent again to servers that all stall. But once
+  // one server has a result, the others get only one more timeout, so that a single hung server cannot hold it up.
   co_await votes.count(release->requests, judge, VoteCount::Until::majority_or_timeout);
   Released released = released_by(votes.ballot(), taken, forgotten);
-  // After a failure, the caller sends the release to all servers again.
-  if (nothing_left(released.outcome)) releases_.spawn(finish_release(std::move(release), expires_by));
 
   if (nothing_left(released.outcome)) {
+    releases_.spawn(finish_release(std::move(release), expires_by));
     if (has_waiters) queues_.on_released_to_waiters(request.key);
-    if (request.in_doubt_requests != nullptr)
-      request.in_doubt_requests->refused_after = Deadline::min();  // the servers refuse the token now
+    // The caller need not repeat the release for its requests in doubt. The servers have revoked the token where that
+    // was needed, and finish_release() takes care of the rest.
+    if (request.in_doubt_requests != nullptr) request.in_doubt_requests->refused_after = Deadline::min();
     co_return std::move(released);
   }
-  if (known) grants_.put(request.token, std::move(grant), loop().now());  // it will be released again
+
+  // The caller will repeat the failed release at all servers, and the token's entry is needed again for that.
+  if (known) grants_.put(request.token, std::move(grant), loop().now());
   released.error = named(verb, request.key, undecided(votes.ballot(), votes.error("released it")));
   co_return std::move(released);
 }
 
 bool QuorumBackend::has_replied_since(std::string_view, Deadline time) {
   std::size_t replied = 0;
-  for (std::size_t i = 0; i < servers_.size(); ++i)
-    replied += servers_[i].node.commands.has_replied_since(time) ? 1 : 0;
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    if (servers_[i].node.commands.has_replied_since(time)) ++replied;
+  }
   return replied >= majority_of(servers_.size());
 }
 
@@ -129,6 +152,8 @@ void QuorumBackend::post_release(QuorumRelease what, ServerSet holders, Deadline
   releases_.spawn(finish_release(std::move(release), expires_by));
 }
 
+// Waits for the remaining replies to a release, and then queues a retry for each server that has not confirmed it. If
+// an earlier request to that server is in doubt, the retry waits until that request can no longer create the key.
 Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadline expires_by) {
   const QuorumRelease& what = release->release;
   const Deadline refused_after =

@@ -1,3 +1,6 @@
+// How QuorumBackend renews a lease. A renewal succeeds if a majority of the servers extends the key. It also repairs
+// the lease, which means that it restores the key at servers that lack it. Without repairs, a lease that is held for
+// long would lose a server with each restart, and finally its majority.
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -10,34 +13,36 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// If a server in quarantine says that it does not have the lease, or that another has it, it may have lost its data.
-// That does not show that the lease was lost, so it becomes `unavailable`.
+// Changes the outcome `lost` to `unavailable` if it comes from a server that has just restarted and is in quarantine.
+// Such a server may have lost its data or loaded old data, so its reply does not show that the lease was lost.
 Renewal unless_forgotten(Renewal renewal, std::optional<Error> quarantined) {
   if (renewal.outcome != RenewOutcome::lost || !quarantined) return renewal;
   return {.outcome = RenewOutcome::unavailable, .error = *std::move(quarantined)};
 }
 
-// Of votes that are no majority for the lease.
+// Returns the outcome of a renewal that got no majority. `taken` tells whether a server reported another holder.
 Renewal not_renewed_by(const Ballot& ballot, bool taken, Error error) {
   if (ballot.refused()) return {RenewOutcome::lost, taken ? LossCause::taken : LossCause::gone};
   return {.outcome = ballot.may_be_done() ? RenewOutcome::unknown : RenewOutcome::unavailable,
           .error = undecided(ballot, std::move(error))};
 }
 
-// Reads the replies of src/lua/quorum/renew.lua.
+// Turns the replies of src/lua/quorum/renew.lua into votes.
 struct RenewalJudge {
   Ballot::Vote vote(FanOut::Result& result, Error& why) {
     const Reply& reply = result.reply;
     std::optional<Error> quarantined = servers.nodes.quarantined(result.index, servers.loop.cached_now());
-    // A repaired lease counts from the next renewal on: until now another client may have had it there. In quarantine
-    // it counts at once, since the server has granted nothing since it started.
+    // A server that had to restore the key votes no this time. Another client may have held the lease there in the
+    // meantime, and a yes would hide that we had lost it. A server in quarantine is the exception, because it has
+    // granted nothing since its restart.
     if (matches(reply, "restored")) return quarantined ? Ballot::Vote::yes : Ballot::Vote::no;
 
     Renewal renewal{RenewOutcome::lost};
     std::int64_t now_us = 0;
     std::int64_t other_fence = 0;
     if (matches(reply, "late", now_us) || matches(reply, "granted_since", now_us, other_fence)) {
-      // It was not repaired. If that is because the server's clock was set forward, the next renewal will be in time.
+      // The server lacks the key and has not restored it. We update our estimate of its clock: if that clock was set
+      // forward, the server would otherwise reject all further repairs as late.
       result.node->on_server_time(result, to_server_time(now_us));
       granted_since[result.index] = to_fence(other_fence);
     } else {
@@ -50,13 +55,17 @@ struct RenewalJudge {
   }
 
   QuorumServers& servers;
-  bool taken{false};
-  std::array<FencingToken, max_nodes> granted_since{};  // to another client, by a server that lacks the lease
+  bool taken{false};  // At least one server has reported another holder.
+  // For each server that refused to restore the key because it has granted the lease to another client since, the fence
+  // of that grant. It is 0 for the other servers.
+  std::array<FencingToken, max_nodes> granted_since{};
 };
 
 }  // namespace
 
-// When a renewal ends, also by the release of its lease, this records which of its requests may still be on their way.
+// Records in QuorumGrants which requests of a renewal are still in doubt when it ends. The release must know them,
+// because they could restore the key afterwards. This is done in a destructor, since releasing a lease can cancel the
+// coroutine that is renewing it.
 class QuorumBackend::RenewalInFlight {
  public:
   RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests) noexcept
@@ -77,14 +86,15 @@ class QuorumBackend::RenewalInFlight {
 };
 
 Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
-  if (auto error = refusal(cancellation, request.ttl))
+  if (auto error = reason_not_to_send(cancellation, request.ttl))
     co_return Renewal{.error = named("renew", request.key, *std::move(error))};
   co_await servers_.connect(cancellation);
-  // To repair a lease that another Client has acquired, its fence is needed.
   const QuorumGrants::Grant grant = grants_.renewing(request.token, request.ttl, loop().cached_now());
+  // Restoring a key needs the lease's fence. If another Client acquired the lease, adopt() has to read the fence first.
   if (grant.fence == FencingToken{0}) co_return co_await adopt(request, cancellation);
 
-  const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
+  const Deadline begun = loop().cached_now();
+  const Deadline counted_from = servers_[0].lease_time();
   const auto encode = [&](Encoder& out, std::size_t) {
     encode_quorum_renew(out, retention_, request, grant, {grant.fence, cancellation.deadline}, loop().cached_now());
   };
@@ -98,8 +108,9 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   co_await votes.count(requests, judge);
 
   if (!votes.ballot().has_majority()) {
-    // What a minority still has is of no use to anybody. But after late replies, a later renewal may have kept the
-    // lease.
+    // If a majority has refused, the lease is lost. We then release the remaining keys, which would only hinder the
+    // next holder. But if the replies came after their timeout, a later renewal may have succeeded in the meantime, and
+    // the release would destroy a lease that is still held.
     const bool superseded =
         loop().now() >= cancellation.deadline && grants_.may_be_renewed_after(request.token, counted_from);
     if (votes.ballot().refused() && !superseded) {
@@ -118,37 +129,49 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
                   .counted_from = counted_from,
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
   if (request.adopt) renewal.fence = grant.fence;
-  // A majority has the lease until then, so whoever was granted it elsewhere since got no majority.
+  // Some servers may have refused to restore the key because they have granted the lease to another client since. A
+  // majority has just confirmed our lease, so that client's attempt must have failed. We therefore ask those servers
+  // again, now with that client's fence. This is safe only while our lease is certain to last, hence the time limit.
   const Deadline repair_until = std::min(cancellation.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
-    if (cancellation.stop.stop_requested()) return;  // the lease may have been released
+    if (cancellation.stop.stop_requested()) return;  // The lease may have been released, and must not be restored then.
     for (std::size_t i = 0; i < servers_.size() && loop().cached_now() < repair_until; ++i) {
       const Repair with{std::exchange(replies.granted_since[i], FencingToken{0}), repair_until};
-      Connection* const connection = with.fence != FencingToken{0} ? servers_[i].node.commands.connection() : nullptr;
+      if (with.fence == FencingToken{0}) continue;
+      Connection* const connection = servers_[i].node.commands.connection();
+      if (connection == nullptr) continue;
       const auto encode_repair = [&](Encoder& out) {
         encode_quorum_renew(out, retention_, request, grant, with, loop().cached_now());
-        in_flight.on_unanswered(only(i), out.refused_after);  // nobody reads the reply
+        // Nobody reads the reply to this request, so it stays in doubt.
+        in_flight.on_unanswered(only(i), out.refused_after);
       };
-      if (connection != nullptr) (void)connection->post(encode_repair, cancellation.deadline);
+      (void)connection->post(encode_repair, cancellation.deadline);
     }
   };
   repair();
   if (!request.on_majority) co_return std::move(renewal);
 
+  // The caller gets the result now, and we go on reading the slower servers' replies. If one of those servers lacked
+  // the lease, the caller is told once more, so that it can renew early.
   request.on_majority(renewal);
   for (;;) {
     FanOut::Result* const result = co_await requests.next(cancellation.deadline);
     if (result == nullptr) break;
     Error ignored;
-    if (replies.vote(*result, ignored) == Ballot::Vote::no && !std::exchange(renewal.partial, true))
+    const Ballot::Vote late_vote = replies.vote(*result, ignored);
+    if (late_vote == Ballot::Vote::no && !renewal.partial) {
+      renewal.partial = true;
       request.on_majority(renewal);
+    }
     repair();
   }
-  renewal.partial = false;  // it was reported
+  // on_majority has already told the caller if servers lack the lease, so the final result does not repeat that.
+  renewal.partial = false;
   co_return std::move(renewal);
 }
 
-// Renews a lease of another Client and learns its fence: src/lua/exclusive/adopt.lua at each server.
+// Renews a lease whose fence this Client does not know, usually because another Client acquired it. Each server runs
+// src/lua/exclusive/adopt.lua, which returns its fence, and a majority must then agree on one, as in an acquire.
 Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Cancellation& cancellation) {
   const Deadline counted_from = servers_[0].lease_time();
   FencedRound round(servers_, {.key = request.key, .priority = Link::Priority::renewal}, request.token, cancellation);
@@ -158,11 +181,16 @@ Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Cancellati
     const Deadline now = loop().cached_now();
     Renewal renewal = unless_forgotten(decode_adopt(result), nodes_.quarantined(result.index, now));
     taken = taken || renewal.cause == LossCause::taken;
-    if (renewal.outcome == RenewOutcome::renewed) return round.votes.on_granted(result.index, *renewal.fence, now);
-    if (renewal.outcome == RenewOutcome::lost) return round.votes.on_busy(result.index, 0, now);
-    round.on_failure(result.index, std::move(renewal.error), renewal.outcome == RenewOutcome::unknown);
+    if (renewal.outcome == RenewOutcome::renewed) {
+      round.votes.on_granted(result.index, *renewal.fence, now);
+    } else if (renewal.outcome == RenewOutcome::lost) {
+      round.votes.on_busy(result.index, /*holder=*/0, now);
+    } else {
+      const bool maybe_executed = renewal.outcome == RenewOutcome::unknown;
+      round.on_failure(result.index, std::move(renewal.error), maybe_executed);
+    }
   };
-  co_await round.run(encode, count, false);
+  co_await round.run(encode, count, FencedRound::Stragglers::wait);
 
   if (round.votes.outcome() != AcquireRound::Outcome::acquired) {
     const Ballot& ballot = round.votes.ballot();

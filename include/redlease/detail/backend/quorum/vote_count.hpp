@@ -1,5 +1,6 @@
 #pragma once
-// Counts what the servers of a quorum have replied.
+// Collects the replies of a quorum's servers as votes, and builds the error that the user sees if there is no majority.
+// The quorum backend creates these objects for each operation, and uses them under its loop's lock.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -11,31 +12,45 @@
 
 namespace redlease::inline v0::detail {
 
-// Why the servers of a quorum did not do what they were asked.
+// Keeps each server's error for one operation.
 class NodeErrors {
  public:
   explicit NodeErrors(const QuorumNodes& nodes) noexcept : nodes_(nodes) {}
   void set(std::size_t node, Error error) { errors_[node] = std::move(error); }
 
-  // One error for the whole quorum, with the reason of each server. Its code is final if the servers with final
-  // errors leave no majority. Otherwise it is no_quorum, unless all were not ready, overloaded or cancelled.
+  // Combines the servers' errors into one, such as "1 of 3 servers granted it, and 2 are needed", followed by each
+  // server's reason. In this example, `what_yes_means` is "granted it".
+  //
+  // The code is normally no_quorum, which callers retry. If errors that no retry can cure, such as a wrong password,
+  // rule out a majority, the code is that of the first such error. And if all failures have the same code, and that is
+  // not_ready, overloaded or cancelled, that code is kept.
   Error all(const Ballot&, std::string_view what_yes_means) const;
 
  private:
+  bool is_slow(const Ballot&, std::size_t node) const noexcept;
+  bool slow_servers_matter(const Ballot&) const noexcept;
+
   const QuorumNodes& nodes_;
   std::array<Error, max_nodes> errors_{};
 };
 
-// The votes on one request, with their errors.
+// Waits for the results of a request that was sent to all servers, and counts them as votes.
 class VoteCount {
  public:
-  // Turns a result into a vote. Unless that is `yes` or `no`, it sets the error.
+  // A function that turns one server's result into its vote. If the vote is neither `yes` nor `no`, it also stores the
+  // reason in `why`.
   using Judge = FunctionRef<Ballot::Vote(FanOut::Result&, Error& why)>;
+  // How long count() waits for results.
   enum class Until : std::uint8_t {
-    majority,             // of votes that agree
-    majority_or_timeout,  // the same, but after the first result, the others have only their timeout
-    all_but_stragglers,   // have replied, and those that have not are much slower than a majority
-    all,                  // have replied
+    // Wait until a majority has voted yes, or no longer can.
+    majority,
+    // Wait as for `majority`, but for at most one more timeout after the first result. This is for requests that accept
+    // replies after their deadline.
+    majority_or_timeout,
+    // Wait for all servers, except those that are much slower than the majority.
+    all_but_stragglers,
+    // Wait until every request has a result or has timed out.
+    all,
   };
 
   explicit VoteCount(QuorumServers& servers) noexcept
@@ -43,7 +58,7 @@ class VoteCount {
 
   Task<void> count(FanOut&, Judge, Until = Until::majority);
   const Ballot& ballot() const noexcept { return ballot_; }
-  // See NodeErrors::all.
+  // Returns one error that says how many servers voted yes and why the others failed. NodeErrors::all has the details.
   Error error(std::string_view what_yes_means) const { return errors_.all(ballot_, what_yes_means); }
 
  private:
@@ -55,7 +70,8 @@ class VoteCount {
 Ballot::Vote vote_of(ReleaseOutcome) noexcept;
 Ballot::Vote vote_of(RenewOutcome) noexcept;
 
-// Gives the error the code unknown_outcome if a majority may have done it.
+// Returns the error of a request that no majority has confirmed. If a majority may have executed the request anyway,
+// the code becomes unknown_outcome, so that the caller does not assume that nothing happened.
 Error undecided(const Ballot&, Error);
 
 }  // namespace redlease::inline v0::detail

@@ -11,18 +11,25 @@
 
 namespace redlease::inline v0::detail {
 
-Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
-  // If others have decided it, it does not matter who is slow.
-  const auto is_slow = [&](std::size_t i) {
-    return ballot.vote(i) == Ballot::Vote::open || errors_[i].code == Errc::timed_out;
-  };
+bool NodeErrors::is_slow(const Ballot& ballot, std::size_t node) const noexcept {
+  return ballot.vote(node) == Ballot::Vote::open || errors_[node].code == Errc::timed_out;
+}
+
+// Returns false if so many servers have failed outright that the rest are no majority. Nobody waits for the rest then,
+// so the error must not blame them for being slow.
+bool NodeErrors::slow_servers_matter(const Ballot& ballot) const noexcept {
   std::size_t failed = 0;
   for (std::size_t i = 0; i < ballot.nodes(); ++i) {
     const Ballot::Vote vote = ballot.vote(i);
-    failed += (vote == Ballot::Vote::unavailable || vote == Ballot::Vote::unknown) && !is_slow(i) ? 1 : 0;
+    const bool has_error = vote == Ballot::Vote::unavailable || vote == Ballot::Vote::unknown;
+    if (has_error && !is_slow(ballot, i)) ++failed;
   }
-  const bool slow_ones_matter = ballot.nodes() - failed >= ballot.majority();
-  std::optional<std::error_code> common;
+  return ballot.nodes() - failed >= ballot.majority();
+}
+
+Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
+  const bool slow_ones_matter = slow_servers_matter(ballot);
+  std::optional<std::error_code> common;  // the code that all failures share, or a zero code if they differ
   std::error_code final_code;
   std::size_t final_errors = 0;
   std::string reasons;
@@ -30,14 +37,20 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
     const Ballot::Vote vote = ballot.vote(i);
     if (vote == Ballot::Vote::yes || vote == Ballot::Vote::no) continue;
     const bool silent = vote == Ballot::Vote::open;
-    if ((is_slow(i) && !slow_ones_matter) || (!silent && errors_[i].detail.empty())) continue;
+    if (is_slow(ballot, i) && !slow_ones_matter) continue;
+    if (!silent && errors_[i].detail.empty()) continue;
     const std::string reason = silent ? fmt::format("{} did not reply in time", nodes_.server(i)) : errors_[i].detail;
     if (reasons.find(reason) == std::string::npos) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', reason);
     const std::error_code code = silent ? make_error_code(Errc::timed_out) : errors_[i].code;
-    common = common.value_or(code) == code ? code : std::error_code();
-    if (is_final(code) && final_errors++ == 0) final_code = code;
+    if (!common) common = code;
+    if (*common != code) common = std::error_code();
+    if (is_final(code)) {
+      if (final_errors == 0) final_code = code;
+      ++final_errors;
+    }
   }
-  const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);  // nobody waited for them
+  // Servers that nobody waited for may have voted yes, so the message includes them and says "at most".
+  const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);
   std::error_code code = Errc::no_quorum;
   if (ballot.nodes() - final_errors < ballot.majority()) {
     code = final_code;
