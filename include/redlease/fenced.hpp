@@ -16,8 +16,8 @@ namespace redlease::inline v0 {
 /// step on the server. An equal fence is accepted: one holder may write many times. A stale fence is no error, so
 /// check Fenced::accepted. The key must not be the name of a lease.
 ///
-/// Stores a hash with the fields `fence` and `value` that never expires, since it is your data. A key that holds
-/// anything else is left alone (not_a_lease). If the server does not reply in time, the error is
+/// Stores a hash with the fields `version`, `fence` and `value` that never expires, since it is your data. A key that
+/// holds anything else is left alone (not_a_lease). If the server does not reply in time, the error is
 /// Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no LeaseKey and
 /// for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,

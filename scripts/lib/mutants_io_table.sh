@@ -578,7 +578,7 @@ mutant 'one text serves all requests that got NOSCRIPT' resp/connection.ipp 's/ 
 mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= withdrawal.expires_by}/= Deadline::min()}/' \
   topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
 mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
-  command_test WithdrawalQueueTest.OrphanCostsOneRequestAndFewAreInFlight
+  command_test WithdrawalQueueTest.WithdrawalCostsOneRequestAndFewAreInFlight
 mutant 'withdrawals that fail are repeated one at a time' backend/withdrawal_queue.ipp 's/is_throttled = .*/is_throttled = false;/' \
   command_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
 mutant 'a withdrawal that may have overtaken is not final' backend/withdrawal_queue.ipp 's/sent >= refused_after/true/' \

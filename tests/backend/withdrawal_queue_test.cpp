@@ -34,7 +34,7 @@ class WithdrawalQueueTest : public SimulatedLoop, WithdrawalQueue::Handler {
   }
 };
 
-TEST_F(WithdrawalQueueTest, OrphanCostsOneRequestAndFewAreInFlight) {
+TEST_F(WithdrawalQueueTest, WithdrawalCostsOneRequestAndFewAreInFlight) {
   add_many(1'000);
   EXPECT_EQ(sent.size(), WithdrawalQueue::max_in_flight);
   advance(1s);
@@ -86,7 +86,7 @@ TEST_F(WithdrawalQueueTest, OnlyFindingTheLeaseIsFinalIfTheServerRefusesNothing)
   EXPECT_EQ(ended.at("token"), std::error_code());
 }
 
-TEST_F(WithdrawalQueueTest, OrphanIsGivenUpOnlyAfterItsTtl) {
+TEST_F(WithdrawalQueueTest, WithdrawalIsGivenUpOnlyAfterItsTtl) {
   outcome = ReleaseOutcome::unknown;
   add("token", {}, 20s);
   advance(19'900ms);

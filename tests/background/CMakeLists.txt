@@ -3,7 +3,7 @@ set_source_files_properties(short_memory.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSI
 redlease_test(renewer_test
   VIRTUAL_TIME
     renewer_callback_test.cpp renewer_faults_test.cpp renewer_handed_in_test.cpp
-    renewer_life_test.cpp renewer_lost_test.cpp renewer_memory_test.cpp renewer_observer_test.cpp renewer_orphan_test.cpp
+    renewer_life_test.cpp renewer_lost_test.cpp renewer_memory_test.cpp renewer_observer_test.cpp renewer_withdrawal_test.cpp
     renewer_process_test.cpp renewer_release_test.cpp renewer_rules_test.cpp renewer_signal_test.cpp renewer_stores_test.cpp
     short_resources_test.cpp renewal_timers_test.cpp
   REAL_TIME

@@ -1,4 +1,4 @@
-// A token is one acquisition, and spent once withdrawn.
+// A token is one acquisition, and revoked once withdrawn.
 #include <set>
 #include <vector>
 

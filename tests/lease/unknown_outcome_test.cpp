@@ -1,4 +1,4 @@
-// Every doubt ends at a known time, and an orphan is our duty.
+// A request is in doubt only until a known time, and the Client withdraws what it may have left on the server.
 #include <thread>
 
 #include "lease_support.hpp"
@@ -17,7 +17,7 @@ class UnknownOutcomes : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, UnknownOutcomes, both_ways, name_of);
 
-TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan) {
+TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndLeavesNoKey) {
   EXPECT_TRUE(reachable(client));
   Stopped stopped(server);
   const Stopwatch watch;
@@ -43,7 +43,7 @@ TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
   for (const auto& line : monitor.lines()) {
     if (line.by_script() && line.name() == "SET" && line.argv[1] == key) token = line.argv[2];
   }
-  ASSERT_NE(token, "") << "no orphan to withdraw";
+  ASSERT_NE(token, "") << "no token to withdraw";
   expect_gone_within_a_second(key);
   std::vector<MonitorLine> ours;
   for (const auto& line : monitor.lines()) {

@@ -89,7 +89,7 @@ TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   ASSERT_TRUE(eventually([&] { return client.ping().has_value() && proxy.connections() > 1; }));
   std::this_thread::sleep_for(20ms);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  (void)lease_of(client.try_acquire<Lease>("job"));  // the server forgets that the first token is spent
+  (void)lease_of(client.try_acquire<Lease>("job"));  // the server forgets that the first token is revoked
   std::this_thread::sleep_for(2s);
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 1; }));

@@ -58,7 +58,7 @@ Target<Lease> lease_target(const Request& request) {
 }
 
 int acquire(const Context& context, const Request& request, const LeaseOptions& options, int busy_exit) {
-  context.insist_on_a_server();
+  context.require_server();
   const StopOnSignal signals;
   const auto report = std::make_shared<AcquireReport>(context, busy_exit);
   const auto retries = std::make_shared<ReleaseRetries>(context);
@@ -91,7 +91,7 @@ Lease adopted(Client& client, const HeldLeaseArguments& held, std::optional<Mill
 }
 
 int renew(const Context& context, const HeldLeaseArguments& held) {
-  context.insist_on_a_server();
+  context.require_server();
   Client client = context.client();
   Lease lease = adopted(client, held, context.op_timeout());
   const RenewOutcome outcome = lease.renew();
@@ -112,7 +112,7 @@ int renew(const Context& context, const HeldLeaseArguments& held) {
 }
 
 int release(const Context& context, HeldLeaseArguments held) {
-  context.insist_on_a_server();
+  context.require_server();
   // `release` has no --ttl, but adopt() needs one. Choose a ttl that is long enough for the --op-timeout.
   held.ttl = std::max(held.ttl, 3 * std::min<Millis>(context.timeout({}), std::chrono::hours(8)));
   // A quorum refuses a ttl that is longer than its quarantine, the time for which a restarted server grants nothing.

@@ -123,7 +123,7 @@ std::string listing_text(Listing found, const LsArguments& given) {
 
 int list(const Context& context, const LsArguments& given) {
   const StopOnSignal signals;
-  context.insist_on_a_server();
+  context.require_server();
   Listing found;
   try {
     found = find_listing(context, given.pattern, given.all, signals.token());

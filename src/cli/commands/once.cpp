@@ -50,7 +50,7 @@ struct ResetArguments {
 
 int reset_one(const Context& context, const ResetArguments& given) {
   const LeaseKey key = given.key;
-  context.insist_on_a_server();
+  context.require_server();
   Client client = context.client();
   if (!given.yes) {
     throw Failure(

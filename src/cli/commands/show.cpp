@@ -217,7 +217,7 @@ struct ShowArguments {
 
 int show_one(const Context& context, const ShowArguments& given) {
   const LeaseKey key = given.key;
-  context.insist_on_a_server();
+  context.require_server();
   if (given.max_age && context.on_quorum())
     throw Failure(Exit::usage, "usage", "--max-age cannot be used with a quorum, which keeps no records of jobs");
   if (context.on_quorum()) return show_at_quorum(context, key);
@@ -256,7 +256,7 @@ struct BreakArguments {
 int break_one(const Context& context, const BreakArguments& given) {
   const LeaseKey key = given.key;
   const std::optional<FencingToken> fence = given.fence;
-  context.insist_on_a_server();
+  context.require_server();
   if (fence == FencingToken{})
     throw Failure(Exit::usage, "usage", "0 is not a valid fence: omit --fence to break the lease for all holders");
   if (fence && context.on_quorum()) {

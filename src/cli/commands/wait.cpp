@@ -20,7 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 int wait(const Context& context, const LeaseKey& key, Millis limit) {
-  context.insist_on_a_server();
+  context.require_server();
   const StopOnSignal signals;
   Client client = context.client();
   const Deadline end = deadline_in(limit);

@@ -232,7 +232,7 @@ std::map<std::string, std::string> Context::environment() const {
   return out;
 }
 
-void Context::insist_on_a_server() const {
+void Context::require_server() const {
   if (!in_memory()) return;
   throw Failure(
       Exit::usage, "usage",
@@ -240,7 +240,7 @@ void Context::insist_on_a_server() const {
 }
 
 std::vector<std::unique_ptr<const Context>> Context::members() const {
-  insist_on_a_server();
+  require_server();
   std::vector<std::unique_ptr<const Context>> servers;
   const Access& all = access();
   const std::vector<std::string> given = server_urls(url_from_environment().value_or(url_)),

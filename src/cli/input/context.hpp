@@ -57,7 +57,7 @@ class Context {
   std::unique_ptr<const Context> node(const Endpoint&) const;
   /// Throws Failure with Exit::usage if the URL is `memory:`. Commands call this if they deal with the leases of other
   /// processes, or with leases that must outlive this one.
-  void insist_on_a_server() const;
+  void require_server() const;
   /// Whether the URL is `memory:` or `memory:name`, whose leases exist only inside this process.
   bool in_memory() const { return url_.starts_with("memory:"); }
   /// Returns the environment variables that let the user's command reach the same server and keys if it calls the tool

@@ -13,7 +13,7 @@ namespace redlease::cli {
 Follower::Follower(const Context& context, Client& client, const std::vector<std::string>& names,
                    const std::optional<std::string>& pattern)
     : context_(context), client_(client), named_(names.begin(), names.end()), pattern_(pattern) {
-  context.insist_on_a_server();
+  context.require_server();
   if (pattern) {
     if (auto name = glob_literal(*pattern)) {
       named_.insert(*std::move(name));

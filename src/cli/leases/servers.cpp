@@ -13,7 +13,7 @@ constexpr Millis cluster_timeout{5'000};
 }  // namespace
 
 detail::ServerConfig server_config(const Context& context) {
-  context.insist_on_a_server();
+  context.require_server();
   detail::ServerConfig server = detail::parse_server(server_urls(context.url_with_login()).front());
   const ClientOptions options = context.client_options();
   server.client_name = options.name;

@@ -244,7 +244,7 @@ void Supervisor::resume() {
   if (in_foreground_ && !leader_ended_ && terminal_.ours()) {
     terminal_.give(command_.group());
   } else {
-    terminal_.look_again(command_.group());
+    terminal_.recheck_foreground(command_.group());
   }
   command_.signal_all(SIGCONT);
 }

@@ -31,7 +31,7 @@ class Terminal {
   /// Takes the terminal back if it was given away.
   void take_back();
   /// Checks again whether `group` has the terminal, since a shell may have taken it.
-  void look_again(pid_t group) { given_ = belongs_to(group); }
+  void recheck_foreground(pid_t group) { given_ = belongs_to(group); }
 
  private:
   int descriptor_;

@@ -80,8 +80,8 @@ class Backend {
 
   // These return why the backend cannot grant this kind of share, or cannot keep the records of jobs. They return an
   // empty text if it can.
-  virtual std::string_view refusal_of(Share::Kind) const noexcept { return {}; }
-  virtual std::string_view refusal_of_records() const noexcept { return {}; }
+  virtual std::string_view why_unsupported(Share::Kind) const noexcept { return {}; }
+  virtual std::string_view why_records_unsupported() const noexcept { return {}; }
 
   // Returns the server that is responsible for this key now. A whole quorum counts as one server.
   virtual ServerId server_of(std::string_view /*key*/) { return nullptr; }

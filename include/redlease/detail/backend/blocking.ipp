@@ -50,7 +50,7 @@ Result<std::string> BlockingConnection::open(const Cancellation& cancellation) {
     if (!opened.has_value()) return opened.error();
     const std::scoped_lock lock(state_->loop);
     state_->connection = std::move(opened).value();
-    if (state_->reply_size == ReplySize::large) state_->connection->reader().raise_cancellation();
+    if (state_->reply_size == ReplySize::large) state_->connection->reader().raise_size_limits();
   }
   return state_->connection->server();
 }

@@ -71,7 +71,7 @@ class Renewer {
   // Waits until the Renewer has finished with any reply that it is handling at this moment. A guard that sees its
   // deadline pass calls this and then reads the deadline again. If that has still passed, no renewal can extend it any
   // more, so a lease that was once seen as lost never appears held again.
-  void settle() noexcept { const std::scoped_lock lock(loop_); }
+  void wait_for_current_reply() noexcept { const std::scoped_lock lock(loop_); }
 
   // Whether no timer is due, no renewal is in flight, and all callbacks and events have been passed to the Notifier. If
   // there is work to do, it wakes the Renewer's task. A ManualClock polls this after a test has advanced it.

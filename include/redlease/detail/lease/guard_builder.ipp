@@ -18,7 +18,7 @@ namespace {
 std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseOptions& options) {
   if (options.min_hold) return "LeaseOptions::min_hold is for exclusive leases only";
   if (!options.fenced) return "LeaseOptions::fenced = false is for exclusive leases only";
-  return core.backend().refusal_of(kind);
+  return core.backend().why_unsupported(kind);
 }
 
 }  // namespace

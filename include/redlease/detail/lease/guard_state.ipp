@@ -74,7 +74,7 @@ std::optional<LossCause> GuardState::loss() const noexcept {
   if (lease.now() < entry.deadline.load()) return std::nullopt;
   // The deadline seems to have passed, but the Renewer may be handling a successful renewal right now. Wait for that
   // and look again, so that a lease that was reported as lost never becomes held again.
-  renewer().settle();
+  renewer().wait_for_current_reply();
   if (const auto signalled = entry.loss.load()) return signalled;
   return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(cause_at_deadline());
 }

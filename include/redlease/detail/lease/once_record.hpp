@@ -16,7 +16,7 @@ namespace redlease::inline v0::detail {
 // Returns the key of the job's lease, with the Client's prefix. Throws std::invalid_argument if the backend cannot keep
 // a job's record, as with a quorum.
 inline std::string job_key(Core& core, const LeaseKey& key) {
-  if (const std::string_view reason = core.backend().refusal_of_records(); !reason.empty()) {
+  if (const std::string_view reason = core.backend().why_records_unsupported(); !reason.empty()) {
     throw std::invalid_argument(
         fmt::format("redlease: {} cannot run once per period: {}", in_quotes(key.str()), reason));
   }

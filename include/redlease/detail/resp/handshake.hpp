@@ -47,7 +47,7 @@ class Handshake {
   static bool is_optional(Step) noexcept;
   void add(Step step) noexcept { steps_[count_++] = step; }
   void append(std::string& frame, Step) const;
-  std::optional<Error> refusal_of(Step, const std::string& text) const;
+  std::optional<Error> why_unsupported(Step, const std::string& text) const;
 
   const ServerConfig& to_;
   const Pace pace_;

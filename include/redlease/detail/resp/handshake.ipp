@@ -93,14 +93,14 @@ bool Handshake::on_reply(const Reply& reply) {
   const bool is_generic_error = reply.first_word() == "ERR" && !is_server_full(reply.text);
   if (!is_generic_error) has_replied_ = true;
   const std::string text(quotable(reply.text));
-  if (!refusal_) refusal_ = refusal_of(step, text);
+  if (!refusal_) refusal_ = why_unsupported(step, text);
   if (reply_text_.empty()) reply_text_ = text;
   return false;
 }
 
 // Turns an error reply to this step into the error of the handshake. Returns nothing if the connection can still be
 // used.
-std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) const {
+std::optional<Error> Handshake::why_unsupported(Step step, const std::string& text) const {
   const Errc code = classify(text).code;
   const auto error = [&](Errc as, std::string_view what, std::string_view what_to_do) {
     return Error{as, fmt::format("{} {} ({}); nothing was executed. {}", to_.display, what, text, what_to_do)};

@@ -87,13 +87,13 @@ class ReplyReader {
   void recycle(Reply&) noexcept;
 
   // Raises the size limits to fit the slot map of any cluster, or a fenced value.
-  void raise_cancellation() noexcept {
+  void raise_size_limits() noexcept {
     element_limit_ = 128 * max_elements;
     byte_limit_ = 16 * max_bytes;
   }
   // Restores the normal size limits, and frees the memory of a large reply. Call it only between two replies. It
   // invalidates reply().
-  void restore_cancellation() noexcept;
+  void restore_size_limits() noexcept;
 
   // Returns whether all bytes that were passed to feed() have been parsed into complete replies.
   bool empty() const noexcept { return bytes_ == 0; }

@@ -168,7 +168,7 @@ void ReplyReader::recycle(Reply& reply) noexcept {
   spare_items_.emplace_back().swap(reply.items);
 }
 
-void ReplyReader::restore_cancellation() noexcept {
+void ReplyReader::restore_size_limits() noexcept {
   element_limit_ = max_elements;
   byte_limit_ = max_bytes;
   root_.elements = 0;

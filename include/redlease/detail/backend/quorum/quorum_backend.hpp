@@ -49,11 +49,11 @@ class QuorumBackend final : public Backend {
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
-  std::string_view refusal_of_records() const noexcept override {
+  std::string_view why_records_unsupported() const noexcept override {
     return "if one server of a quorum restarts empty, a majority may not know of a run and repeat it. Use one server, "
            "Sentinel or Cluster";
   }
-  std::string_view refusal_of(Share::Kind) const noexcept override;
+  std::string_view why_unsupported(Share::Kind) const noexcept override;
 
   // The servers keep no queue. The waiters for a name queue in this process, and the first of them polls.
   bool has_queue() const noexcept override { return false; }

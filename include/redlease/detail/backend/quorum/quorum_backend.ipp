@@ -102,7 +102,7 @@ std::optional<Error> QuorumBackend::reason_not_to_send(const Cancellation& cance
           ttl.count(), quarantine.count())};
 }
 
-std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
+std::string_view QuorumBackend::why_unsupported(Share::Kind kind) const noexcept {
   switch (kind) {
     case Share::Kind::semaphore:
       return "a semaphore by majority admits too many: with 3 servers and a limit of 2, three holders can each have 2 "
@@ -193,7 +193,7 @@ Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_v
 }
 
 Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const Cancellation&) {
-  co_return Error{Errc::unsupported, std::string(refusal_of_records())};
+  co_return Error{Errc::unsupported, std::string(why_records_unsupported())};
 }
 
 Task<Result<Unit>> QuorumBackend::ping(const Cancellation& cancellation) {

@@ -59,10 +59,10 @@ Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline d
 
 Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& cancellation) {
   const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
-  connection.reader().raise_cancellation();
+  connection.reader().raise_size_limits();
   const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
-  connection.reader().restore_cancellation();
+  connection.reader().restore_size_limits();
 
   const Reply& reply = replies.value().front();
   const std::string& server = connection.server();

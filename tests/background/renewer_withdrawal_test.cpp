@@ -6,9 +6,9 @@ namespace {
 
 using namespace testing_support;
 
-class OrphanedLease : public OnItsOwnServer {
+class TokenLeftOnServer : public OnItsOwnServer {
  protected:
-  OrphanedLease() {
+  TokenLeftOnServer() {
     // So that the server knows the scripts, and a request whose reply is withheld was carried out.
     Client first(server.unix_url());
     Lease lease = taken(first, "first");
@@ -27,7 +27,7 @@ class OrphanedLease : public OnItsOwnServer {
   }
 };
 
-TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawn) {
+TEST_F(TokenLeftOnServer, AcquireWithoutReplyIsWithdrawn) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   (void)unanswered(client, proxy, key);
@@ -39,7 +39,7 @@ TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawn) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, OrphanIsWithdrawnOverNewConnectionAfterDisconnect) {
+TEST_F(TokenLeftOnServer, TokenIsWithdrawnOverNewConnectionAfterDisconnect) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   const std::jthread network([&] {
@@ -52,7 +52,7 @@ TEST_F(OrphanedLease, OrphanIsWithdrawnOverNewConnectionAfterDisconnect) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, RefusedReleaseIsRetriedUntilAccepted) {
+TEST_F(TokenLeftOnServer, RefusedReleaseIsRetriedUntilAccepted) {
   Client client(server.url(), {.observer = events});
   LeaseGuard guard = guarded(client, key, with_ttl(30s));
   truth.config_set("min-replicas-to-write", "1");
@@ -65,7 +65,7 @@ TEST_F(OrphanedLease, RefusedReleaseIsRetriedUntilAccepted) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, UnsentReleaseIsRetriedWhenServerReturns) {
+TEST_F(TokenLeftOnServer, UnsentReleaseIsRetriedWhenServerReturns) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   std::optional<LeaseGuard> guard(guarded(client, key, limited(300ms)));
@@ -78,7 +78,7 @@ TEST_F(OrphanedLease, UnsentReleaseIsRetriedWhenServerReturns) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, ReleaseWithoutReplyIsFollowedByWithdrawal) {
+TEST_F(TokenLeftOnServer, ReleaseWithoutReplyIsFollowedByWithdrawal) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   Lease lease = taken(client, key, limited(300ms));
@@ -87,7 +87,7 @@ TEST_F(OrphanedLease, ReleaseWithoutReplyIsFollowedByWithdrawal) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
+TEST_F(TokenLeftOnServer, WithdrawalIsDroppedAfterTtlIfServerStaysDown) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
@@ -99,7 +99,7 @@ TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
   EXPECT_EQ(events->withdrawn, 0);
 }
 
-class OrphansAtShutdown : public OrphanedLease {
+class WithdrawalsAtShutdown : public TokenLeftOnServer {
  protected:
   static constexpr Millis op_timeout = 150ms;
 
@@ -114,7 +114,7 @@ class OrphansAtShutdown : public OrphanedLease {
   }
 };
 
-TEST_F(OrphansAtShutdown, ShutdownWithdrawsOrphanIfServerReplies) {
+TEST_F(WithdrawalsAtShutdown, ShutdownWithdrawsTokenIfServerReplies) {
   FaultProxy proxy(server.url());
   const Millis took = end_of_client(proxy.url(), [&](Client& client) {
     std::optional<Lease> lease = taken(client, key, limited(1s));
@@ -128,7 +128,7 @@ TEST_F(OrphansAtShutdown, ShutdownWithdrawsOrphanIfServerReplies) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
+TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   for (const Millis before : {0ms, 500ms}) {
     std::optional<Stopped> stopped;
     const Millis took = end_of_client(server.url(), [&](Client& client) {
@@ -142,7 +142,7 @@ TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   }
 }
 
-TEST_F(OrphansAtShutdown, ShutdownGivesOrphanOneOpTimeoutDespiteBackoff) {
+TEST_F(WithdrawalsAtShutdown, ShutdownGivesWithdrawalOneOpTimeoutDespiteBackoff) {
   std::optional<Stopped> stopped;
   const Millis took = end_of_client(server.url(), [&](Client& client) {
     std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
@@ -155,7 +155,7 @@ TEST_F(OrphansAtShutdown, ShutdownGivesOrphanOneOpTimeoutDespiteBackoff) {
   EXPECT_LE(took, op_timeout + 50ms);
 }
 
-TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
+TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
   FaultProxy proxy(server.url());
   for (const bool hangs : {false, true}) {
     const Millis took = end_of_client(proxy.url(), [&](Client& client) {
