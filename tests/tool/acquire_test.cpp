@@ -125,6 +125,13 @@ TEST_F(ToolAcquire, BusyExitZeroSuppressesBusyMessage) {
   EXPECT_NE(reported.err.find("nightly is held by another"), std::string::npos) << reported.err;
 }
 
+TEST_F(ToolAcquire, BusyExitZeroDoesNotHideAKeyThatNeverExpires) {
+  raw_.command({"SET", "stock:42", "5"});
+  const auto result = run({"acquire", "stock:42", "--busy-exit", "0", "--quiet"});
+  EXPECT_EQ(result.exit, 75);
+  EXPECT_NE(result.err.find("stock:42"), std::string::npos) << result.err;
+}
+
 TEST_F(ToolAcquire, HelpFailsIfOutputCannotBeWritten) {
   for (const char* wanted : {"--help", "--version"}) {
     EXPECT_EQ(run({wanted}, {.output_file = "/dev/full"}).exit, 1) << wanted;

@@ -76,8 +76,10 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   std::string text = busy_text(key_, *busy, error);
   const char* outer_key = std::getenv("REDLEASE_KEY");
   if (outer_key != nullptr && key_ == outer_key) text += "; this process runs inside a redlease run for the same key";
-  // Using one name both for readers and as a semaphore is a configuration error, which --busy-exit must not hide.
-  const bool is_mistake = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
+  // --busy-exit must not hide a mistake, such as using one name both for readers and as a semaphore. If the name is the
+  // key of some data, a cron job would otherwise never run, and never say so.
+  const bool is_other_kind = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
+  const bool is_mistake = is_other_kind || busy->may_be_data;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
   if (reports_busy(busy_exit_)) context_.remark(text);
   context_.print_json_error("busy", text);
