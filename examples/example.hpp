@@ -1,5 +1,5 @@
 #pragma once
-// What all examples need and none is about: where the server is, a way to fail, and a second process.
+// Helpers that several examples share: they find the server's URL, check a condition, and start a second process.
 #include <spawn.h>
 #include <sys/types.h>
 
@@ -19,7 +19,7 @@ inline void expect(bool truth, const char* what) {
   std::exit(1);
 }
 
-// This program once more, with these arguments.
+// Starts this program again as a child process, with these arguments.
 inline pid_t spawn_self(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), "/proc/self/exe");
   std::vector<char*> argv;

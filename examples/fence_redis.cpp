@@ -1,4 +1,5 @@
-// Where the resource is in Redis itself, fenced_set checks the fence and writes in one step on the server.
+// Shows how to protect data that is stored in Redis itself. fenced_set checks the fencing token and writes the value in
+// one step on the server, so it refuses a holder whose lease has passed to a later writer.
 #include <chrono>
 #include <cstdio>
 #include <redlease/redlease.hpp>
@@ -30,7 +31,8 @@ int main() {
   std::printf("fence %llu is refused, %llu has been seen\n", static_cast<unsigned long long>(old_fence),
               static_cast<unsigned long long>(new_fence));
 
-  // A resource that remembers more than the server does (it lost its data, say) is healed by a floor.
+  // After the server has lost its data, a resource may have seen a higher fence than the server would issue next.
+  // Passing that fence as fence_floor makes the server issue a higher one.
   expect(quick.release() == redlease::ReleaseOutcome::released, "it is given back");
   const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen});
   expect(next.fencing_token() > reply.highest_seen, "the next fence is above the floor");

@@ -1,4 +1,4 @@
-// try_acquire ends in one of four ways, and match() does not compile with one left out.
+// Provokes each of the four outcomes of try_acquire. A call of match() compiles only if it handles all four.
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -49,7 +49,8 @@ int main() {
   ::kill(server_pid(), SIGSTOP);
   expect(report(redis.try_acquire("example:free", {.op_timeout = 200ms})) == AcquireOutcome::unknown, "unknown");
   ::kill(server_pid(), SIGCONT);
-  // The server now executes the request, and then the withdrawal that the Client has sent behind it.
+  // The resumed server grants the request that timed out. But the Client has already sent a second request that
+  // withdraws the first, so the lease becomes free again.
   expect(report(redis.try_acquire("example:free", {.wait = 10s})) == AcquireOutcome::acquired, "it was withdrawn");
 
   redlease::Client nowhere{"redis://127.0.0.1:1"};

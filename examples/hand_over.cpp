@@ -1,4 +1,5 @@
-// One process acquires, another does the work: the token is handed over, not shared.
+// One process acquires a lease, and passes its owner token to another process, which does the work. The first process
+// stops using the lease, so there is still only one holder.
 #include <sys/wait.h>
 
 #include <chrono>
@@ -33,10 +34,10 @@ int main(int argc, char** argv) {
   std::puts("scheduler: has the lease and hands it over");
 
   const std::string token = lease.token().str();
-  lease.abandon();  // from here on this process leaves it alone: no renewal, no release
+  lease.abandon();  // From here on, this process neither renews nor releases the lease.
   expect(!lease.held(), "the giver no longer holds it");
 
-  // Whoever may list processes sees arguments. Where others share the machine, use a pipe.
+  // Other users of this machine can see a process's arguments. If that matters, pass the token through a pipe.
   const pid_t importer = spawn_self({token});
   int status = -1;
   expect(::waitpid(importer, &status, 0) == importer && status == 0, "the importer did its work");

@@ -1,5 +1,6 @@
 #pragma once
-// Where the nightly run posts its invoices: a resource that checks fences.
+// The SQLite database to which the nightly_invoice example posts its invoices. It checks fencing tokens, and so refuses
+// the writes of a worker whose lease has passed to another.
 #include <redlease/redlease.hpp>
 
 #include "invoices.hpp"
@@ -8,7 +9,7 @@
 class Ledger {
  public:
   explicit Ledger(const std::string& file) : db_(file) {
-    db_.run("PRAGMA synchronous = OFF");  // waiting for the disk is for power cuts, which this story leaves out
+    db_.run("PRAGMA synchronous = OFF");  // This example need not survive a power cut.
     db_.run("CREATE TABLE IF NOT EXISTS book(id INTEGER PRIMARY KEY, fence INTEGER NOT NULL)");
     db_.run(
         "CREATE TABLE IF NOT EXISTS entry(line INTEGER PRIMARY KEY, night INTEGER, invoice TEXT, cents INTEGER, "
@@ -16,8 +17,8 @@ class Ledger {
     db_.run("CREATE TABLE IF NOT EXISTS summary(night INTEGER, fence INTEGER)");
   }
 
-  // From now on every older fence is refused. To be called before anything is read, so that nothing older can slip in
-  // behind what was read. False: a newer one has been here.
+  // Stores the fence, so that every older one is refused from now on. Call this before reading, or an earlier holder
+  // could still change what was read. Returns false if a newer fence is stored already.
   bool open_book(redlease::FencingToken fence) {
     return db_.run(
                "INSERT INTO book VALUES (1, ?1) ON CONFLICT(id) DO UPDATE SET fence = excluded.fence "
@@ -25,13 +26,13 @@ class Ledger {
                {static_cast<std::int64_t>(fence)}) == 1;
   }
 
-  // Checks the fence and posts in one statement. False: a newer one has opened the book.
+  // Checks the fence and posts the invoice in one statement. Returns false if a later holder has called open_book().
   bool post(std::int64_t night, const Invoice& invoice, redlease::FencingToken fence) {
     return db_.run("INSERT INTO entry(night, invoice, cents, fence) SELECT ?1, ?2, ?3, ?4 FROM book WHERE fence = ?4",
                    {night, invoice.number, invoice.cents, static_cast<std::int64_t>(fence)}) == 1;
   }
 
-  // Nothing here notices a second one, as nothing notices a second mail.
+  // Stands for sending an email. Like a real mail server, it neither checks the fence nor detects a duplicate.
   void mail_summary(std::int64_t night, redlease::FencingToken fence) {
     db_.run("INSERT INTO summary VALUES (?1, ?2)", {night, static_cast<std::int64_t>(fence)});
   }

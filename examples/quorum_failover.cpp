@@ -18,8 +18,8 @@ namespace {
 constexpr const char* key = "example:payroll";
 constexpr redlease::Millis ttl = 3s;
 
-// Only for this example: its servers have just started, so they cannot have forgotten a lease. By default, a server
-// grants nothing in its first minute, because it may have restarted and forgotten who holds what. Keep it that way.
+// By default, a server grants nothing in its first minute, because it may have restarted and forgotten who holds a
+// lease. This example turns that quarantine off, since its servers are new. Do not turn it off in production.
 const redlease::ClientOptions fresh_servers{.quarantine = redlease::Millis(0)};
 
 std::vector<pid_t> server_processes() {

@@ -1,5 +1,5 @@
 #pragma once
-// The little of SQLite that the examples need.
+// A minimal wrapper around SQLite for the examples.
 #include <sqlite3.h>
 
 #include <cstdint>
@@ -21,13 +21,13 @@ class Database {
     check(::sqlite3_busy_timeout(opened, 10'000));
   }
 
-  // One statement; answers how many rows it changed.
+  // Runs one statement, and returns how many rows it has changed.
   int run(const char* sql, std::initializer_list<Value> values = {}) {
     step(sql, values);
     return ::sqlite3_changes(db_.get());
   }
 
-  // One query; answers the first column of its first row.
+  // Runs one query, and returns the first column of its first row.
   std::int64_t number(const char* sql, std::initializer_list<Value> values = {}) {
     return ::sqlite3_column_int64(step(sql, values).get(), 0);
   }

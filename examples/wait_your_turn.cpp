@@ -1,4 +1,4 @@
-// Work that everybody has to do, one after another: wait for the lease, but not forever.
+// Shows the three ways in which a wait for a lease ends: its time runs out, a stop is requested, or it gets the lease.
 #include <chrono>
 #include <cstdio>
 #include <redlease/redlease.hpp>
@@ -18,7 +18,7 @@ int main() {
     const auto hasty = redis.acquire("example:lock:stock:42", {.ttl = 30s, .wait = 100ms});
     expect(false, "a lease that is held is not granted again");
   } catch (const redlease::AcquireError& error) {
-    // Errc::busy, unless the server was too slow to say so.
+    // The error's code is Errc::busy, unless the server did not reply in time.
     std::printf("hasty: gives up: %s\n", error.what());
   }
 

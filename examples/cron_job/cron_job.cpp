@@ -21,7 +21,7 @@ std::string local_date() {
 
 int send_invoices(const redlease::LeaseGuard& lease, const redlease::RunRecord& run) {
   for (int number = 1; number <= 3; ++number) {
-    lease.ensure_held();  // throws LeaseLost
+    lease.ensure_held();  // throws LeaseLost if the lease was lost
     std::cout << "invoice " << number << " of " << run.period << '\n';
   }
   return EXIT_SUCCESS;
@@ -34,11 +34,11 @@ int main() {
   try {
     redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
     const redlease::OnceOptions nightly{.period_id = local_date()};
-    // The wait is longer than the job takes.
+    // Wait for longer than the job takes, so that the other machines learn its result.
     const auto result = redlease::run_once(redis, "cron:invoices", nightly, {.wait = 10s}, send_invoices);
-    if (result.done()) return EXIT_SUCCESS;  // here or on another machine
+    if (result.done()) return EXIT_SUCCESS;  // The job has succeeded, here or on another machine.
     std::cerr << result.message << '\n';
-  } catch (const std::exception& error) {  // what the job has thrown
+  } catch (const std::exception& error) {  // run_once passes on any exception that the job throws.
     std::cerr << "The job has failed: " << error.what() << '\n';
   }
   return EXIT_FAILURE;

@@ -44,7 +44,7 @@ asio::awaitable<http::status> handle(const Service& service, const Request& requ
   if (request.method() != http::verb::post || !request.target().starts_with("/ship/"))
     co_return http::status::not_found;
   const std::string order{request.target().substr(6)};
-  // One spelling for each order: "042" would be another lease than "42".
+  // Accept only one spelling of each order number, because "042" and "42" would get different leases.
   const bool digits = order.find_first_not_of("0123456789") == std::string::npos;
   if (!digits || order.empty() || order.size() > 18 || order.front() == '0') co_return http::status::bad_request;
 
@@ -52,17 +52,17 @@ asio::awaitable<http::status> handle(const Service& service, const Request& requ
   try {
     co_await service.leases.async_run("order:" + order, {.ttl = 10s, .wait = 5s}, work, use_awaitable);
     co_return http::status::ok;
-  } catch (const redlease::AcquireError& error) {  // the work did not run
+  } catch (const redlease::AcquireError& error) {  // The lease was not acquired, so the work did not run.
     std::cerr << error.what() << '\n';
     const bool busy = error.outcome() == redlease::AcquireOutcome::busy;
     co_return busy ? http::status::conflict : http::status::service_unavailable;
-  } catch (const std::exception& error) {  // LeaseLost, or the work's own: it may be partly done
+  } catch (const std::exception& error) {  // The lease was lost or the work has thrown, so it may be partly done.
     std::cerr << error.what() << '\n';
     co_return http::status::internal_server_error;
   }
 }
 
-// One request for each connection. A network error ends only this coroutine.
+// Serves one request and then closes the connection. A network error ends only this coroutine.
 asio::awaitable<void> serve(const Service& service, tcp::socket socket) {
   boost::beast::tcp_stream stream{std::move(socket)};
   boost::beast::flat_buffer buffer;
@@ -83,7 +83,7 @@ asio::awaitable<void> accept_all(const Service& service, tcp::acceptor& acceptor
     boost::system::error_code error;
     tcp::socket socket = co_await acceptor.async_accept(asio::redirect_error(use_awaitable, error));
     if (error) {
-      co_await sleep_for(100ms);  // descriptors may have run out
+      co_await sleep_for(100ms);  // The process may be out of file descriptors, so do not retry at once.
     } else {
       asio::co_spawn(acceptor.get_executor(), serve(service, std::move(socket)), asio::detached);
     }
@@ -94,7 +94,7 @@ asio::awaitable<void> accept_all(const Service& service, tcp::acceptor& acceptor
 
 int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
-  // First, so that it is destroyed last: it waits for the releases that are still queued.
+  // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   asio::io_context io;
   const Service service{{redis, io}, redlease::Millis(argc > 2 ? std::stoi(argv[2]) : 500)};
@@ -107,7 +107,7 @@ int main(int argc, char** argv) try {
   std::cout << "listening on port " << acceptor.local_endpoint().port() << std::endl;
   io.run();  // returns after a signal, when the accepted requests have their responses
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // a bad URL or argument, or the port is in use
+} catch (const std::exception& error) {  // The URL or an argument is invalid, or the port is in use.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

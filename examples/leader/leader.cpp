@@ -1,5 +1,5 @@
-// A service with several replicas, of which one is the leader and works. When it gets SIGTERM, the next one takes over
-// at once. If it dies, the next one takes over after the ttl.
+// A service with several replicas, of which only the leader works. If the leader gets SIGTERM, another replica takes
+// over at once. If the leader dies, another takes over after the ttl.
 #include <signal.h>
 
 #include <chrono>
@@ -16,14 +16,17 @@ namespace {
 
 void lead(const redlease::LeaseGuard& lease) {
   std::cout << "leader, term " << lease.fencing_token() << std::endl;
-  // held() is false at once after a pause of this process. The token also stops for a shutdown, and at stop_before.
+  // held() reads the clock, so it notices at once if the lease has expired while this process was paused. The stop
+  // token also reports a shutdown, and warns `stop_before` ahead of the end of a lease that could not be renewed.
   while (lease.held() && !lease.stop_token().stop_requested()) {
-    std::this_thread::sleep_for(100ms);  // one short step of your work. Pass the term to whatever it writes to
+    // One short step of your work goes here. Pass the fencing token to whatever it writes to.
+    std::this_thread::sleep_for(100ms);
   }
   std::cout << "hands over" << std::endl;
 }
 
-// Call it before other threads start: they inherit the mask, so only sigwait receives the signals.
+// Returns a token that is stopped by SIGTERM or SIGINT. Call this before other threads start. They then inherit the
+// blocked signals, so that only sigwait receives them.
 std::stop_token stop_on_signal() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -44,7 +47,7 @@ int main() try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   redlease::run_as_leader(redis, "leader:billing", {.ttl = 5s, .stop_before = 1s}, shutdown, lead);
-} catch (const std::exception& error) {  // a bad URL or password
+} catch (const std::exception& error) {  // The URL is invalid, or the server has refused the password.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

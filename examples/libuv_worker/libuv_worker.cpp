@@ -1,5 +1,5 @@
-// A worker on libuv that polls feeds. Each feed is polled by the one replica that holds its lease, and the others wait
-// for it. On SIGTERM the worker leaves the queues and hands its feeds over. Usage: libuv_worker FEED...
+// A worker on libuv that polls feeds. Each feed is polled by the one replica that holds its lease, while the others
+// wait for that lease. On SIGTERM, the worker stops waiting and releases its leases. Usage: libuv_worker FEED...
 #include <uv.h>
 
 #include <algorithm>
@@ -26,7 +26,8 @@ void check(int status) {
   if (status < 0) throw std::runtime_error(uv_strerror(status));
 }
 
-// Runs functions from any thread on the loop. It needs a queue, because libuv merges wake-ups.
+// Lets any thread post a function that the loop's thread will run. It needs a queue, because libuv may merge several
+// calls of uv_async_send into one callback.
 class Mailbox {
  public:
   explicit Mailbox(uv_loop_t* loop) {
@@ -44,7 +45,7 @@ class Mailbox {
   void drain() {
     std::unique_lock lock{mutex_};
     const auto functions = std::exchange(queue_, {});
-    lock.unlock();  // they may post
+    lock.unlock();  // The functions may call post(), which takes this lock.
     for (const auto& function : functions) function();
   }
 
@@ -53,13 +54,14 @@ class Mailbox {
   std::vector<std::function<void()>> queue_;
 };
 
-// Only the loop's thread uses it, so it needs no lock.
+// Acquires the feeds' leases, and polls the feeds that it holds. Only the loop's thread uses it, so it needs no lock.
 class Worker {
  public:
   Worker(redlease::Client& redis, Mailbox& mailbox, const std::vector<std::string>& names)
       : leases_{redis, [&mailbox](std::function<void()> function) { mailbox.post(std::move(function)); }} {
     for (const std::string& name : names) feeds_.push_back({.name = name});
-    for (Feed& feed : feeds_) acquire(feed);  // a bad name throws here, and not in a callback of libuv
+    // Start the first acquires here, so that an invalid name throws to main() and not inside a callback of libuv.
+    for (Feed& feed : feeds_) acquire(feed);
   }
 
   void tick() {
@@ -88,13 +90,14 @@ class Worker {
   struct Feed {
     std::string name;
     std::optional<redlease::AsyncGuard> lease{};
-    bool pending{false};  // a callback is still to come
+    bool pending{false};  // true while an acquire or a release of this feed is in progress
   };
 
   void acquire(Feed& feed) {
     const auto on_result = [this, &feed](redlease::AsyncResult result) {
       feed.pending = false;
-      if (shutdown_.stop_requested()) return;  // if a grant crossed the stop, dropping the result releases it
+      // If the lease was granted just as the shutdown began, destroying the result releases it.
+      if (shutdown_.stop_requested()) return;
       if (result.outcome() != redlease::AcquireOutcome::acquired) std::cerr << result.error().detail << '\n';
       feed.lease = std::move(result).guard();
     };
@@ -125,7 +128,7 @@ void close_handle(uv_handle_t* handle, void*) { uv_close(handle, nullptr); }
 
 int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
-  // First, so that it is destroyed last: it waits for the releases that are still queued.
+  // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   uv_loop_t loop{};
   check(uv_loop_init(&loop));
@@ -147,7 +150,7 @@ int main(int argc, char** argv) try {
   uv_run(&loop, UV_RUN_DEFAULT);
   check(uv_loop_close(&loop));
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // a bad URL or name
+} catch (const std::exception& error) {  // The URL or the name of a feed is invalid.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

@@ -27,11 +27,11 @@ int main() try {
 
   const auto lease = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
   if (!lease) {
-    spdlog::info("no invoices tonight: {}", lease.outcome());  // enums and fences can be formatted
+    spdlog::info("no invoices tonight: {}", lease.outcome());  // fmt can format redlease's enums and fences.
     return EXIT_SUCCESS;
   }
   spdlog::info("sending invoices with fence {}", lease->fencing_token());
-} catch (const std::exception& error) {  // a bad URL
+} catch (const std::exception& error) {  // The URL is invalid.
   spdlog::error(error.what());
   return EXIT_FAILURE;
 }

@@ -1,5 +1,6 @@
-// Shares a lock with programs in other languages that still take it with `SET balance NX PX`: each adds to a number in
-// a file, and nobody's addition is lost. It asks as they do, again and again, so that they get their turns too.
+// Shares a lock with programs in other languages that still take it with `SET NX PX`. Each program adds to a number in
+// a file, and no addition may be lost. This one polls as they do, because waiters in redlease's queue would always be
+// served before them.
 #include <chrono>
 #include <cstdlib>
 #include <fstream>
@@ -33,7 +34,7 @@ int main(int argc, char** argv) try {
   std::uniform_int_distribution<int> milliseconds{5, 20};
   for (int added = 0; added < 20;) {
     {
-      // The key is the one of the old lock, with its prefix if it has one.
+      // Use exactly the key that the other programs lock, including any prefix that their library adds.
       const redlease::LeaseGuard lease{redis, "balance", std::try_to_lock, {.ttl = 30s}};
       if (lease) {
         lease.ensure_held();
@@ -41,10 +42,10 @@ int main(int argc, char** argv) try {
         ++added;
       }
     }
-    std::this_thread::sleep_for(redlease::Millis{milliseconds(random)});  // others get their turn
+    std::this_thread::sleep_for(redlease::Millis{milliseconds(random)});  // Give the others a chance to get the lock.
   }
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // of the file, an AcquireError, or LeaseLost
+} catch (const std::exception& error) {  // The file could not be used, an acquire has failed, or the lease was lost.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

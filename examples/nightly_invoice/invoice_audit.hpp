@@ -1,5 +1,6 @@
 #pragma once
-// What must be true in the morning, whoever was killed or paused in the night.
+// Checks the ledger after the last night. Each invoice must have been posted exactly once in each night of posting,
+// even though workers were killed and paused.
 #include "invoice_shift.hpp"
 #include "ledger.hpp"
 

@@ -1,5 +1,5 @@
 #pragma once
-// One night: the workers begin at 02:00, and whatever happens to them is told.
+// Runs one night of the example: starts the worker processes, waits for them, and prints which are killed or paused.
 #include <sys/wait.h>
 
 #include <csignal>
@@ -8,7 +8,8 @@
 
 #include "invoice_process.hpp"
 
-using Tally = std::map<int, int>;  // how many ended with each ExitCode, or with minus a signal
+// Counts the workers by how they ended. The key is an ExitCode, or the negated number of the signal that killed them.
+using Tally = std::map<int, int>;
 
 inline std::map<pid_t, Shift> start_workers(const Shift& shift, int workers) {
   std::map<pid_t, Shift> at_work;
@@ -21,7 +22,7 @@ inline std::map<pid_t, Shift> start_workers(const Shift& shift, int workers) {
   return at_work;
 }
 
-// A stopped worker goes on when it is the last one.
+// Waits until all workers have ended. A worker that was paused by SIGSTOP is resumed once all the others have ended.
 inline Tally await_workers(std::map<pid_t, Shift> at_work) {
   const std::string progress = ", " + std::to_string(accident_at) + " invoices posted";
   Tally tally;

@@ -1,5 +1,5 @@
 #pragma once
-// Each worker is a process of its own: this program once more, with its shift as arguments.
+// Each worker is a separate process. It runs this same program, and gets the fields of its Shift as arguments.
 #include <signal.h>
 #include <sys/prctl.h>
 
@@ -16,7 +16,7 @@ inline pid_t start_worker(const Shift& shift) {
 inline bool is_worker(int argc) { return argc == 9; }
 
 inline ExitCode be_worker(char** argv) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // no worker, not even a stopped one, outlives the story
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // If the main process dies, kill this worker too, even while it is paused.
   const redlease::Deadline two_oclock(std::chrono::nanoseconds(std::stoll(argv[4])));
   return work({.worker = argv[1],
                .ledger = argv[2],

@@ -1,4 +1,4 @@
-// One worker's night: at 02:00 get the lease and work, or leave.
+// What one worker does in one night: at 02:00 it tries to get the lease, and then does the work or skips it.
 #include "invoice_shift.hpp"
 
 #include <thread>
@@ -30,7 +30,8 @@ ExitCode try_to_post(redlease::Client& redis, const Shift& shift) {
              });
 }
 
-// With a lease alone, a late worker would find it free and mail again. run_once() records the run on the server.
+// A lease alone would not prevent a second mail, because a late worker would find the lease free again. run_once() also
+// records on the server that tonight's mail has been sent.
 ExitCode mail_once(const redlease::Client& redis, const Shift& shift) {
   const redlease::OnceOptions tonight{.period_id = "night-" + std::to_string(shift.night)};
   const auto mail = [&](const redlease::LeaseGuard& lease, const redlease::RunRecord&) {
@@ -53,7 +54,7 @@ ExitCode work(const Shift& shift) {
   redlease::Client redis{server_url()};
   while (redlease::LeaseClock::now() < shift.two_oclock + shift.late) std::this_thread::sleep_for(1ms);
   if (shift.mails_summary) return mail_once(redis, shift);
-  // What is posted stays posted, so whoever lost the lease may simply try again.
+  // A new attempt continues after the last posted invoice, so a worker that has lost the lease can simply try again.
   for (int tries = 1;; ++tries) {
     const ExitCode code = try_to_post(redis, shift);
     if (tries == 5 || (code != lost && code != out_of_reach)) return code;

@@ -1,5 +1,5 @@
 #pragma once
-// What a worker is told for one night, what it tells, and how its night ends.
+// A Shift holds one worker's instructions for one night, and an ExitCode says how its night has ended.
 #include <redlease/redlease.hpp>
 
 #include <chrono>
@@ -9,18 +9,18 @@
 constexpr const char* nightly_lease = "example:nightly-invoices";
 constexpr const char* summary_job = "example:nightly-summary";
 constexpr redlease::Millis nightly_ttl = std::chrono::seconds(2);
-constexpr std::size_t accident_at = 5;  // that many invoices are posted when a night's accident happens
+constexpr std::size_t accident_at = 5;  // A worker is killed or paused after it has posted this many invoices.
 
 struct Shift {
   std::string worker{}, ledger{};
   std::int64_t night{};
   redlease::Deadline two_oclock{};
   redlease::Millis wait{0};
-  int accident{};            // the signal that stops or kills whoever gets to accident_at, or 0
-  redlease::Millis late{0};  // how much the clock of each worker is behind that of the one before
-  bool mails_summary{};      // instead of posting the invoices
+  int accident{};            // the signal that a worker sends itself after accident_at invoices, or 0 for none
+  redlease::Millis late{0};  // how much later each worker starts than the one before, as if its clock were slow
+  bool mails_summary{};      // whether the worker mails a summary instead of posting the invoices
 
-  // One line of the story, with the time of that night.
+  // Prints a line with the worker's name and the pretended time of night.
   void log(const std::string& text) const {
     const auto ms = std::chrono::duration_cast<redlease::Millis>(redlease::LeaseClock::now() - two_oclock).count();
     std::printf("  02:00:%02d.%03d  %-8s  %s\n", static_cast<int>(ms / 1000), static_cast<int>(ms % 1000),
@@ -30,9 +30,9 @@ struct Shift {
 
 enum ExitCode : int { finished = 0, skipped = 10, lost = 11, fenced_off = 12, out_of_reach = 13 };
 
-// A whole night: invoice_shift.cpp.
+// Runs one worker's night, including the acquire. It is defined in invoice_shift.cpp.
 ExitCode work(const Shift&);
 
-// The part of it that needs the lease: invoice_worker.cpp.
+// These functions do the work for which the lease must be held. They are defined in invoice_worker.cpp.
 ExitCode post_invoices(const Shift&, redlease::LeaseGuard);
 void mail_summary(const Shift&, const redlease::LeaseGuard&);

@@ -1,5 +1,5 @@
-// The work under the lease, which is kept meanwhile: show the fence, look before each step, and let the ledger have the
-// last word.
+// The work that is done under the lease. A worker first stores its fence in the ledger, and checks before each invoice
+// that it still holds the lease. If it loses the lease just after that check, the ledger refuses the write.
 #include <csignal>
 #include <thread>
 
@@ -15,7 +15,7 @@ ExitCode post_invoices(const Shift& shift, redlease::LeaseGuard lease) {
   Ledger ledger(shift.ledger);
   if (!ledger.open_book(fence)) return fenced_off;
 
-  // Where the one before came to, alive or not.
+  // Continue after the last invoice that an earlier holder has posted.
   const auto first = static_cast<std::size_t>(ledger.posted(shift.night));
   if (first == invoices.size()) {
     shift.log("has the lease now, finds every invoice posted and goes home");
@@ -29,8 +29,8 @@ ExitCode post_invoices(const Shift& shift, redlease::LeaseGuard lease) {
       shift.log("lost the lease: " + std::string(to_string(lease.loss().value())));
       return lost;
     }
-    std::this_thread::sleep_for(80ms);  // printing and mailing it
-    // The worst moment: the lease was checked, the write is still to come.
+    std::this_thread::sleep_for(80ms);  // This stands for printing and mailing the invoice.
+    // Kill or pause this worker at the worst moment: after it has checked the lease, but before it writes.
     if (i == accident_at && first < i && shift.accident != 0) ::raise(shift.accident);
     if (!ledger.post(shift.night, invoices[i], fence)) {
       shift.log("wants to post invoice " + std::to_string(i + 1) + "; the ledger refuses, a newer fence has opened it");

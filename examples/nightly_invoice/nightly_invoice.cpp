@@ -1,5 +1,5 @@
-// Four nights of an invoice run that several processes start at 02:00 and one does. A worker's night is
-// invoice_shift.cpp, its work under the lease invoice_worker.cpp, the ledger that checks fences ledger.hpp.
+// Plays four nights of an invoice job. Several processes start it at 02:00, but only one may do the work. A worker gets
+// its lease in invoice_shift.cpp and works in invoice_worker.cpp. The database that checks fences is in ledger.hpp.
 #include <algorithm>
 #include <filesystem>
 
@@ -37,7 +37,7 @@ void four_nights(const std::string& ledger) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // whole lines, also into a pipe
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write line by line even to a pipe, which the workers share.
   if (is_worker(argc)) return be_worker(argv);
 
   std::string directory = (std::filesystem::temp_directory_path() / "nightly_invoice.XXXXXX").string();

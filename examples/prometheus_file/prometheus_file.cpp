@@ -1,4 +1,4 @@
-// A job that ends before Prometheus could ask it. It leaves its metrics in a file, from which the node exporter's
+// A job that ends before Prometheus could scrape it. It leaves its metrics in a file, from which the node exporter's
 // textfile collector takes them.
 #include <chrono>
 #include <cstdlib>
@@ -18,7 +18,7 @@ void work(const std::shared_ptr<redlease::Metrics>& metrics) {
   const auto lease = redis.acquire("report:monthly", {.ttl = 30s, .wait = 5s});
   lease.ensure_held();
   std::cout << "report written, fence " << lease.fencing_token() << '\n';
-}  // the Client reports its last events here
+}  // Destroying the Client delivers its last events, so the metrics are complete after this.
 
 // The collector must never see half a file, so the new one replaces the old one in one step.
 void save(const redlease::Metrics& metrics, const std::filesystem::path& path) {
@@ -38,7 +38,7 @@ int main(int argc, char** argv) try {
   int status = EXIT_SUCCESS;
   try {
     work(metrics);
-  } catch (const std::system_error& error) {  // an AcquireError, or LeaseLost: the metrics tell of it too
+  } catch (const std::system_error& error) {  // Save the metrics after a failed acquire or a lost lease too.
     std::cerr << error.what() << '\n';
     status = EXIT_FAILURE;
   }

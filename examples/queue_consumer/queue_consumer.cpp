@@ -1,5 +1,5 @@
-// Does the jobs of many customers, beside any number of other consumers. The jobs of one customer are done one at a
-// time and in their order. A job whose consumer has died is done by another.
+// Processes the queued jobs of many customers, alongside any number of other consumers. A lease for each customer
+// ensures that its jobs are done one at a time, in order. If a consumer dies, another one repeats its unfinished job.
 #include <hiredis/hiredis.h>
 
 #include <chrono>
@@ -21,15 +21,15 @@ namespace {
 
 volatile std::sig_atomic_t stopping = 0;
 
-// Removes a job and stores its result, in one step. Does nothing if another consumer has done so. No two jobs may be
-// equal.
+// This script removes a job and stores its result, in one step. It does nothing if another consumer has finished the
+// job already. It finds the job by its text, so no two jobs may be equal.
 constexpr const char* finish = R"(
   if redis.call('LREM', KEYS[1], 1, ARGV[1]) == 0 then return 0 end
   redis.call('RPUSH', KEYS[2], ARGV[2])
   if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('SREM', KEYS[3], ARGV[3]) end
   return 1)";
 
-// Sends a command. Each %s is replaced by one of the words, spaces included.
+// Sends a command and returns its reply. Each %s is replaced by one of `words`, which may contain spaces.
 template <class... Words>
 std::optional<std::string> ask(redisContext* server, const char* command, const Words&... words) {
   const std::unique_ptr<void, decltype(&freeReplyObject)> owner{redisCommand(server, command, words.c_str()...),
@@ -46,11 +46,11 @@ std::string work(const std::string& job) {
   return "receipt of " + job;
 }
 
-// Does some jobs of a customer, so that the others get their turns too. Returns whether there was any.
+// Does at most ten jobs of a customer, so that other customers get their turns too. Returns whether it did any.
 bool serve(redisContext* server, const std::string& customer, const redlease::LeaseGuard& lease) {
   int jobs = 0;
   for (; jobs < 10 && lease.held() && stopping == 0; ++jobs) {
-    const auto job = ask(server, "LINDEX jobs:%s 0", customer);  // it stays in the list until it is done
+    const auto job = ask(server, "LINDEX jobs:%s 0", customer);  // The job stays in the list until it is done.
     if (!job) break;
     std::cout << "begins " << customer << ' ' << *job << std::endl;
     const std::string result = work(*job);
@@ -69,8 +69,8 @@ int main() try {
   const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
   redlease::Client redis{url};
   const redlease::Endpoint at = redlease::parse_endpoint(url);
-  // Without a limit, a server that no longer answers would hold up this consumer for ever, and with it the customer
-  // whose lease it has.
+  // Without a timeout, a server that no longer answers would block this consumer for ever, and with it the customer
+  // whose lease it holds.
   constexpr timeval limit{5, 0};
   const std::unique_ptr<redisContext, decltype(&redisFree)> server{
       at.path.empty() ? redisConnectWithTimeout(at.host.c_str(), at.port, limit)
@@ -86,10 +86,10 @@ int main() try {
       const redlease::LeaseGuard lease{redis, "customer:" + *customer, std::try_to_lock, {.ttl = 5s}};
       if (lease && serve(server.get(), *customer, lease)) continue;
     }
-    std::this_thread::sleep_for(50ms);  // no jobs, or another consumer has this customer
+    std::this_thread::sleep_for(50ms);  // There are no jobs, or another consumer is serving this customer.
   }
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // of the server, or an AcquireError
+} catch (const std::exception& error) {  // A Redis command or an acquire has failed.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

@@ -1,5 +1,5 @@
-// Reads an item of a catalog for each line of its input, beside other readers. With the argument "write", it changes
-// the items, alone.
+// Reads a catalog item for each line of its input, under a lease that it shares with other readers. With the argument
+// "write", it changes the items instead, under an exclusive lease.
 #include <chrono>
 #include <cstdlib>
 #include <exception>
@@ -16,7 +16,7 @@ void for_each_item(const char* action, const auto& lease) {
     lease.ensure_held();
     std::cout << action << ' ' << item << " with fence " << lease.fencing_token() << std::endl;
   }
-  lease.ensure_held();  // else a writer may have come in during the last item
+  lease.ensure_held();  // If the lease was lost during the last item, a writer may have changed that item.
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ int main(int argc, char** argv) try {
     const auto reader = redis.acquire(redlease::shared_lease("catalog"), {.wait = 1min});
     for_each_item("reads", reader);
   }
-} catch (const std::exception& error) {  // no server, still busy, or the lease was lost
+} catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

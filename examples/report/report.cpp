@@ -12,7 +12,7 @@ int main(int argc, char** argv) try {
     lease.ensure_held();  // throws if the lease was lost
     std::cout << "page " << page << " with fence " << lease.fencing_token() << '\n';
   }
-} catch (const std::exception& error) {  // no server, still busy after 5 s, or the lease was lost
+} catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
   std::cerr << error.what() << '\n';
   return 1;
 }

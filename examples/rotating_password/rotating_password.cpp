@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 int main(int argc, char** argv) try {
   if (argc != 2) throw std::invalid_argument("usage: rotating_password FILE");
-  // Runs on a thread of the library. Capture by value.
+  // The library calls this function later, on one of its own threads, so capture by value.
   const auto read_token = [file = std::string(argv[1])](const redlease::Endpoint&) {
     std::string token;
     if (!std::getline(std::ifstream(file), token)) throw std::runtime_error("no token in " + file);

@@ -17,7 +17,7 @@ int main() try {
     permit.ensure_held();
     std::cout << frame << " on GPU " << gpu.index << " with fence " << gpu.fence << std::endl;
   }
-} catch (const std::exception& error) {  // no server, still busy, or the lease was lost
+} catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

@@ -27,10 +27,10 @@ std::optional<std::string> run(PGconn* db, const char* sql, const std::vector<st
   return PQgetvalue(result.get(), 0, 0);
 }
 
-// False if somebody with a newer lease has been here.
+// Returns false if the database has refused the correction, because a later holder has stored a higher fence.
 bool correct_stock(PGconn* db, redlease::FencingToken token) {
   const std::string fence = std::to_string(to_integer(token));
-  // The fence first: after this statement, nobody with an older lease can change what we have read.
+  // Store our fence while we read the count. After that, no earlier holder can change what we have read.
   const auto books = run(db, "UPDATE stock SET fence = $1 WHERE item = 42 AND fence <= $1 RETURNING count", {fence});
   if (!books) return false;
   std::cout << *books << " in the books. How many are on the shelf?" << std::endl;
@@ -44,7 +44,7 @@ bool correct_stock(PGconn* db, redlease::FencingToken token) {
 }  // namespace
 
 int main() try {
-  // Where the database is, libpq reads from PGHOST, PGDATABASE, PGUSER and so on.
+  // libpq takes the database's address and login from PGHOST, PGDATABASE, PGUSER and so on.
   const std::unique_ptr<PGconn, decltype(&PQfinish)> db{PQconnectdb(""), PQfinish};
   if (PQstatus(db.get()) != CONNECTION_OK) throw std::runtime_error(PQerrorMessage(db.get()));
 
@@ -54,7 +54,7 @@ int main() try {
   const bool corrected = correct_stock(db.get(), lease.fencing_token());
   std::cout << (corrected ? "corrected" : "refused: somebody else has counted since") << '\n';
   return corrected ? EXIT_SUCCESS : EXIT_FAILURE;
-} catch (const std::exception& error) {  // of PostgreSQL, or an AcquireError
+} catch (const std::exception& error) {  // The database, the input or the acquire has failed.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

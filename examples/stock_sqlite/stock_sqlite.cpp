@@ -32,10 +32,10 @@ std::optional<std::int64_t> run(sqlite3* db, const char* sql, std::initializer_l
   return result;
 }
 
-// False if somebody with a newer lease has been here.
+// Returns false if the database has refused the correction, because a later holder has stored a higher fence.
 bool correct_stock(sqlite3* db, redlease::FencingToken token) {
   const auto fence = static_cast<std::int64_t>(token);
-  // The fence first: after this statement, nobody with an older lease can change what we have read.
+  // Store our fence while we read the count. After that, no earlier holder can change what we have read.
   const auto books = run(db, "UPDATE stock SET fence = ?1 WHERE item = 42 AND fence <= ?1 RETURNING count", {fence});
   if (!books) return false;
   std::cout << *books << " in the books. How many are on the shelf?" << std::endl;
@@ -62,7 +62,7 @@ int main(int argc, char** argv) try {
   const bool corrected = correct_stock(opened, lease.fencing_token());
   std::cout << (corrected ? "corrected" : "refused: somebody else has counted since") << '\n';
   return corrected ? EXIT_SUCCESS : EXIT_FAILURE;
-} catch (const std::exception& error) {  // of SQLite, or an AcquireError
+} catch (const std::exception& error) {  // The database, the input or the acquire has failed.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

@@ -12,13 +12,14 @@
 
 using namespace std::chrono_literals;
 
-// The job under test. One order takes less than 1.5 s.
+// This is the job under test. An order takes less than 1.5 s, so stop_before leaves it time to finish the current one.
 static void import_orders(redlease::Client& redis, const std::function<void()>& import_one) {
   const auto lease = redis.acquire("orders", {.ttl = 4s, .wait = 10s, .stop_before = 1500ms});
   while (!lease.stop_token().stop_requested()) import_one();
 }
 
-// Whether the job has stopped when another process gets its lease. `fail` is called while the job works.
+// Starts the job, and calls `fail` to cause a fault while it works. Returns whether the job has stopped by the time
+// that another process gets its lease.
 static bool stops_in_time(const std::string& url, const std::string& url_of_others, const std::function<void()>& fail) {
   redlease::Client redis{url}, other_process{url_of_others};
   std::atomic<int> imported{0};
@@ -46,7 +47,7 @@ static bool stops_in_time(const std::string& url, const std::string& url_of_othe
 }
 
 int main() {
-  redlease::RedisServer server;  // private to this test
+  redlease::RedisServer server;  // starts a redis-server that only this test uses
   redlease::FaultProxy proxy{server.url()};
 
   const bool if_cut = stops_in_time(proxy.url(), server.url(), [&] {

@@ -1,5 +1,5 @@
-// Eight threads make thumbnails in a folder that several machines share. Each picture is rendered once, whoever comes
-// first. All threads use one Client.
+// Eight threads make thumbnails in a folder that several machines share. Each picture is rendered once, by the thread
+// that gets its lease first. All threads use one Client.
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -20,7 +20,7 @@ namespace {
 constexpr int pictures = 100;
 
 void render(const std::filesystem::path& thumbnail, const redlease::LeaseGuard& lease) {
-  // A name of its own, since the fence is: a process that has lost the lease cannot spoil another's file.
+  // The fence makes the temporary file's name unique, so a process that has lost the lease cannot spoil another's file.
   const std::string unfinished = thumbnail.string() + '.' + std::to_string(to_integer(lease.fencing_token()));
   std::ofstream file{unfinished};
   file << "a small picture\n";
@@ -34,7 +34,7 @@ void work(redlease::Client& redis, const std::filesystem::path& folder, std::ato
   for (int picture = next++; picture < pictures; picture = next++) {
     const std::string name = std::to_string(picture) + ".thumbnail";
     const redlease::LeaseGuard lease{redis, "render:" + name, std::try_to_lock, {.ttl = 30s}};
-    // Look for the file after the lease was acquired: before, another machine could finish it in between.
+    // Look for the file only while holding the lease. Otherwise another machine could finish it just after the check.
     if (!lease || std::filesystem::exists(folder / name)) continue;
     render(folder / name, lease);
     ++made;
@@ -56,7 +56,7 @@ int main(int argc, char** argv) try {
   for (std::future<void>& thread : pool) thread.get();  // throws what the thread has thrown
   std::cout << "rendered " << made << " of " << pictures << '\n';
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // of a file, or an AcquireError
+} catch (const std::exception& error) {  // A file could not be written, or an acquire has failed.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

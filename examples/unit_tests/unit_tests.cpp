@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 // The function under test. Returns how many letters it has sent.
 static int send_letters(const redlease::Client& redis, int letters, const std::function<void(int)>& send) {
   const redlease::LeaseGuard lease{redis, "letters", std::try_to_lock, {.ttl = 30s}};
-  if (!lease) return 0;  // somebody else sends them
+  if (!lease) return 0;  // Another process is sending the letters.
   int sent = 0;
   while (sent < letters && lease.held()) send(++sent);
   return sent;
@@ -26,7 +26,8 @@ static void check(bool holds, const char* what) {
 int main() {
   redlease::ManualClock clock;
   const redlease::Client redis{"memory:test", {.clock = &clock}};
-  const redlease::Client other_process{"memory:test", {.clock = &clock}};  // the same name: the same leases
+  // Clients with the same "memory:" name share their leases, as if they used one server.
+  const redlease::Client other_process{"memory:test", {.clock = &clock}};
 
   check(send_letters(redis, 3, [](int) {}) == 3, "all letters are sent");
   {

@@ -1,5 +1,6 @@
-// Refreshes a cache on request. The lease spares the source: one process asks it, the others keep what they have. If
-// Redis is away, the cache is refreshed without a lease, and one request in two seconds waits 100 ms for Redis.
+// Refreshes a cache on request. The lease only reduces the load on the data's source: one process asks the source,
+// while the others keep their cached data. So if Redis is unreachable, the cache is refreshed without a lease. Redis is
+// then tried again every two seconds, which delays one request by up to 100 ms.
 #include <chrono>
 #include <cstdlib>
 #include <exception>
@@ -18,7 +19,7 @@ class Cache {
   void refresh() {
     if (redlease::LeaseClock::now() < ask_redis_from_) return ask_source("without a lease");
     redis_.try_acquire("refresh:rates", {.ttl = 10s, .op_timeout = 100ms})
-        .match([](redlease::LeaseGuard) { ask_source("with the lease"); },  // released when this returns
+        .match([](redlease::LeaseGuard) { ask_source("with the lease"); },  // The guard then releases the lease.
                [](redlease::Busy) { std::cout << "kept, since another process refreshes it" << std::endl; },
                // The server may have granted the lease. The Client withdraws it in the background.
                [this](redlease::Unknown unknown) { go_without(unknown.error); },
@@ -46,7 +47,7 @@ int main() try {
   Cache cache{redis};
   for (std::string request; std::getline(std::cin, request);) cache.refresh();  // each line is a request
   return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // a bad URL
+} catch (const std::exception& error) {  // The URL is invalid.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }
