@@ -1,68 +1,81 @@
 cmake_minimum_required(VERSION 3.25)
-# docs/guarantees.md names a test by its number in the page's last table: each is there once, each is used, and each test is
-# in the source that the table names.
-function(errors_of page out)
+# The section "Tests" of docs/guarantees.md lists tests by claim, each as a link to its source. This script checks that
+# every claim there names a test, and that every test is defined in the file to which it links.
+
+# Sets `out` to what is wrong with one link of the form [Suite.Name](../tests/file), or to nothing if the test exists.
+function(error_of_link link out)
+  if(NOT link MATCHES "^\\[([A-Za-z0-9_]+)\\.([A-Za-z0-9_]+)\\]\\(\\.\\./(tests/[A-Za-z0-9_/]+\\.(cpp|txt))\\)$")
+    set(${out} "${link} is not a link to a test" PARENT_SCOPE)
+    return()
+  endif()
+  set(suite ${CMAKE_MATCH_1})
+  set(name ${CMAKE_MATCH_2})
+  set(source ${CMAKE_MATCH_3})
+
+  set(code "")
+  if(EXISTS ${SOURCE}/${source})
+    file(READ ${SOURCE}/${source} code)
+  endif()
+  set(in_cpp "\nTEST(_F|_P)?\\(${suite}, ${name}\\)")
+  set(in_cmake "foreach\\([^)]* ${name}[ )][^(]*add_test\\(NAME ${suite}\\.")
+  if(code MATCHES "${in_cpp}|${in_cmake}")
+    set(${out} "" PARENT_SCOPE)
+  else()
+    set(${out} "${source} has no test ${suite}.${name}" PARENT_SCOPE)
+  endif()
+endfunction()
+
+# Sets `out` to the list of all errors in the text of a page.
+function(errors_of text out)
+  string(REPLACE ";" "," text "${text}")  # a semicolon would split a row into two elements of a list
+  string(REGEX MATCH "\n## Tests\n.*" section "${text}")
+  string(REGEX MATCHALL "\n\\|[^\n]*" rows "${section}")
+  list(TRANSFORM rows STRIP)
+  list(REMOVE_ITEM rows "| claim | tests |" "| --- | --- |")
+
   set(errors "")
-  file(READ ${page} text)
-  string(REGEX MATCHALL "\\[[0-9]+\\]\\(#tests\\)" used "${text}")
-  list(REMOVE_DUPLICATES used)
-  set(listed "")
-  file(STRINGS ${page} rows REGEX "^\\| [0-9]+ `")
+  if(NOT rows)
+    list(APPEND errors "the page lists no tests")
+  endif()
   foreach(row IN LISTS rows)
-    set(source "")
-    set(code "")
-    if(row MATCHES "\\(\\.\\./(tests/[A-Za-z0-9_/]+\\.(cpp|txt))\\)")
-      set(source ${CMAKE_MATCH_1})
+    if(NOT row MATCHES "^\\|[^|]+\\| ([^|]+) \\|$")
+      list(APPEND errors "${row} names no test")
+      continue()
     endif()
-    if(EXISTS ${SOURCE}/${source})
-      file(READ ${SOURCE}/${source} code)
-    endif()
-    string(REGEX MATCHALL "[0-9]+ `[A-Za-z0-9_.]+`" tests "${row}")
-    foreach(test IN LISTS tests)
-      string(REGEX MATCH "([0-9]+) `([A-Za-z0-9_]+)\\.([A-Za-z0-9_]+)`" test "${test}")
-      set(number "[${CMAKE_MATCH_1}](#tests)")
-      set(name "${CMAKE_MATCH_2}, ${CMAKE_MATCH_3}")
-      set(in_cmake "foreach\\([^)]* ${CMAKE_MATCH_3}[ )][^(]*add_test\\(NAME ${CMAKE_MATCH_2}\\.")
-      string(REGEX MATCH "\nTEST(_F|_P)?\\(${name}\\)|${in_cmake}" found "${code}")
-      if(NOT found)
-        list(APPEND errors "${source} has no test ${name}")
-      endif()
-      if(number IN_LIST listed)
-        list(APPEND errors "${number} is two tests")
-      elseif(NOT number IN_LIST used)
-        list(APPEND errors "${number} is not used")
-      endif()
-      list(APPEND listed "${number}")
+    string(REPLACE "<br>" ";" links "${CMAKE_MATCH_1}")
+    foreach(link IN LISTS links)
+      error_of_link("${link}" error)
+      list(APPEND errors ${error})
     endforeach()
-  endforeach()
-  foreach(number IN LISTS used)
-    if(NOT number IN_LIST listed)
-      list(APPEND errors "${number} is no test")
-    endif()
   endforeach()
   set(${out} "${errors}" PARENT_SCOPE)
 endfunction()
 
-# First a page with an error of each kind, so that a check which sees nothing is noticed.
-file(WRITE ${WORK}/page.md "| yes [1](#tests), [2](#tests) | no [4](#tests), [5](#tests) |\n"
-  "| 1 `AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry`<br>2 `AofHistoryChecker.SeesALease` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 3 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 1 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 5 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/none.cpp) |\n")
-errors_of(${WORK}/page.md found)
-set(expected
-  "tests/safety/safety_history_test.cpp has no test AofHistoryChecker, SeesALease"
-  "[3](#tests) is not used"
-  "[1](#tests) is two tests"
-  "tests/safety/none.cpp has no test AofHistoryChecker, CheckerAcceptsAndCountsValidHistory"
-  "[4](#tests) is no test")
-if(NOT found STREQUAL expected)
-  list(JOIN found "\n" found)
-  message(FATAL_ERROR "Of the errors planted, these were found:\n${found}")
-endif()
+# Fails unless the text has exactly the errors that are given as further arguments.
+function(expect_errors title text)
+  errors_of("${text}" found)
+  if(NOT "${found}" STREQUAL "${ARGN}")
+    list(JOIN found "\n" found)
+    message(FATAL_ERROR "These errors were found in ${title}:\n${found}")
+  endif()
+endfunction()
 
-errors_of(${SOURCE}/docs/guarantees.md found)
-if(found)
-  list(JOIN found "\n" found)
-  message(FATAL_ERROR "docs/guarantees.md:\n${found}")
-endif()
+# Pages with an error of each kind come first, so that we notice if the check no longer finds anything.
+set(real_test AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry)
+set(real_source tests/safety/safety_history_test.cpp)
+set(planted "
+## Tests
+| wrong name | [${real_test}](../${real_source})<br>[AofHistoryChecker.SeesALease](../${real_source}) |
+| wrong file | [${real_test}](../tests/safety/none.cpp) |
+| no link | ${real_test} |
+| empty | |
+")
+expect_errors("a page with four planted errors" "${planted}"
+  "${real_source} has no test AofHistoryChecker.SeesALease"
+  "tests/safety/none.cpp has no test ${real_test}"
+  "${real_test} is not a link to a test"
+  "| empty | | names no test")
+expect_errors("a page that lacks the section" "# Guarantees\n" "the page lists no tests")
+
+file(READ ${SOURCE}/docs/guarantees.md page)
+expect_errors(docs/guarantees.md "${page}")
