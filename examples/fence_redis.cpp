@@ -33,7 +33,7 @@ int main() {
 
   // After the server has lost its data, a resource may have seen a higher fence than the server would issue next.
   // Passing that fence as fence_floor makes the server issue a higher one.
-  expect(quick.release() == redlease::ReleaseOutcome::released, "it is given back");
+  expect(quick.release() == redlease::ReleaseOutcome::released, "it is released");
   const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen});
   expect(next.fencing_token() > reply.highest_seen, "the next fence is above the floor");
 }

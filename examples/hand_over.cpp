@@ -41,6 +41,6 @@ int main(int argc, char** argv) {
   const pid_t importer = spawn_self({token});
   int status = -1;
   expect(::waitpid(importer, &status, 0) == importer && status == 0, "the importer did its work");
-  expect(!redis.inspect(key).value().held, "and gave the lease back");
+  expect(!redis.inspect(key).value().held, "and released the lease");
   std::puts("scheduler: the importer is done and the lease is free");
 }

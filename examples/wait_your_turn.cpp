@@ -38,7 +38,7 @@ int main() {
     std::puts("second: has the lease, after waiting for it");
   });
   std::this_thread::sleep_for(200ms);
-  std::puts("first: gives it back");
-  expect(first.release() == redlease::ReleaseOutcome::released, "the first gives it back");
+  std::puts("first: releases it");
+  expect(first.release() == redlease::ReleaseOutcome::released, "the first releases it");
   second.join();
 }
