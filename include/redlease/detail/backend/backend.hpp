@@ -54,8 +54,8 @@ class Backend {
 
   // Returns whether the server keeps a queue of waiters. A quorum does not.
   virtual bool has_queue() const noexcept { return true; }
-  // Gives the waiter a Mailbox if that is possible without a request. Returns true if the waiter can now be notified,
-  // and so need not call subscribe().
+  // Gives the waiter a Mailbox, which receives the notifications about its turn, if that is possible without a request.
+  // Returns true if the waiter can now be notified, and so need not call subscribe().
   virtual bool attach(Waiter&) = 0;
   // Returns when the waiter may send its first request. Deadline::max() means that other waiters of this process come
   // first, and that the waiter should call this again when it is woken.
@@ -78,8 +78,8 @@ class Backend {
   // Reads or replaces the record of a job's last run. It fails with unknown_outcome if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
 
-  // These return why the backend cannot grant this kind of share, or cannot keep the records of jobs. They return an
-  // empty text if it can.
+  // These return why the backend cannot grant this kind of lease (exclusive, semaphore or reader), or cannot store the
+  // record of a job's last run. An empty text means that the backend supports it.
   virtual std::string_view why_unsupported(Share::Kind) const noexcept { return {}; }
   virtual std::string_view why_records_unsupported() const noexcept { return {}; }
 

@@ -11,7 +11,8 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// A release that fails faster than this has hardly delayed its caller, so its server does not count as silent.
+// A release that fails faster than this has hardly delayed its caller. Only a slower failure makes is_silent() true, so
+// that destructors stop waiting for that server.
 constexpr Millis slow_failure{20};
 
 }  // namespace
@@ -40,8 +41,9 @@ bool Backend::is_silent(std::string_view key) {
 void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
   if (loop_.now() < begun + std::min(timeout, slow_failure)) return;
   const Deadline until = loop_.cached_now() + timeout;
-  // Extend the time for which the other servers count as silent. If two nodes of a cluster are down, the entry of one
-  // would otherwise expire while a destructor waits for the other, and destructors would wait for both in turns.
+  // Extend the time for which the other servers count as silent, during which destructors do not wait for them. If two
+  // nodes of a cluster are down, the entry of one would otherwise expire while a destructor waits for the other, and
+  // destructors would wait for both in turns.
   for (auto& [server, silence] : silent_servers_) {
     if (silence.until > begun) silence.until = std::max(silence.until, until);
   }

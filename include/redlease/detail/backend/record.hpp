@@ -14,8 +14,8 @@ namespace redlease::inline v0::detail {
 
 using ServerTime = std::chrono::sys_time<Millis>;
 
-// Replaces the record by `desired` if it equals `expected`. If both are empty, the request only reads the record. It is
-// safe to send the request twice.
+// Replaces the record of a job's last run by `desired` if it equals `expected`. If both are empty, the request only
+// reads the record. It is safe to send the request twice.
 struct RecordRequest {
   std::string_view key;  // the key of the job's lease
   std::string_view expected{}, desired{};
@@ -23,7 +23,7 @@ struct RecordRequest {
   std::string_view token{};  // if not empty, the record is replaced only while this owner token holds the lease
 };
 
-// The record as it is after the request, and the server's time.
+// The reply to a RecordRequest: the record of the job's last run as it is after the request, and the server's time.
 struct RecordReply {
   std::string text;
   bool held{false};  // whether the owner token in the record still holds the lease

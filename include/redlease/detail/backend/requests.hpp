@@ -29,16 +29,17 @@ struct AcquireRequest {
 struct Granted {
   FencingToken fence{};     // can be 0 if the request asked for no fencing token
   Deadline counted_from{};  // the holder counts its ttl from this time, which was read before the request left
-  bool partial{false};      // some servers of a quorum lack the lease, which an early renewal repairs
+  bool partial{false};      // some servers of a quorum lack the key; an early renewal may create it there
   std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
 };
 
 // Describes the acquire requests of one owner token that were sent but got no reply. The server may have executed them
 // or may still do so. A withdrawal of the token uses this to make sure that it takes effect after them.
 struct InDoubtRequests {
-  // From this time on, the server refuses any of the requests that it has not executed yet. A withdrawal that is sent
-  // earlier may overtake them, so it is repeated afterwards. The value is Deadline::min() if no request can still be
-  // executed, and Deadline::max() if the time is unknown.
+  // An acquire script carries a deadline. From this time on, those deadlines have passed, and the server refuses any of
+  // the requests that still arrive. A withdrawal sent earlier may overtake the requests, so the withdrawal is repeated
+  // afterwards. The value is Deadline::min() if no request can still be executed, and Deadline::max() if the time is
+  // unknown.
   Deadline refused_after{Deadline::min()};
   // The ID of the connection that carried the latest request in doubt, or 0 if there is none.
   std::uint64_t connection{0};
@@ -72,13 +73,14 @@ struct Renewal {
 struct RenewRequest {
   std::string_view key, token;
   Millis ttl{};
-  // If true, the renewal also returns the lease's fence, or a new one if the server has forgotten it. Unlike a plain
-  // renewal, it does not extend a key that remains only because its lease was released before its min_hold.
+  // If true, the renewal also returns the lease's fence, or a new one if the server has forgotten it. It also detects a
+  // released lease whose key remains until its min_hold is over, and leaves that key alone. A plain renewal would
+  // extend the key.
   bool adopt{false};
   // Once the request has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
-  // If this is set, a quorum calls it as soon as a majority has renewed the lease, and then waits for its slower
-  // servers. It calls it once more if that is how it first learns that a server lacks the lease.
+  // If this callback is set, a quorum calls it as soon as a majority has renewed the lease, and then waits for the
+  // slower servers. The callback runs a second time if those servers bring the first news that one lacks the lease.
   FunctionRef<void(const Renewal&)> on_majority{};
   // The age of the lease now, and its age at the latest confirmed renewal. RedisBackend decides from these when to
   // extend the helper key `meta`, which stores the fence. Both stay 0 for a lease without a fence.

@@ -1,6 +1,7 @@
 #pragma once
 // A Waiter is the state that one acquire shares with its Backend, and its Mailbox is how the backend tells it that its
-// turn has come. `Wait` in the layer `lease` creates the Waiter. All of this is used under the call loop's lock.
+// turn has come. `Wait` in the layer `lease` creates the Waiter. All of this is used under the lock of the event loop
+// that runs the program's calls.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -54,8 +55,8 @@ struct Waiter {
 
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
-  // The value of InDoubtRequests::connection when the latest request was sent. It keeps the waiter from insisting a
-  // second time on a connection that has left its requests unanswered.
+  // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
+  // connection may be dead. To tell, this keeps the value that InDoubtRequests::connection had at the latest request.
   std::uint64_t followed{0};
   bool has_requested{false};  // a server may have executed a request of this waiter
   bool in_doubt{false};       // a request has got no reply, and no later reply has shown what became of it

@@ -46,8 +46,8 @@ class WithdrawalQueue {
   // Adds a withdrawal. If its token has requests in doubt on a known connection, the withdrawal is sent after them on
   // that connection before this function returns.
   void add(PendingWithdrawal, Deadline not_before = Deadline::min());
-  // Makes every withdrawal due now, and repeats none that has succeeded once. A Client that is being destroyed needs
-  // this, because it cannot wait for long.
+  // Makes every withdrawal due now, and lets each end at its first success, although a delayed acquire could still
+  // arrive after it. A Client that is being destroyed needs this, because it cannot wait for long.
   void hurry();
   bool empty() const noexcept { return waiting_.empty() && in_flight_ == 0; }
 

@@ -13,8 +13,9 @@ void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
     handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
     return;
   }
-  // A withdrawal that follows its requests on their connection is sent regardless of max_in_flight. There cannot be too
-  // many of these, because the connection has limited the number of requests in flight.
+  // A withdrawal that must use the same connection as its token's unanswered acquires is sent at once, regardless of
+  // max_in_flight. There cannot be too many of these, because the connection has limited the number of requests in
+  // flight.
   const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
   const auto added = waiting_.emplace(not_before, Entry{std::move(withdrawal)});
   if (follows_requests) {
@@ -81,8 +82,9 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
   if (nothing_left(released.outcome)) {
     next_retry_.reset();
     backoff_.reset();
-    // If this withdrawal was sent before refused_after, it may have overtaken an acquire that the server will still
-    // execute, so it is repeated at that time. If that time is unknown, it is repeated until it finds the lease.
+    // Until the time refused_after, the server may still execute a delayed acquire of this token. A withdrawal sent
+    // earlier may have overtaken that acquire, and so is repeated at that time. If the time is unknown, the withdrawal
+    // is repeated until it finds the lease.
     const bool is_unbounded = refused_after == Deadline::max();
     const bool found_lease = released.outcome == ReleaseOutcome::released;
     if (hurried_ || sent >= refused_after || (is_unbounded && found_lease)) {
@@ -91,7 +93,8 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
     }
     if (!is_unbounded) node.key() = refused_after;
   } else if (hurried_ && is_final(released.error.code)) {
-    // Only a Client that is ending gives up on such an error. Until then, an operator may still fix a login or an ACL.
+    // This error, such as a refused login, lasts until an operator fixes its cause. That may yet happen, so the
+    // withdrawal is given up only if the Client is being destroyed.
     handler_.on_end(withdrawal, released.error);
     co_return;
   } else if (!next_retry_ || sent >= *next_retry_) {

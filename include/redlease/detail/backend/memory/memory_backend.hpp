@@ -17,7 +17,7 @@ namespace redlease::inline v0::detail {
 // to the first waiter, and wakes only that waiter.
 class MemoryBackend final : public Backend {
  public:
-  // inspect() shows the fence of a free name for at most `retention`.
+  // `retention` is ClientOptions::fence_retention: for how long after a lease has ended inspect() may show its fence.
   MemoryBackend(Loop& loop, std::shared_ptr<MemoryTable> table, Millis retention, std::string_view server)
       : Backend(loop, server), shared_table_(std::move(table)), table_(*shared_table_), retention_(retention) {}
 

@@ -49,7 +49,8 @@ class MemoryMailbox final : public Mailbox {
                             .server_time = micros(holder->since),
                             .slot = holder->slot.value_or(0)};
       }
-      // The grant has already expired or was broken. The waiter must ask again, and gets its old position back.
+      // The grant has already expired or was ended by break_lease(). The waiter must ask again, and gets its old
+      // position back.
       self.hinted = true;
     }
     if (self.hinted || self.state == State::refused) return Notification{Notification::Kind::hint};
@@ -93,8 +94,8 @@ WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
   if (entry.value_fence) return {wrong_type(request.key, Expected::lease)};
 
   const bool has_joined = self.state == State::queued || self.state == State::refused;
-  // A waiter that has missed its grant gets its old position back, which may be the first. So it must join before the
-  // queue is served.
+  // A waiter whose grant ended before the waiter noticed it gets its old position in the queue back, which may be the
+  // first. So the waiter must join before serve() grants the lease to the head of the queue.
   if (!has_joined && !entry.held_by(request.token, now)) table_.join(entry, self, now);
   table_.serve(entry, now);
   if (self.state == State::refused) {
@@ -210,7 +211,7 @@ Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& reques
                               ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
                               : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));
   std::string_view words = entry.record;
-  take_word(words);  // skip the format's version, which the owner token follows
+  take_word(words);  // skip the first word of the job's record, a version; the second is the owner token
   RecordReply reply{entry.record, entry.held_by(take_word(words), now), time};
   co_return std::move(reply);
 }

@@ -62,7 +62,8 @@ struct Entry {
   // Returns the holder with this owner token, or null if the token holds nothing now.
   MemoryHolder* holder_of(std::string_view token, Deadline now) noexcept;
   bool held_by(std::string_view token, Deadline now) noexcept { return holder_of(token, now) != nullptr; }
-  // Returns whether the share could be granted at the time `at`, beside the holders that have not expired by then.
+  // Returns whether a request for this Share (an exclusive lease, a read lock, or permits of a semaphore) could be
+  // granted at the time `at`, beside the holders that have not expired by then.
   bool fits(const Share&, Deadline at) const noexcept;
   // Describes the holders that keep this token from getting the lease. MemoryTable::serve() must have run just before,
   // so that there is a holder and none has expired.
@@ -99,9 +100,11 @@ class MemoryTable {
   Entry* find(std::string_view key) REDLEASE_REQUIRES(mutex);
   Entry& at(std::string_view key, Deadline now) REDLEASE_REQUIRES(mutex);
 
-  // Adds a holder, whose share must fit. Returns false if the name has run out of fencing tokens.
+  // Adds a holder. The caller must have checked with Entry::fits() that the other holders allow it. Returns false if
+  // the name has run out of fencing tokens.
   bool grant(Entry&, const AcquireRequest&, Deadline now) REDLEASE_REQUIRES(mutex);
-  // Removes expired holders, and grants to the waiters at the head of the queue while they fit.
+  // Removes expired holders. It then grants the lease to the waiters in order, until it reaches one that must go on
+  // waiting.
   void serve(Entry&, Deadline now) REDLEASE_REQUIRES(mutex);
   // Ends all grants of the name, or only the one with the given fence, and then calls serve(). Returns whether it has
   // ended any.

@@ -14,8 +14,8 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// A release before the min_hold moves the lease's expiry, and this many waiters are told so. One would not be enough,
-// since the first waiter may leave before the lease ends.
+// A lease that is released before its min_hold is over gets a new expiry: the end of the min_hold. This many waiters
+// are woken to learn of that. One would not be enough, since the first waiter may leave before the lease ends.
 constexpr std::size_t hinted_waiters = 3;
 
 // If a name has at least this many holders, a busy result names none of them. src/lua/lib/grant_share.lua has the same
@@ -78,14 +78,15 @@ bool Entry::fits(const Share& share, Deadline at) const noexcept {
 }
 
 Busy Entry::busy_for(std::string_view token, Deadline now) const {
-  // The result names the oldest of the holders that have the lowest limit.
+  // The holders of a semaphore may each have asked for a different limit of permits, and the lowest applies. The result
+  // names the oldest holder with that limit.
   const MemoryHolder& strictest =
       *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
   Busy busy{strictest.remaining(now), holder_with_label(strictest.holder, strictest.label), strictest.released};
   if (strictest.share.kind == Share::Kind::exclusive) return busy;
 
-  // The remaining time lasts until both this request and the first waiter fit. As on a server, the first waiter is
-  // considered only while a permit is free.
+  // The result tells how long it takes until enough holders have expired to admit this request, and also to admit the
+  // first waiter. As on a server, the first waiter is considered only while a permit is free.
   const bool blocked = !queue.empty() && fits({strictest.share.kind, 1, Share::max_limit}, now);
   const Share own = share_of(token);
   const Share first = blocked ? share_of(queue.front()->request.token) : own;
@@ -177,7 +178,8 @@ std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token,
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
   if (entry->held_by(token, now)) return std::nullopt;
   const MemoryHolder& first = entry->holders.front();
-  // Shares are meant to be held together, so a lost share is "gone" and not "taken" if only other shares hold the name.
+  // Readers and the holders of a semaphore are meant to hold a name together. So if one of them has lost its lease and
+  // only such holders remain, the cause is "gone" and not "taken".
   if (first.share.kind != Share::Kind::exclusive && share_of(token).kind != Share::Kind::exclusive)
     return LossCause::gone;
   return first.released && first.token == token ? LossCause::gone : LossCause::taken;
@@ -224,8 +226,10 @@ std::size_t MemoryTable::ahead_of(const MemoryWaiter& waiter, const Entry& entry
   return static_cast<std::size_t>(place_of(waiter, entry.queue) - entry.queue.begin());
 }
 
-// Removes free names, so that memory does not grow with every name ever used. A name stays if a floor raised its fence
-// above the clock: in `forgotten_`, that fence would raise the fences of all new names.
+// Removes free names, so that memory does not grow with every name ever used. The last fences of all removed names are
+// folded into one maximum, `forgotten_`, which every later fence of any name must exceed. Fences normally follow the
+// clock, but a caller can ask for a higher one. A name whose fence is ahead of the clock is kept, because removing it
+// would push the fences of all other names up too.
 void MemoryTable::sweep(Deadline now) {
   const std::uint64_t current = clock_fence();
   for (auto it = entries_.begin(); it != entries_.end();) {

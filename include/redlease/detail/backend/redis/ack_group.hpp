@@ -10,17 +10,17 @@
 
 namespace redlease::inline v0::detail {
 
-// The commands WAIT and WAITAOF block their connection, so this class has connections of its own. They also cover only
-// what their own connection has written, so each lease is first "touched": touch.lua writes it again, unchanged. One
-// WAIT serves all leases that have collected since the previous one (group commit).
+// The commands WAIT and WAITAOF block their connection, so this class has connections of its own. Those commands also
+// cover only what their own connection has written, so each lease is first "touched": touch.lua writes it again,
+// unchanged. One WAIT serves all leases that have collected since the previous one (group commit).
 class AckGroup {
  public:
   // `clock` is the clock that measures leases. It and the dialer must outlive this object.
   AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
 
-  // Returns no error if the replicas or the disk have confirmed the lease with its ttl. It normally gives up before the
-  // deadline, so that an unconfirmed grant can still be released. If the confirmed expiry is earlier than expected, it
-  // moves AckedLease::counted_from back to match.
+  // Returns no error if the replicas or the disk have confirmed the lease with its ttl. The wait normally ends before
+  // the deadline, so that an unconfirmed grant can still be released. If the confirmed expiry is earlier than expected,
+  // it moves AckedLease::counted_from back to match.
   Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:
@@ -41,8 +41,8 @@ class AckGroup {
   Dialer& dialer_;
   const Clock& clock_;
   const Acks acks_;
-  Members pending_;         // the callers whose leases no channel has taken yet
-  bool collecting_{false};  // a channel has started, and will take the pending leases in the loop's next turn
+  Members pending_;         // the callers whose leases are not yet part of a WAIT on any connection
+  bool collecting_{false};  // a Channel's task has started, and will take `pending_` in the loop's next turn
   std::list<Channel> channels_;
 };
 

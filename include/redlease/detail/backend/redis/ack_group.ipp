@@ -39,8 +39,8 @@ struct AckGroup::Member : ListHook<> {
   AckedLease& lease;
   const Deadline deadline;
   Deadline wait_until{};      // until when this caller wants the server to wait for replicas
-  Deadline touched_at{};      // when touch.lua was sent for the lease, on the clock that measures leases
-  std::uint32_t reply{0};     // which reply of the pipeline is that of its touch.lua; 0 until a channel takes the lease
+  Deadline touched_at{};      // when touch.lua was sent to rewrite the lease, on the clock that measures leases
+  std::uint32_t reply{0};     // the number of that script's reply in the pipeline; 0 while the lease is pending
   bool outlasts_wait{false};  // the shared WAIT ends by this caller's wait_until, so its reply should come in time
   Signal done;
   std::optional<Error> error;
@@ -55,8 +55,8 @@ Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Cancellation&
   pending_.push_back(self);
   if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
 
-  // A lease that has just missed a slow WAIT would have to wait for that one and then for its own. So if it is still
-  // pending after a short time, another connection takes it.
+  // A WAIT blocks its connection, so a lease that arrives just after a slow WAIT was sent would have to wait for that
+  // one and then for its own. If no connection has taken the lease after a short time, another one is started.
   bool done = co_await self.done.wait(begun + time / 16, cancellation.stop);
   if (!done && self.reply == 0 && !cancellation.stop.stop_requested()) start_channel();
   if (!done) done = co_await self.done.wait(begun + time / 4 * 3, cancellation.stop);
@@ -86,8 +86,8 @@ Task<void> AckGroup::serve(Link& link) {
 }
 
 // Confirms all pending leases with one WAIT. Its timeout is that of the caller with the most time, and the other
-// callers leave when their own time is up. Several short WAITs would not do instead: each would wait for new writes, so
-// slow replicas would confirm none of them.
+// callers leave when their own time is up. Repeating a short WAIT would fail with slow replicas: each round writes the
+// leases again, so the replicas would never catch up.
 Task<void> AckGroup::commit(Link& link) {
   Loop& loop = link.loop();
   Members untouched;
@@ -142,8 +142,8 @@ Task<void> AckGroup::commit(Link& link) {
   // If a lease was missing, this connection may lead to another server than the one that grants leases now.
   if (any_missing) link.disconnect();
   std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
-  // If the last reply is an error, it has no request ID to prove that the replies are in step. It may really be the
-  // reply to WAIT, so the leases do not count as confirmed.
+  // The last reply should come from the script sent after WAIT, whose request ID proves that replies and requests are
+  // in step. An error has no such ID, and may really be the reply to WAIT, so the leases count as unconfirmed.
   if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);
@@ -154,8 +154,8 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
   if (const std::string_view text = error_text_of(reply); !text.empty()) {
     Error error{script_refusal_in(reply) ? classify_refusal(text) : classify(text).code,
                 fmt::format("{} answered {}", server, text)};
-    // MOVED and ASK mean that the lease's slot has moved since the grant. NOSCRIPT means that this has happened to an
-    // earlier lease in the pipeline, whose request carried the script's text. All three errors are temporary.
+    // MOVED and ASK mean that the lease's slot has moved since the grant. NOSCRIPT means that an earlier request in the
+    // pipeline, which carried the script's text, was redirected in that way. All three errors are temporary.
     const std::string_view word = reply.first_word();
     if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT") {
       member.finish(Error{Errc::not_ready, error.detail});

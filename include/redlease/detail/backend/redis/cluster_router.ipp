@@ -54,8 +54,9 @@ class MemberDialer final : public Dialer {
   }
 
   // Decides which error to report for a failed connection. A wrong password, certificate or protocol may only mean that
-  // an unrelated server has this address now. Such an error becomes connect_failed, so that the call tries again. It is
-  // kept if the rest of the cluster fails too, or if the node still owns slots and has never worked or is not ready.
+  // an unrelated server has this address now. Such an error becomes connect_failed, so that the call tries again. The
+  // original error is reported if no node sends a slot map. It is also reported if this node still owns slots, and
+  // either the error is not_ready or we have yet to make a first working connection to the node.
   Task<Error> explain(const Error& error, const Cancellation& cancellation) {
     if (is_unreachable(error.code) || error.code == Errc::cancelled) co_return error;
     topology_.on_failure(member);

@@ -27,8 +27,8 @@ struct QueueRequest {
   std::string_view channel_id{"-"};  // the channel on which to notify the waiter, or "-" if it polls
 };
 
-// Writes an acquire that the server refuses from shortly after `deadline` on. The scripts for uncontended leases ignore
-// the QueueRequest.
+// Writes an acquire request. The request carries `deadline`, and the server refuses it if it arrives more than a little
+// later. The scripts for leases that nobody waits for ignore the QueueRequest.
 void encode_acquire(Encoder&, ScriptKind, Millis retention, const AcquireRequest&, Deadline deadline,
                     const QueueRequest& = {});
 // Takes a free lease without a script, and so without a fence.

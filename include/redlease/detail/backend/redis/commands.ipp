@@ -15,13 +15,14 @@ namespace {
 // To list more holders than this, an inspection needs a connection that accepts large replies.
 constexpr std::int64_t shares_in_a_small_reply = 256;
 
-// The helper key `meta` stores the last fence, and must outlive its lease by the retention. It gets twice the
-// retention, so that few renewals need to extend it.
+// Returns the ttl for the helper key `meta`, which stores the name's last fence. That key must outlive the lease by
+// `retention` (ClientOptions::fence_retention). It gets twice that margin, so that few renewals need to extend it.
 Millis meta_ttl(Millis lease_ttl, Millis retention) noexcept { return lease_ttl + 2 * retention; }
 
-// Returns when the helper key `meta` may expire after a release, in milliseconds on the server's clock. A fence encodes
-// a time that is no earlier than the server's time at the grant (see src/lua/acquire.lua). Counting from that time,
-// rounded up, keeps `meta` long enough even if the server's clock has jumped since.
+// Returns when the helper key `meta`, which stores the name's last fence, may expire after a release, in milliseconds
+// on the server's clock. A fence encodes a time that is no earlier than the server's time at the grant (see
+// src/lua/acquire.lua). Counting from that time, rounded up, keeps `meta` long enough even if the server's clock has
+// jumped since.
 Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
   constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
   const std::uint64_t number = to_integer(fence);
@@ -40,8 +41,9 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// Extends the helper key `meta`. The script is sent in front of a renewal, and nobody reads its reply. A NOSCRIPT would
-// go unnoticed, so the script's text is sent unless the server is known to have it.
+// Extends the helper key `meta`, which stores the name's last fence. The script is sent in front of a renewal, and
+// nobody reads its reply. A NOSCRIPT would go unnoticed, so the script's text is sent unless the server is known to
+// have it.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
   out.must_run = true;
   out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
@@ -98,14 +100,17 @@ void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
 }
 
 void encode_renew(Encoder& out, Millis retention, const RenewRequest& request) {
-  out.must_run = true;  // after a restart, the lease may expire during the round trip that NOSCRIPT would cost
+  // Send the script's text unless the server is known to have it. After a server's restart, the lease could expire
+  // during the extra round trip that a NOSCRIPT error would cost.
+  out.must_run = true;
   if (refreshes_meta(request, retention)) encode_keep_meta(out, retention, request);
   const Script& script = is_share_token(request.token) ? Scripts::shares_renew : Scripts::renew;
   out.script(script, 1, {request.key, request.token, Decimal(request.ttl)});
 }
 
 void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
-  // The fence of a share is stored in the lease's own key, so an ordinary renewal returns it already.
+  // Adopting a lease must return its fence. For a reader or a semaphore's holder, the fence is stored in the lease's
+  // own key, so the ordinary renewal script returns it already.
   if (is_share_token(request.token)) {
     encode_keep_meta(out, retention, request);
     out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
@@ -117,7 +122,8 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
 }
 
 void encode_release(Encoder& out, ScriptKind kind, Millis retention, const ReleaseRequest& request) {
-  // The process may end before a withdrawal's reply comes, and could then not repeat the request after a NOSCRIPT.
+  // A withdrawal carries the script's text unless the server is known to have it. The process may end before the reply
+  // comes, and nobody would then repeat the request after a NOSCRIPT error.
   if (request.kind == ReleaseKind::withdraw) out.must_run = true;
   if (out.single_key) {
     const Script& script = is_share_token(request.token) ? Scripts::shares_free : Scripts::exclusive_free;
@@ -129,8 +135,8 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
     return;
   }
 
-  // A server replies to the client whose script it ran before it writes to subscribers, unless that client has a reply
-  // pending already. So with a PING the next holder is notified first.
+  // The PING speeds up a hand-over. A server normally sends the script's reply to us before it sends the script's
+  // notification to the next holder. If we already have a reply pending, here the PING's, the notification goes first.
   if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
 
   const HelperNames names(request.key);

@@ -17,8 +17,8 @@ struct Command {
   Link::Priority priority{Link::Priority::release};
   // Whether the command may be sent again after its connection breaks, although it may have been executed.
   bool idempotent{false};
-  // Whether the command tells the server when to refuse it, for which execute() may first have to read the server's
-  // time.
+  // Whether the command carries a deadline after which the server must refuse it. That deadline is on the server's
+  // clock, so execute() may first have to read the server's time.
   bool expires{false};
   // Whether the key is that of a lease, and so must pass Router::validate().
   bool is_lease{true};
@@ -49,7 +49,8 @@ struct Execution : Response {
 // coroutine to the next.
 Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
-// Records that an earlier attempt got no reply. Whatever became of this one, the request may then have been executed.
+// Records that an earlier attempt got no reply. Whatever became of the latest attempt, the request may then have been
+// executed.
 void mark_as_resent(Execution&);
 
 }  // namespace redlease::inline v0::detail

@@ -21,8 +21,8 @@ constexpr Millis max_clock_error{1'000};
 constexpr int max_connections_tried = 3;
 // How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
 constexpr int max_quick_redirections = 3;
-// If the server is not ready for calls, their connection is replaced once it is this old. A connection on which a
-// renewal is refused is replaced at once.
+// A connection that gets a not_ready error is replaced once it is this old, because a new connection may reach a new
+// primary. A connection on which a renewal is refused is replaced at once.
 constexpr Millis min_age_to_replace{1'000};
 constexpr Millis replacement_check_interval{50};
 
@@ -105,7 +105,8 @@ class Attempts {
  private:
   bool needs_server_time(const ConnectionState& connection) const {
     if (!command_.expires || time_read_) return false;
-    // A command that follows a request in doubt is sent at once, since that connection may never reply again.
+    // If an earlier request on this connection is in doubt and the command must follow it, the command is sent without
+    // asking for the time first. The connection may never deliver a reply again.
     if (connection.id == command_.behind) return false;
     return connection.clock.error(router_.loop().cached_now()) > max_clock_error;
   }
@@ -161,8 +162,9 @@ class Attempts {
     const bool was_single_key = single_key_;
     single_key_ = moving && router_.loop().cached_now() >= command_.single_key_from;
     ask_ = nullptr;
-    // The ASK may concern only a helper key, while the lease's key has not moved yet. The other node would then find no
-    // lease, so the command's single-key form goes to the same node first.
+    // An ASK for a script with several keys may concern only a helper key, while the lease's key has not moved yet. The
+    // node that ASK names would then find no lease. So the command is first repeated at the same node, in a form that
+    // uses only the lease's key.
     if (single_key_ && !was_single_key) return Next::retry;
     if (single_key_ && kind == Redirection::Kind::ask) ask_ = &target;
     const bool has_target = ask_ != nullptr || kind == Redirection::Kind::moved;
@@ -205,8 +207,9 @@ class Attempts {
   bool in_doubt_{false};  // an attempt got no reply, and may have been executed
 };
 
-// Waits for the reply to a withdrawal. Sending it again on the same connection could not help, so the wait lasts until
-// the link has another connection that works, or until `until`. Returns false if the request has not ended by then.
+// Waits for the reply to a withdrawal. Sending the withdrawal again on the same connection could not help, so the wait
+// lasts until the link has another connection that works, or until `until`. Returns false if the request has not ended
+// by then.
 Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
                                 const Cancellation& cancellation, Deadline until) {
   Loop& loop = router.loop();

@@ -25,13 +25,15 @@ struct StoredOwner {
 // their formats.
 StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept;
 
-// Returns the fence of the last grant, or 0 if the text of `meta` has none that this version can read.
+// Returns the fence of the last grant, from the text of the helper key `meta`. Returns 0 if that text is empty or has
+// an unknown format.
 FencingToken last_fence_in(std::string_view meta) noexcept;
 
 // Returns the client that got the last grant, if the text of `meta` names one.
 std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::int64_t now_us);
 
-// Reads the result of list_shares in src/lua/lib/shares.lua. The holders are sorted by their fences.
+// Reads the list of a name's readers or semaphore holders, as list_shares in src/lua/lib/shares.lua returns it. The
+// holders are sorted by their fences.
 std::vector<LeaseInfo::Holder> read_shares(const Reply& shares, std::int64_t now_us);
 
 struct BusyState {

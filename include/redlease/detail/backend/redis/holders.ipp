@@ -46,8 +46,8 @@ BusyState held_by(std::int64_t remaining_ms, std::string_view value, std::string
   return state;
 }
 
-// Returns how long it takes until enough holders have expired for this share to fit. The holders must be sorted by
-// their remaining time, the longest first.
+// Returns how long it takes until enough holders have expired for the `wanted` permits or lock to be granted. The
+// holders must be sorted by their remaining time, the longest first.
 Millis time_until_it_fits(const Share& wanted, std::span<const LeaseInfo::Holder> holders) noexcept {
   std::uint64_t permits = wanted.permits;
   std::uint32_t limit = wanted.limit;
@@ -59,9 +59,9 @@ Millis time_until_it_fits(const Share& wanted, std::span<const LeaseInfo::Holder
   return Millis(0);
 }
 
-// Fills in the holder and the remaining time of a busy semaphore or read lock. It names the oldest of the holders that
-// have the lowest limit. The remaining time lasts until enough holders have expired for this request to fit, and also
-// for the first waiter if the script has reported one.
+// Fills in the holder and the remaining time of a busy semaphore or read lock. Holders may have asked for different
+// limits of permits, and the oldest one with the lowest limit is named. The remaining time lasts until enough holders
+// have expired to admit this request, and also to admit the first waiter if the script has reported one.
 void explain_shares(Busy& busy, std::vector<LeaseInfo::Holder> holders, std::string_view token,
                     std::string_view first_waiter) {
   const auto has_lowest_limit = [&](const LeaseInfo::Holder& holder) { return holder.share.limit == busy.limit; };
@@ -107,8 +107,8 @@ StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept {
   const StoredOwner unnamed{.is_foreign = !has_form_of_our_token(value)};
   if (!meta.starts_with(current_format)) return unnamed;
 
-  // The text of `meta` is "v1 FENCE TOKEN SINCE_US WHO". A token that was adopted from another program may contain
-  // spaces, so it is compared with the key's value instead of being read as a word.
+  // The helper key `meta` describes the last grant as "v1 FENCE TOKEN SINCE_US WHO". A token that was adopted from
+  // another program may contain spaces, so it is compared with the key's value instead of being read as a word.
   meta.remove_prefix(current_format.size());
   take_word(meta);
   if (!meta.starts_with(value)) return unnamed;
@@ -129,7 +129,8 @@ std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::
   take_word(words);  // skip the fence
   const std::string_view token = take_word(words);
   const StoredOwner owner = read_owner(token, meta);
-  // The helper key `meta` names no holder if it was written only to revoke a token that was never granted.
+  // The helper key `meta` normally describes the last grant. But a script may also write it just to revoke a token that
+  // never got the lease, and then it has no holder's name.
   if (!owner.granted_us || owner.holder_name.empty()) return std::nullopt;
   std::string_view who = owner.holder_name;
   const std::string_view holder = take_word(who);

@@ -5,10 +5,12 @@
 
 namespace redlease::inline v0::detail {
 
-// The key `meta` is given twice the retention, so most renewals can leave it alone. The time since the grant is divided
-// into periods of half a retention, and renewals extend `meta` until one of them has been confirmed in the current
-// period. With periods that short, `meta` survives even if one extension is lost, as happens while a cluster moves its
-// slot.
+// Returns whether this renewal should also extend the helper key `meta`, which stores the name's last fence. That key
+// must outlive the lease by `retention`, and each extension gives it twice that margin, so most renewals can skip it.
+//
+// The lease's age is divided into periods of `retention / 2`. The result is true until a renewal has been confirmed in
+// the current period. With periods that short, `meta` survives even if one extension is lost, as happens while a
+// cluster moves the key's slot.
 constexpr bool refreshes_meta(const RenewRequest& request, Millis retention) noexcept {
   const LeaseClock::duration period = retention / 2;
   return request.held_for / period > request.confirmed_after / period;

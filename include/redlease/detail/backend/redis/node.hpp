@@ -61,8 +61,8 @@ class Router {
 
   Loop& loop() const noexcept { return loop_; }
   const NodeConfig& config() const noexcept { return config_; }
-  // Returns the time on the clock that measures leases. It may be slightly in the past, which is safe for counting a
-  // ttl.
+  // Returns the time on the clock that measures leases. The reading may be slightly old. That is safe, because a ttl
+  // counted from an earlier time only gives the holder an earlier deadline.
   Deadline lease_time() const noexcept { return real_clock_ ? loop_.cached_now() : config_.clock->now(); }
 
   virtual bool has_slots() const noexcept { return false; }

@@ -46,8 +46,9 @@ class RequesterText {
   std::size_t size_;
 };
 
-// A waiter's entry in the server's queue is the text "v1 token ttl lifetime floor channel_id host:pid label". The
-// channel_id is "-" for a waiter that polls.
+// A waiter's entry in the server's queue is the text "v1 token ttl lifetime floor channel_id host:pid label".
+// `lifetime` is how long the entry lasts without another request, and `floor` is a number that the waiter's fence must
+// exceed. `channel_id` says where to notify the waiter, and is "-" for a waiter that polls.
 struct QueueEntry {
   static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
                     std::string_view channel_id) {

@@ -14,12 +14,13 @@ namespace {
 
 constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
 constexpr int max_late_acquires = 3;
-// While a cluster moves its slot, a release keeps trying to hand the lease to the next waiter for this long. After that
-// it only frees the key. Most slots move in less time.
+// While a cluster moves a lease's slot, it may refuse the script that hands the lease to the next waiter, since that
+// script uses several keys. A release keeps trying it for this long, and after that only frees the key. Most slots move
+// in less time.
 constexpr Millis max_hand_over_delay{500};
 
-// A server executes the requests of a connection in order. So a reply on the connection of the requests in doubt proves
-// that they can no longer be executed later.
+// A server executes the requests of a connection in order. So once a later request on the same connection has got its
+// reply, the requests in doubt have either run already or will never run.
 void resolve_in_doubt_requests(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
   if (!response.was_received() || response.delivery == Delivery::in_doubt) return;
   if (response.connection != in_doubt_requests.connection) return;
@@ -70,8 +71,8 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
                                       InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
   bool plain = attempt.is_plain;
-  // After a redirection, execute() sends the plain request again. The token that it then finds may have been stored by
-  // an earlier SET, so such a lease counts from the first one.
+  // After a redirection, execute() sends SET NX again and reads the key back. The token found there may have been
+  // stored by an earlier SET, so the lease's ttl counts from the time of the first SET.
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
     attempt.was_sent = true;
@@ -83,8 +84,8 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     }
   };
   Command command{.key = request.key, .encode = encode, .priority = attempt.priority, .behind = attempt.behind};
-  // A plain acquire is SET followed by GETRANGE, and only the second reply is decoded. If that is an error, SET may
-  // still have stored the token, so its reply is checked here.
+  // An acquire without a script is SET followed by GETRANGE, and only the reply to GETRANGE is decoded. If that is an
+  // error, SET may still have stored the token, so the reply to SET is checked here.
   bool may_be_set = false;
   const auto note_set = [&may_be_set](const Reply& reply) {
     if (may_have_written(reply)) may_be_set = true;
@@ -116,8 +117,9 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
       resolve_in_doubt_requests(in_doubt_requests, execution);
     }
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
-    // If the server calls the request late although our deadline has not passed, the server's clock was set forward.
-    // The reply has told us the new time, so another request will be accepted.
+    // The request carries our deadline, converted to the server's clock. If the server refuses it as late while we
+    // still have time, the server's clock was set forward. The reply has told us the new time, so another request will
+    // be accepted.
     if (reply.too_late) {
       ++late_replies;
       if (late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
@@ -178,11 +180,12 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   ScriptKind script = first_release_script(request);
   const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
-  // Only the first withdrawal uses the connection of the requests in doubt. A second one there would add nothing, and
-  // that connection may be dead.
+  // The first withdrawal uses the connection of the requests in doubt, so that the server executes it after them. Later
+  // withdrawals may use any connection, since that one may be dead.
   if (request.in_doubt_requests != nullptr && !request.in_doubt_requests->withdrawn)
     command.behind = request.in_doubt_requests->connection;
-  // The single-key script for a moving slot can neither keep a min_hold nor remove a queue entry.
+  // While a cluster moves the key's slot, a release may fall back to a script that only frees the key. That is allowed
+  // only if there is no min_hold to keep and no queue entry to remove.
   if (!request.min_hold && request.queue_entry.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =

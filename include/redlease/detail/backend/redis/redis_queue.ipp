@@ -38,13 +38,14 @@ Channel new_channel(const AcquireRequest& request, bool is_sharded) {
 
 class ChannelMailbox final : public Mailbox {
  public:
-  // If the Client requires `acks`, a published grant is passed on only as a hint. The waiter then sends a request,
-  // which waits for the replicas to confirm the lease.
+  // If replicas or the disk must confirm each grant (`acks`), a published grant is not enough. The mailbox then only
+  // tells the waiter to send a request, and that request waits for the confirmation.
   ChannelMailbox(Waiter& waiter, Channel channel, const Acks& acks)
       : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(static_cast<bool>(acks)) {}
 
   // Another waiter may reuse the channel, unless this waiter is still in the queue or a delayed request may yet put it
-  // there. In those cases the server must find no subscriber, so that it skips the entry.
+  // there. In those cases the channel is unsubscribed, because a missing subscriber is how the server knows to skip the
+  // entry of a waiter that has left.
   ~ChannelMailbox() override {
     const bool may_still_join = waiter_.wakeup.loop().cached_now() < waiter_.in_doubt_requests.refused_after;
     const bool is_reusable = subscribed && !waiter_.in_queue && !may_still_join;
@@ -161,12 +162,12 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   // The scripts do extend the key, so their grant may count from its own request.
   attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
 
-  // After a request in doubt, the next one uses the same connection, where its reply shows what became of both. This is
-  // tried only once, because a connection that has left two requests unanswered may be dead.
+  // After a request in doubt, the next one uses the same connection, where its reply shows what became of both
+  // requests. This is tried only once, because a connection that has left two requests unanswered may be dead.
   attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
   waiter.followed = in_doubt_requests.connection;
-  // A lease that was handed to this waiter is unused until this request has fetched it, so the request goes before
-  // other acquires.
+  // If the lease was already handed to this waiter, it lies unused until the reply to this request arrives. So such a
+  // request is sent ahead of other acquires.
   attempt.priority = waiter.has_turn ? Link::Priority::release : Link::Priority::acquire;
   waiter.has_turn = false;
   return attempt;

@@ -34,8 +34,8 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
   }
   RecordReply reply{std::string(text), run == "running", ServerTime(Millis(now_ms))};
   if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
-    // The replicas must confirm the record's own key, and not the lease's. After a failover, a server may have the
-    // lease but lack the record.
+    // The record of the job's last run has a key of its own. The replicas must confirm that key and not the lease's,
+    // because after a failover a server may have the lease but lack the record.
     AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};
     std::optional<Error> error = co_await execution.node->acks.wait(record, cancellation);
     if (error) co_return Error{Errc::unknown_outcome, std::move(error->detail)};

@@ -40,8 +40,9 @@ struct AckedLease {
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 
 // Returns the time from which the holder may count its ttl, given that the key had `left` milliseconds at some moment
-// after `touched_at`. This is normally `counted_from`. It is earlier if a failover has lost the latest renewal, which
-// has_its_ttl() cannot detect if the previous renewal came only shortly before.
+// after `touched_at`. This is normally `counted_from`. The result is earlier if the key expires sooner than expected,
+// as when a failover has lost the latest renewal. has_its_ttl() tolerates small differences, so it can miss such a
+// loss.
 Deadline proven_start(const AckedLease&, long long left, Deadline touched_at) noexcept;
 
 // Appends WAIT or WAITAOF. The command blocks for at most `limit`, until the replicas or the disk have everything up to

@@ -1,7 +1,7 @@
 #pragma once
 // These functions turn the reply of each script in src/lua into a Backend's result. The backends and the tool call
-// them. They do no I/O and can run on any thread. If a reply is none that its script can give, they mark the Response
-// as in doubt, since the script may have run.
+// them. They do no I/O and can run on any thread. If a reply has an unexpected form, they mark the Response as in
+// doubt, since the script may have run.
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -18,8 +18,9 @@ struct AcquireReply {
   std::optional<QueuePosition> position{};
   std::int64_t arrival{0};
   bool subscribers_unknown{false};  // the server does not say whether the waiter is subscribed
-  bool queue_refused{false};        // the server does not let this user join the queue, or its key has a wrong type
-  bool too_late{false};             // the server refused the request as too late; sending it again may succeed
+  // The server forbids this user to join the queue, or the queue's key has a wrong type.
+  bool queue_refused{false};
+  bool too_late{false};  // the server refused the request as too late; sending it again may succeed
 };
 
 // `token` is the request's owner token, whose suffix says how many permits it has asked for.

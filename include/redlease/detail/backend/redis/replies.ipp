@@ -86,7 +86,7 @@ std::optional<LossCause> loss_in(const Reply& reply) noexcept {
 Renewal not_renewed(Response& response) {
   if (const std::optional<LossCause> cause = loss_in(response.reply)) return {RenewOutcome::lost, cause};
   reject_reply(response);
-  // The key has another type now, so it holds shares or somebody's data.
+  // The key has another Redis type now, so it stores another kind of lease or somebody's data.
   if (response.error.code == Errc::not_a_lease) return {RenewOutcome::lost, LossCause::taken};
   return {.outcome = response.delivery == Delivery::in_doubt ? RenewOutcome::unknown : RenewOutcome::unavailable,
           .error = failure_of(response)};
@@ -103,7 +103,8 @@ Released gone_after_resend(std::string_view server) {
                    server)}};
 }
 
-// This error and the next explain why a key was not broken. They never quote its value, which may be private data.
+// This error and the next explain why break_lease() has left a key alone. They never quote its value, which may be
+// private data.
 Error no_lock_has_that_size(std::string_view server, long long size) {
   return {Errc::not_a_lease,
           fmt::format("the key at {} holds a value of {} bytes, but a lock has 1 to 256. It may be data, so it was "
@@ -178,8 +179,9 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
 }
 
 std::optional<Acquisition> decode_plain_acquire(Response& response, std::string_view token) {
-  // These errors are left to the scripts. They can deal with a key that is no string, such as a semaphore's hash, and
-  // they work for a user or a proxy that does not allow GETRANGE.
+  // After these errors, the caller repeats the acquire with a script instead of SET and GETRANGE. The scripts can deal
+  // with a key that is no string, such as a semaphore's hash, and they work for a user or a proxy that does not allow
+  // GETRANGE.
   const std::error_code refusal = response.was_received() ? response.error.code : std::error_code();
   if (refusal == Errc::not_a_lease || refusal == Errc::denied || refusal == Errc::unsupported) return std::nullopt;
   const Reply& reply = response.reply;

@@ -15,7 +15,7 @@ namespace redlease::inline v0::detail {
 enum class ScriptKind : std::uint8_t {
   uncontended,        // acquire.lua and release.lua: an exclusive lease that nobody waits for
   queue,              // in src/lua/queue: an exclusive lease whose waiters are exclusive too
-  uncontended_share,  // in src/lua/shares: a share of a name that nobody waits for
+  uncontended_share,  // in src/lua/shares: a read lock or a semaphore's permits, while nobody waits
   shares,             // in src/lua/shares: any holders and any waiters
 };
 

@@ -9,7 +9,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Only the uncontended scripts need EXISTS, so a user who may not run it can still use the others.
+// Returns whether the server has refused EXISTS inside a script. Only the scripts for leases without waiters use that
+// command, so the caller can fall back to the other scripts.
 bool was_refused_exists(const Response& response) noexcept {
   const bool is_lasting = response.error.code == Errc::denied || response.error.code == Errc::unsupported;
   return is_lasting && refused_command(response) == "EXISTS";
@@ -29,11 +30,13 @@ bool is_share_token(std::string_view token) noexcept { return share_of(token).ki
 ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
   // Only queue/release.lua can keep a key until its min_hold is over.
   if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;
-  // A withdrawal must take effect even if nobody reads its reply, so it must not depend on a second request.
+  // A withdrawal must take effect even if nobody reads its reply. So it uses the most general script, which handles
+  // every kind of lease and never asks for a second request.
   if (request.kind == ReleaseKind::withdraw) return ScriptKind::shares;
   const bool is_simple = request.kind == ReleaseKind::release && request.queue_entry.empty();
   if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
-  // release.lua must be told when the helper key `meta` may expire, which the client can compute only from the fence.
+  // release.lua must be told when the helper key `meta`, which stores the last fence, may expire. The client computes
+  // that from the time that the lease's fence encodes, so without the fence it uses the queue's script.
   return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
 }
 

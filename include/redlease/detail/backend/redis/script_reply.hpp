@@ -46,8 +46,8 @@ std::string_view error_text_of(const Reply&) noexcept;
 // run. `key` is the lease's key, if it is known, and serves only the message.
 void interpret_error(Response&, std::string_view key = {});
 
-// A decoder calls this if the reply is none of its script's results. Such a reply proves nothing, so the response is
-// marked as in doubt. A response that has failed already is left alone.
+// A decoder calls this if the reply has an unexpected form. Such a reply leaves open whether the script has run, so the
+// response is marked as in doubt. A response that has failed already is left alone.
 void reject_reply(Response&);
 
 // Returns the error to report for a response that has no result. If the request is in doubt, the code is

@@ -1,7 +1,7 @@
 #pragma once
 // A server tells a waiter about its turn by publishing on that waiter's own channel. A Subscription is one waiter's use
 // of a channel, and the Subscriber is the connection that all of them share. Each Node has a Subscriber, which
-// RedisBackend uses under the call loop's lock.
+// RedisBackend uses under the lock of the event loop that runs the program's calls.
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -18,7 +18,8 @@ namespace redlease::inline v0::detail {
 class Subscriber;
 
 // Says whether another waiter may take over a channel, which saves that waiter a SUBSCRIBE. This is allowed only if no
-// queue entry can name the channel any more. Otherwise the server would take the former waiter for alive.
+// queue entry can name the channel any more. The server takes a waiter for alive as long as its channel has a
+// subscriber, and could otherwise grant the lease to one that has left.
 enum class ChannelReuse : std::uint8_t { allowed, forbidden };
 
 struct Channel {

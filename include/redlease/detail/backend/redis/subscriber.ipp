@@ -15,8 +15,8 @@ constexpr std::string_view channel_prefix = "redlease:notify:";
 // A channel stays subscribed for this long after its waiter has left, so that the next waiter can reuse it.
 constexpr Millis channel_linger{500};
 constexpr Millis min_check_interval{1'000};
-// A waiter searches only this many of the newest idle channels. If its lease is waited for often, a suitable channel is
-// among them.
+// A waiter that looks for a subscribed channel to reuse searches only this many of the newest idle ones. A cluster's
+// shard channel suits only one lease, but if that lease is waited for often, such a channel is among the newest.
 constexpr std::ptrdiff_t max_idle_searched = 16;
 
 // Returns whether this can be the reply to an SSUBSCRIBE of this channel. If a slot moves while one of its channels is
@@ -171,13 +171,15 @@ Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
     unsubscribe_refused_ = true;
     idle_.push_front({std::move(channel), Deadline::min()});
   } else {
-    // The subscription must end somehow, or the server would grant the lease to a waiter that is gone.
+    // UNSUBSCRIBE has failed, so closing the connection must end the subscription. Otherwise the server would still see
+    // a subscriber, and grant the lease to a waiter that is gone.
     disconnect();
   }
 }
 
-// Behind a proxy, a connection can die unnoticed while the server still counts its subscriptions. The test unsubscribes
-// from an unused channel, because PING would need a further permission.
+// Behind a proxy, a connection can die unnoticed while the server still counts its subscriptions. To test whether the
+// server still replies, this function unsubscribes from an unused channel, because PING would need a further
+// permission.
 Task<void> Subscriber::check_health(Millis timeout) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);

@@ -11,10 +11,11 @@
 
 namespace redlease::inline v0::detail {
 
-// Whether the maps have a node ID in common, or neither has any.
+// Returns whether two slot maps describe the same cluster: they have a node ID in common, or both list no nodes.
 bool same_cluster(const SlotMap&, const SlotMap&);
 
-// Finds the cluster that a URL means, although some of its addresses (the seeds) may lead to another one.
+// Finds the cluster that a URL means. Some of the URL's addresses (the seeds) may lead to another cluster, so each seed
+// votes with the slot map that it sends. A Ballot is one seed's reply.
 class SeedVote {
  public:
   struct Ballot {
@@ -28,11 +29,11 @@ class SeedVote {
   // Records the slot map that a seed has sent, and ignores any other server. It invalidates the pointers that
   // majority() and unopposed() have returned.
   void add(const ServerConfig& from, SlotMap);
-  // Returns a ballot for the cluster that more than half of the seeds belong to, or null. A seed that has not replied
-  // counts for a cluster that lists its address, so one reply usually decides.
+  // Returns the reply of a seed (a node named in the URL) from the cluster that more than half of the seeds belong to,
+  // or null. A seed that has not replied counts for a cluster that lists its address, so one reply usually decides.
   const Ballot* majority() const;
-  // If all seeds that have replied are in the same cluster, returns a ballot for it, and otherwise null. While slow
-  // seeds may still reply, that cluster also needs the votes of at least half of the seeds.
+  // If all seeds that have replied are in the same cluster, returns one of their replies, and otherwise null. While
+  // slow seeds may still reply, that cluster also needs the votes of at least half of the seeds.
   const Ballot* unopposed(bool more_may_reply) const;
 
  private:

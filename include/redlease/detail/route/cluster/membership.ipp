@@ -34,7 +34,7 @@ const SeedVote::Ballot* SeedVote::majority() const {
 const SeedVote::Ballot* SeedVote::unopposed(bool more_may_reply) const {
   const Ballot* found = nullptr;
   for (const Ballot& ballot : ballots_) {
-    // A seed that refuses CLUSTER SLOTS has an empty map, which contradicts no other seed.
+    // A node that refuses CLUSTER SLOTS has an empty slot map, which counts as agreeing with any other node's map.
     if (found == nullptr || found->map.nodes.empty()) {
       found = &ballot;
     } else if (!ballot.map.nodes.empty() && !same_cluster(found->map, ballot.map)) {

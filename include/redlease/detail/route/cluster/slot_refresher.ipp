@@ -152,8 +152,8 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     if (first_map) {
       winner = vote.unopposed(/*more_may_reply=*/!last);
     } else if (last) {
-      // If no known node is left, and most of the URL's nodes agree on another cluster, then ours was set up anew.
-      // A new process would use that cluster, so this one must use it too.
+      // No node of the cluster that we knew has sent a map. If most of the URL's nodes agree on another cluster, then
+      // ours was set up anew. A new process would use that cluster, so this process must use it too.
       winner = vote.majority();
     }
     if (winner != nullptr) {

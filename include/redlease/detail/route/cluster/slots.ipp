@@ -73,7 +73,8 @@ std::uint16_t slot_of(std::string_view key) noexcept {
 }
 
 bool fits_one_slot(std::string_view lease_key) {
-  // Without braces in the key, the helper keys have the key itself as their hash tag.
+  // If the lease's key has no braces, the names of its helper keys contain it as "{key}". A cluster hashes only the
+  // part in braces, so all of them get the same slot.
   if (lease_key.find_first_of("{}") == lease_key.npos) return true;
   return hashed_part(helper_name(lease_key, meta_suffix)) == hashed_part(lease_key);
 }

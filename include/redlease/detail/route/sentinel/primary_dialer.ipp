@@ -37,13 +37,14 @@ Task<Opened> PrimaryDialer::open(const Cancellation& cancellation) {
     if (is_final(error->code) || cancellation.stop.stop_requested() || next >= cancellation.deadline) {
       // If a failover has cancelled the attempt, and not the caller, then the caller has simply run out of time.
       if (error->code == Errc::cancelled && !cancellation.stop.stop_requested()) error->code = Errc::timed_out;
-      // The last attempt may have had almost no time, and then its timeout explains nothing.
+      // The last attempt may have timed out only because it had almost no time left. The previous attempt's error says
+      // more, so that one is reported.
       if (error->code == Errc::timed_out && refusal) error = std::move(refusal);
       error->detail += fmt::format(" (the primary of {})", server());
       co_return *std::move(error);
     }
-    // The time is reserved only now that another attempt is certain. Reservations that nobody uses would push later
-    // attempts ever further away.
+    // All connections of this dialer share one backoff, in which schedule() reserves a start time. It is called only
+    // now that another attempt is certain, because unused reservations would push later attempts ever further away.
     (void)backoff_.schedule(loop());
     refusal = error->code == Errc::not_ready ? std::move(error) : std::nullopt;
     begin_step("the server that the sentinels name is not ready, or cannot be reached");

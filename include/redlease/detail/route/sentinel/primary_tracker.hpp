@@ -41,7 +41,8 @@ class PrimaryTracker {
   // Returns the report that is trusted to name the primary, or nothing until the first report has arrived.
   const std::optional<SentinelReport>& current() const noexcept { return current_; }
   // Returns whether the reports come from a majority of the sentinels, and from at least two. Reports that have the
-  // current epoch but name another primary do not count, since only further reports can resolve that conflict.
+  // current epoch (the number of the latest failover) but name another primary do not count, since only further reports
+  // can resolve that conflict.
   bool has_majority(Reports) const;
   // Returns whether a majority of the sentinels, and at least two, name the same primary as this report.
   bool majority_agrees(const SentinelReport&, Reports) const;

@@ -12,8 +12,8 @@ namespace {
 
 // How long connections to the primary must fail before it counts as gone. One timeout proves nothing.
 constexpr Millis primary_gone_after{3'000};
-// If the sentinels know no run_id yet, the first server that we reach is accepted if a report of at most this age names
-// its address.
+// A server is normally recognized as the primary by its run_id, the ID of its process. If the sentinels know no run_id
+// yet, the first server that we reach is accepted if a sentinel has named its address at most this long before.
 constexpr Millis recent_report{1'000};
 
 bool same_primary(const SentinelReport& a, const SentinelReport& b) noexcept {
@@ -48,10 +48,10 @@ bool PrimaryTracker::majority_agrees(const SentinelReport& with, Reports reports
   return is_majority(count_sentinels(reports, &with), reports);
 }
 
-// Returns whether to trust a report whose epoch is lower than the current one. It usually comes from a sentinel that is
-// cut off, but epochs also restart at 0 when a group is set up again. A majority is always trusted. Behind a load
-// balancer we may reach only one sentinel, so a majority of those in the URL is enough once the current primary is
-// gone.
+// Returns whether to trust a sentinel's report whose epoch (the number of its latest failover) is lower than the
+// current one. Such a report usually comes from a sentinel that is cut off, but epochs also restart at 0 when the
+// sentinels are set up again. A majority of all sentinels is always trusted. Behind a load balancer we may reach only
+// one sentinel, so a majority of those in the URL is enough once the current primary is gone.
 bool PrimaryTracker::may_lower_epoch(const SentinelReport& to, Reports reports, Deadline now) const {
   if (majority_agrees(to, reports)) return true;
   const bool most_configured_agree = 2 * count_sentinels(reports, &to) > configured_;
@@ -63,12 +63,13 @@ bool PrimaryTracker::may_lower_epoch(const SentinelReport& to, Reports reports, 
 
 void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (reports.empty()) return;
-  // A new sentinel at a known address may belong to another group. Its report is ignored if the others form a majority,
-  // because a majority learns of every failover of our primary.
+  // A new sentinel at a known address may belong to an unrelated deployment. Its report is ignored if the others form a
+  // majority, because a majority learns of every failover of our primary.
   std::vector<SentinelReport> known(reports.begin(), reports.end());
   std::erase_if(known, [](const SentinelReport& report) { return report.newcomer; });
   if (is_majority(count_sentinels(known), known)) reports = known;
-  // The highest epoch wins. A tie goes to the primary that more sentinels name, and then to the current one.
+  // The report with the highest epoch wins, since it knows of the latest failover. A tie goes to the primary that more
+  // sentinels name, and then to the current one.
   const auto rank = [&](const SentinelReport& report) {
     return std::tuple(report.epoch, count_sentinels(reports, &report), current_ && same_primary(report, *current_));
   };
@@ -79,9 +80,9 @@ void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (!current_->run_id.empty()) server_.reported_id = current_->run_id;
 }
 
-// A new run_id means that the primary has restarted, or that another server has got its address. The server counts as
-// the primary if the sentinels, asked again since we saw it, still watch that address. Waiting until they report the
-// new run_id would take up to 10 s.
+// Returns whether to accept a server with a new run_id (the ID of its process) as the primary. Either the primary has
+// restarted, or another server has got its address. The server is accepted if the sentinels, asked again after we first
+// saw that run_id, still watch the address. Waiting until they report the new run_id would take up to 10 s.
 bool PrimaryTracker::is_confirmed(const std::string& run_id, Reports reports) const {
   bool recent = false;
   bool watched = false;
@@ -96,7 +97,8 @@ bool PrimaryTracker::is_confirmed(const std::string& run_id, Reports reports) co
   if (watched && all_asked_since) return true;
   if (server_.accepted_id) return false;
 
-  // The first server that we reach at this address needs no new reports, provided that it fits those that we have.
+  // This is the first server to be accepted at this address. The sentinels need not be asked again if its run_id agrees
+  // with what they have already reported.
   if (run_id.empty()) return true;
   if (server_.reported_id.empty()) return recent;
   return server_.reported_id == run_id;

@@ -28,8 +28,9 @@ struct Primary {
 // its own task, called a watcher, so a sentinel that hangs does not delay the others.
 class Sentinels {
  public:
-  // The watchers run on the loop `home`. Tasks of other loops take its lock, so its own tasks must never lock another
-  // loop, or they could deadlock. `group` is the parsed URL, which names the sentinels.
+  // The watchers run on the loop `home`. Tasks of other loops lock `home` while they hold their own loop's lock, so
+  // tasks on `home` must never lock another loop, or they could deadlock. `group` is the parsed URL, which names the
+  // sentinels.
   Sentinels(Loop& home, ServerConfig group);
 
   const ServerConfig& group() const noexcept { return group_; }
@@ -50,9 +51,10 @@ class Sentinels {
     const ServerConfig* name{nullptr};      // the sentinel's host name and port, as the URL gives them
     std::optional<ServerConfig> address{};  // the address of that host name which this watcher asks
     std::optional<SentinelReport> report{};
-    Error error{};              // why the last query failed, if there is no report
-    std::string sentinel_id{};  // the first sentinel seen here, or the latest one that a majority agreed with
-    bool tried{false};          // at least one query has ended, with a report or with an error
+    Error error{};  // why the last query failed, if there is no report
+    // The ID of the first sentinel at this address, or of the latest one there that a majority agreed with.
+    std::string sentinel_id{};
+    bool tried{false};  // at least one query has ended, with a report or with an error
     bool started{false};
   };
 

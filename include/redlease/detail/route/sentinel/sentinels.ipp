@@ -22,7 +22,7 @@ constexpr Millis min_query_backoff{50};
 constexpr Millis max_query_backoff{1'000};
 // A hung sentinel reports no failover, and no error either, so it is asked again after this time.
 constexpr std::chrono::seconds query_interval{30};
-// The least time that a new process gives the other sentinels after the first report.
+// After the first sentinel has named the primary, a new Client allows the others at least this long to reply.
 constexpr Millis min_discovery_time{50};
 // A repeated DNS lookup gets only this much time, and then the previous addresses are used. A name server that hangs
 // must not keep us from learning of a failover.
@@ -102,8 +102,8 @@ std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const
   if (primary_) {
     discovered_ = discovered_ || all_tried || now >= discovery_ends_ || tracker_.has_majority(reports());
     if (discovered_ || now >= cancellation.deadline) {
-      // A server that has turned out to be a replica was given up. But no sentinel has named another one yet, so it is
-      // tried again with a new stop source.
+      // `given_up` is stopped if the server has turned out to be a replica. But no sentinel has named another primary
+      // yet, so the same server is tried again, with a new stop source.
       if (primary_->given_up.stop_requested()) primary_->given_up = std::stop_source();
       return *primary_;
     }
@@ -112,8 +112,8 @@ std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const
           deadline_after(now, std::max<LeaseClock::duration>((cancellation.deadline - now) / 4, min_discovery_time));
     }
   } else if (all_tried) {
-    // All queries have failed. If one has timed out, the caller goes on waiting, because it may allow the next query
-    // more time than that one had.
+    // All queries to the sentinels have failed. If one has timed out, the caller goes on waiting: the timeout of
+    // queries grows with the time that callers allow, so the next query may succeed.
     const auto timed_out = [](const Watcher& each) { return each.error.code == Errc::timed_out; };
     if (now >= cancellation.deadline || std::ranges::none_of(watchers_, timed_out)) return why_unknown();
   }
@@ -180,8 +180,8 @@ Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listene
   Backoff backoff(min_query_backoff, max_query_backoff);
   for (;;) {
     const Deadline begun = home_.now();
-    // The host name is resolved again before each query, because an address that it no longer has may now belong to a
-    // sentinel of another group.
+    // The host name is resolved again before each query, because its former address may now belong to a sentinel of an
+    // unrelated deployment.
     const Cancellation lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
     Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
     if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
@@ -252,7 +252,8 @@ void Sentinels::on_error(Watcher& watcher, Error error) {
 }
 
 void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
-  // If the sentinel does not tell its ID, all addresses of its host name count as one sentinel, since they might be.
+  // If the sentinel does not tell its ID, all addresses of its host name count as one sentinel, so that no sentinel is
+  // counted twice towards a majority.
   if (report.sentinel_id.empty()) report.sentinel_id = watcher.name->display;
   const MutexLock lock(mutex_);
   SentinelReport& latest = watcher.report.emplace(std::move(report));
