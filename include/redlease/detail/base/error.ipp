@@ -63,7 +63,7 @@ const ErrorRow* row_of(int code) noexcept {
 
 const std::error_category& category() noexcept;
 
-// Errors of other categories, such as the system's lack of memory, count as transient.
+// Error codes from outside redlease, such as the system's lack of memory, count as transient.
 ErrorKind kind_of(const std::error_code& code) noexcept {
   const ErrorRow* const row = code.category() == category() ? row_of(code.value()) : nullptr;
   return row != nullptr ? row->kind : ErrorKind::transient;

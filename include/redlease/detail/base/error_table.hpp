@@ -5,7 +5,7 @@
 
 namespace redlease::inline v0::detail {
 
-// Whether trying again cannot help until somebody changes the configuration or the data.
+// Whether the error is permanent: every retry will fail until somebody changes the configuration or the data.
 bool is_final(const std::error_code&) noexcept;
 
 // Whether the error means that no server was reached, or that the server went silent. After a failover, another server

@@ -6,7 +6,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Buffers for more events than this are freed after use.
+// The queue keeps its memory for reuse, but frees it if it has grown beyond this many events.
 constexpr std::size_t max_retained = 4'096;
 
 constexpr std::array event_texts{&Event::key, &Event::server, &Event::holder, &Event::label};

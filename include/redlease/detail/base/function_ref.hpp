@@ -9,8 +9,8 @@ namespace redlease::inline v0::detail {
 template <class Signature>
 class FunctionRef;
 
-// Refers to a callable without owning it, so the callable must outlive it. It does not accept temporaries, because a
-// coroutine that got the reference would outlive them.
+// Refers to a callable without owning it, so the callable must outlive the FunctionRef. Temporaries are rejected,
+// because a coroutine could still use the reference after the temporary is destroyed.
 template <class Result, class... Args>
 class FunctionRef<Result(Args...)> {
  public:

@@ -1,7 +1,7 @@
 #pragma once
-// Beside the key of a lease, the server has helper keys for its last grant, its waiters and the record of its job. This
-// file has the suffixes of those keys, with which no lease's name may end, and functions for putting names into
-// messages. The library and the tool use them on any thread.
+// Beside the key of a lease, the server has helper keys for the lease's last grant, for its waiters, and for the last
+// run of the job that it protects. This file has the suffixes of those keys, with which no lease's name may end, and
+// functions for putting names into messages. The library and the tool use them on any thread.
 #include <fmt/format.h>
 
 #include <string>
@@ -14,7 +14,8 @@ inline constexpr std::string_view queue_suffix = "lease:queue";
 inline constexpr std::string_view seen_suffix = "lease:seen";
 inline constexpr std::string_view once_suffix = "lease:once";
 
-// Whether a lease with this name could collide with a helper key of another lease.
+// Whether a lease with this name could collide with a key that the server stores beside another lease, such as that
+// lease's queue.
 constexpr bool is_helper_name(std::string_view name) noexcept {
   return name.ends_with(meta_suffix) || name.ends_with(queue_suffix) || name.ends_with(seen_suffix) ||
          name.ends_with(once_suffix);

@@ -27,9 +27,10 @@ inline char* put(char* to, std::string_view text) noexcept {
   return to + text.size();
 }
 
-// Writes the common beginning of a lease's helper keys to `to`, and returns its end. That is `KEY:{KEY}`, or only
-// `KEY:` if the key has a hash tag, so that the helper keys are in the same cluster slot as the lease. The two forms
-// end in different characters on purpose: otherwise the leases `x` and `x:{x}` would share their helper keys.
+// A lease has helper keys, such as its queue, whose names all begin alike. This writes that prefix to `to`, and returns
+// the position after it. The prefix is `KEY:{KEY}`, or only `KEY:` if the key has a hash tag, so that the helper keys
+// are in the same cluster slot as the lease. The two forms end in different characters on purpose: otherwise the leases
+// `x` and `x:{x}` would share their helper keys.
 inline char* put_helper_stem(char* to, std::string_view key) noexcept {
   to = put(to, key);
   *to++ = ':';
@@ -53,8 +54,8 @@ inline std::string helper_name(std::string_view key, std::string_view suffix) {
   return name;
 }
 
-// Holds the names of a lease's helper keys `meta`, `queue` and `seen`. It allocates only if the key is longer than a
-// LeaseKey can be.
+// Holds the names of a lease's helper keys `meta` (the last grant), `queue` (the waiters) and `seen` (which tells
+// whether each waiter is still alive). It allocates only if the key is longer than a LeaseKey can be.
 class HelperNames {
  public:
   explicit HelperNames(std::string_view key) {

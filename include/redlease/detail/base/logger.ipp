@@ -74,10 +74,12 @@ Logger::Level level_of(const Event& event) noexcept {
   return event_row(event.kind).level;
 }
 
-// Whether this is one of the warnings that an outage causes for every request, and whose repeats are only counted.
+// Whether this is a warning that an outage causes for every request. The Logger writes the first such warning, and only
+// counts the repeats.
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
-  // If a lease expires while it is being released, this event is the only one that tells of the loss.
+  // If a lease expires while it is being released, this event is the only one that tells of the loss, so it is always
+  // logged in full.
   if (event.error->code == Errc::lost && !event.loss) return false;
   using enum Event::Kind;
   constexpr std::array kinds{unknown, unavailable, renew_failed, release_failed, withdraw_failed, connect_failed};
@@ -85,11 +87,12 @@ bool is_failed_request(const Event& event) noexcept {
 }
 
 // A Logger in a global variable is destroyed during exit(), possibly after the logging library that its sink calls. So
-// once the process is exiting, a Logger's destructor no longer writes its remaining counts.
+// once the process is exiting, a Logger's destructor no longer writes its last summaries of repeated failures.
 std::atomic<bool> process_is_exiting{false};
 
-// exit() runs handlers and destructors in the reverse order of their registration. This function is called after a
-// sink has written a line, so the flag is set before anything that the sink has created on first use is destroyed.
+// Registers an exit handler that sets process_is_exiting. exit() runs handlers and destructors in the reverse order of
+// their registration. So this is called after the log's sink has written a line: the handler then runs before the
+// destructors of any static objects that the sink created on first use.
 void watch_for_exit() noexcept {
   static std::atomic<bool> is_registered{false};
   if (is_registered.exchange(true)) return;
@@ -108,8 +111,8 @@ class LogLine {
   void add_quoted(std::string_view name, std::string_view text) {
     if (!text.empty()) add(name, detail::in_quotes(text));
   }
-  // Adds a value that is put in quotes only if it needs them. That can happen because a holder's name may come from
-  // another client, and a socket's path may have spaces.
+  // Adds a value, in quotes if it contains spaces or special characters. A holder's name from another client may
+  // contain those, and so may a socket's path.
   void add_word(std::string_view name, std::string_view word) {
     const auto needs_quotes = [](char c) { return c <= ' ' || c > '~' || c == '"' || c == '='; };
     if (word.empty() || std::ranges::any_of(word, needs_quotes)) {
@@ -215,7 +218,8 @@ class Logger::State {
 
   const Sink sink_;
   const Level threshold_;
-  // A forked child counts anew. It must neither report its parent's failures, nor wait for its parent's mutex.
+  // Counts repeated failures, separately in each process. A forked child must neither report its parent's failures, nor
+  // wait for its parent's mutex.
   detail::PerProcess<detail::RepeatedFailures> failures_{[] { return new detail::RepeatedFailures; }};
 };
 

@@ -77,7 +77,7 @@ class Histogram {
   std::atomic<nanoseconds::rep> sum_{0};
 };
 
-// Counts the events of all leases, or those of one group.
+// Counts the events of all leases, or those of one group of leases that the program has defined.
 class LeaseTally {
  public:
   void add(const Event& event) noexcept {
@@ -168,7 +168,8 @@ class LeaseTally {
   void add_renewal(const Event& event) noexcept {
     renewed_.add();
     if (event.slack == 0ns) {
-      // Only the first renewal of an adopted lease has no slack. Such a lease counts as held from that renewal on.
+      // `slack` is the time that was left until the lease's deadline. It is missing only in the first renewal of a
+      // lease that was adopted by its owner token, and such a lease counts as held from that renewal on.
       held_.up();
     } else {
       renew_slack_.add(event.slack);
@@ -191,8 +192,9 @@ class LeaseTally {
     outcome.add();
     // For these two causes, a `lost` event has already counted the loss and the end of the hold.
     if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold) return;
-    // An adopted lease that was never renewed was not counted as held, and its `held` is 0. The check of `elapsed`
-    // tells it from an ordinary lease in a test whose clock stands still, where all durations are 0.
+    // A lease that was adopted by its owner token counts as held only from its first renewal. If it is released before
+    // that, `held` is 0 and there is no hold to end. We check `elapsed` too, because under a test clock that stands
+    // still, all durations of an ordinary lease are 0 as well.
     if (event.held == 0ns && event.elapsed != 0ns) return;
     if (event.loss) add_loss(*event.loss);  // nobody noticed the loss before the release
     end_hold(event);
@@ -219,8 +221,8 @@ class LeaseTally {
   Counter runs_succeeded_, runs_failed_, runs_interrupted_;
 };
 
-// Has a LeaseTally for each group. No group is ever removed, because the end of a lease must be counted in the same
-// group as its grant.
+// Has a LeaseTally for each group into which the program sorts its leases. No group is ever removed, because the end of
+// a lease must be counted in the same group as its grant.
 class GroupTallies {
  public:
   GroupTallies() : other_(groups_["other"]) {}

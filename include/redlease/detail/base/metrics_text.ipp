@@ -22,7 +22,7 @@ std::string with_label(std::string_view labels, std::string_view name, std::stri
   return fmt::format(R"({}{}{}="{}")", labels, comma, name, value);
 }
 
-// If a label has one byte that Prometheus refuses, it drops the whole text. So such bytes are written as %XX, as in
+// Prometheus rejects the whole text if a label contains a single invalid byte. So such bytes are written as %XX, as in
 // URLs. A server's name is a URL already, and keeps its percent signs.
 std::string server_label(std::string_view server) { return Url::encoded(server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~"); }
 std::string group_label(std::string_view group) { return Url::encoded(group, " !#$&'()*+,-./:;<=>?@[]^_`{|}~"); }
@@ -51,7 +51,8 @@ class Exposition {
     text_ += fmt::format(" {}\n", number(value));
   }
 
-  // These three functions add the samples of one member for each group, or for all leases if there are no groups.
+  // These three functions add the samples of one member of LeaseMetrics for each group of leases, or for all leases if
+  // there are no groups.
   void by_group(std::uint64_t LeaseMetrics::*member) {
     for (const Group& group : groups_) sample(group.labels, group.metrics->*member);
   }

@@ -9,7 +9,7 @@
 namespace redlease::inline v0::detail {
 
 // Returns the only T of this process, and creates it on first use. A forked child gets a new one, because the mutexes
-// in its parent's may be locked.
+// in the parent's object may be locked.
 //
 // The object is never destroyed, since threads may still use it during exit(). It is not an ordinary static variable,
 // because the compiler initializes those under a lock, which a fork could leave locked.

@@ -20,7 +20,7 @@ namespace redlease::inline v0::detail {
 class RepeatedFailures {
  public:
   // Repeats are counted for this long, and then summarized. A failure that was not repeated for a whole interval is
-  // forgotten, so the next outage begins with a full line again.
+  // forgotten, so its next occurrence is logged in full again.
   static constexpr std::chrono::seconds interval{10};
 
   // The repeats of one failure in one interval.
@@ -40,7 +40,8 @@ class RepeatedFailures {
   bool count_if_repeated(const Event&, Deadline now);
 
   // Call this when a connection to the server has succeeded. If connecting had failed before, the outage is over. This
-  // then returns true, and the next take_due() returns all counts. The next outage begins with a full line again.
+  // then returns true, and the next take_due() returns all counts. The first failure of the next outage is logged in
+  // full again.
   bool end_outage(std::string_view server);
 
   // Returns the summaries of the intervals that have ended by `now`. With Deadline::max(), it returns all of them.

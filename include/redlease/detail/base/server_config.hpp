@@ -38,8 +38,8 @@ inline constexpr std::size_t max_quorum_size = 15;
 
 constexpr bool is_quorum(std::string_view url) noexcept { return url.starts_with("quorum:"); }
 
-// Returns the servers of a quorum's URL, in the order given. Throws std::invalid_argument if a URL is not valid, or
-// unless there is an odd number of 3 to 15 different standalone servers.
+// Returns the servers of a quorum's URL, in the order given. Throws std::invalid_argument if the URL is invalid. It
+// must list an odd number of different standalone servers, from 3 to 15.
 REDLEASE_EXPORT std::vector<ServerConfig> parse_quorum(std::string_view url);
 
 }  // namespace redlease::inline v0::detail

@@ -22,8 +22,9 @@ inline OwnerToken generate_token(const Share& share) {
   return OwnerToken(fmt::format("{}+{}/{}", token.str(), share.permits, share.limit));
 }
 
-// Returns the share that an owner token asks for. A token that does not have the form of generate_token() counts as
-// exclusive, so that another library's token is not mistaken for a share. src/lua/lib/totals.lua has the same rules.
+// Reads from an owner token's suffix whether it is for an exclusive lease, semaphore permits or a read lock. Only
+// tokens in the format of generate_token() are parsed; all others, such as another library's, count as exclusive.
+// src/lua/lib/totals.lua has the same rules.
 inline Share share_of(std::string_view token) noexcept {
   constexpr std::size_t dot = 16, plus = 49;  // a token has 16 digits, a dot and 32 digits before its suffix
   if (token.size() <= plus || token[plus] != '+' || token.find('.') != dot) return {};
@@ -37,7 +38,8 @@ inline Share share_of(std::string_view token) noexcept {
   return {Share::Kind::semaphore, permits, limit};
 }
 
-// Returns whether the holder gets a slot number. Only holders of exactly one permit of a semaphore do.
+// Returns whether the holder gets a slot number, which says which of a semaphore's permits it has. Only holders of
+// exactly one permit of a semaphore do.
 constexpr bool has_slot(const Share& share) noexcept {
   return share.kind == Share::Kind::semaphore && share.permits == 1;
 }

@@ -71,8 +71,9 @@ OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
 }
 
 OwnerToken OwnerToken::generate() {
-  // Each token asks the kernel. Random bytes that were kept in memory would be in every copy of the process, such as
-  // the clones of a virtual machine's snapshot. Two copies would then get the same token, and both hold the lease.
+  // The random bytes of each token come fresh from the kernel. Random bytes that were kept in memory would be in every
+  // copy of the process, such as the clones of a virtual machine's snapshot. Two copies would then get the same token,
+  // and both hold the lease.
   std::array<unsigned char, 16> nonce;
   randomize(nonce);
   const std::string& process = process_wide<ProcessId>().text;

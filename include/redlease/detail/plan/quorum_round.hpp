@@ -91,15 +91,16 @@ class AcquireRound {
   // `begun` is the time just before the first request is sent.
   AcquireRound(std::size_t nodes, Deadline begun) noexcept : ballot_(nodes), begun_(begun) {}
 
-  // Records a server's grant. `fence_time` is the time that the fence must keep up with, in microseconds since the
-  // epoch, or 0 if the reply has no such time.
+  // Records a server's grant. `fence_time` is the time that the server reported, in microseconds since the epoch, or 0
+  // if it reported none. Fences are derived from the time, and the earliest reported time is a lower bound for ours.
   void on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
   // Records that the lease is busy at a server. `holder` is any number that identifies the holder, such as a hash of
   // its owner token.
   void on_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept;
   // Records that the request to a server has failed. `executed` is true if the server may have executed it anyway.
   void on_failure(std::size_t node, bool executed, Deadline now) noexcept;
-  // Records a server's reply to a raise: the server still has our lease, and now stores the fence `stored`.
+  // Records a server's reply to the request to raise its fence: the server still has our lease, and now stores the
+  // fence `stored`.
   void on_raised(std::size_t node, FencingToken stored) noexcept;
 
   // Returns the fence that this server must now be asked to store, or nothing if no request is needed. The caller must

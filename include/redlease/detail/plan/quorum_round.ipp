@@ -32,7 +32,8 @@ void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
 
 void AcquireRound::on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
   const auto number = static_cast<std::uint64_t>(fence);
-  // A server that had already granted the lease to this token reports no time, so any earlier time is kept.
+  // When a server repeats a grant to the same owner token, `fence_time` is 0. Taking the maximum keeps the time that an
+  // earlier reply reported.
   nodes_[node] = {
       .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
   record(node, Vote::yes, now);
@@ -52,9 +53,10 @@ void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   choose_fence();
 }
 
-// Returns the lowest fence that the lease may get. The fence must keep up with the slowest clock among the granting
-// servers. It must also be no lower than any fence that a server has been asked to store, since that request cannot be
-// undone. Otherwise a majority could store a higher fence than the holder has, and `inspect` would show the wrong one.
+// Returns the lowest fence that the lease may get. Fences are derived from the time, and ours must be at least the one
+// that the slowest clock among the granting servers gives. It must also be at least as high as any fence that a server
+// has been asked to store, since that request cannot be undone. Otherwise a majority could store a higher fence than
+// the holder has, and `inspect` would show the wrong one.
 std::uint64_t AcquireRound::min_fence() const noexcept {
   std::uint64_t slowest_clock = ~std::uint64_t{0};
   std::uint64_t highest_raise = 0;
@@ -65,7 +67,7 @@ std::uint64_t AcquireRound::min_fence() const noexcept {
   return std::max(slowest_clock, highest_raise);
 }
 
-// Sets fence_ as soon as a majority of the servers agrees on a fence. A server agrees on two conditions:
+// Sets fence_ as soon as a majority of the servers agrees on a fence. A server agrees if both of these conditions hold:
 //
 // - Its own grant was no higher than the fence. So the fence exceeds those of all earlier holders at that server.
 // - It now stores at least that fence. So it will give every later holder a higher one.

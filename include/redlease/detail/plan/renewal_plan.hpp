@@ -65,8 +65,9 @@ class RenewalPlan {
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }
   // Returns why the lease was lost, or nothing if it was not.
   std::optional<LossCause> loss() const noexcept { return loss_; }
-  // Returns how long before it is due a renewal may be sent, so that it can share a pipeline with others. A renewal
-  // that repair() has scheduled is never sent early, because that would skip its short backoff.
+  // Returns how much earlier than planned a renewal may be sent, so that it can share a pipeline with others. The
+  // result is zero if repair() has already brought the renewal forward, since the short delay that repair() chose is
+  // needed.
   LeaseClock::duration early() const noexcept { return repairing_ ? Millis(0) : Millis(ttl_) / 60; }
 
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.

@@ -10,10 +10,12 @@ namespace {
 // retry, since its reply would come too late.
 constexpr LeaseClock::duration min_retry_backoff = std::chrono::microseconds(300);
 
-// The delay before the first early renewal at a quorum. It gives the clients that lost the vote time to release the
-// servers that they got. It also saves the renewal altogether if the lease is held only briefly.
+// If some servers of a quorum lack a new lease, an early renewal creates the key there after this delay. The delay
+// gives competing clients, which lost the vote, time to release those servers. It also saves the renewal altogether if
+// the lease is held only briefly.
 constexpr Millis first_repair_backoff{10};
-// Only this many of a lease's first renewals can be brought forward. The bound keeps the doubling from overflowing.
+// repair() brings at most this many of a lease's first renewals forward. Its delay doubles each time, and would
+// otherwise overflow.
 constexpr std::uint32_t max_repairs = 12;
 
 }  // namespace
@@ -98,8 +100,8 @@ void RenewalPlan::schedule(Deadline counted_from) noexcept {
   repairing_ = false;
   const LeaseClock::duration whole = ttl();
   // The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
-  // asked to stop by then, so the renewal comes after 3/4 of the work's time at the latest. But it waits for at least a
-  // twelfth of the ttl, so that renewals never follow each other without a pause.
+  // asked to stop by then, so the renewal is due at the latest after 3/4 of the time until that stop request. But the
+  // interval is at least a twelfth of the ttl, so that renewals never follow each other without a pause.
   const LeaseClock::duration work_time = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
   const LeaseClock::duration interval = jittered(std::clamp(work_time * 9 / 4, whole / 4, whole)) / 3;
   renew_at(deadline_after(counted_from, interval));

@@ -23,8 +23,8 @@ namespace redlease::inline v0::detail {
 // of the call would be unknown. One round trip is for the request itself, and one for delays such as a busy connection.
 class WaitPlan {
  public:
-  // The backoff for polling and retries starts at first_interval, and grows by a factor of 1.6. Each pause varies by 25
-  // % either way, but never exceeds max_interval.
+  // The backoff for polling and retries starts at first_interval, and grows by a factor of 1.6. Each pause varies by a
+  // quarter either way, but never exceeds max_interval.
   static constexpr Millis first_interval{10};
   static constexpr Millis max_interval{250};
 
@@ -73,9 +73,9 @@ class WaitPlan {
 
   // Records that the waiter's subscription is open.
   void on_subscribed(Deadline now) noexcept;
-  // Records that the subscription was lost or could not be opened. If the attempts fail for a whole heartbeat interval,
-  // the waiter falls back to polling. It then tries to subscribe only every six heartbeats, or when the server replies
-  // again after an outage.
+  // Records that the subscription was lost or could not be opened. If the attempts fail for a whole heartbeat interval
+  // (the 1 to 5 s between a queued waiter's requests), the waiter falls back to polling. It then tries to subscribe
+  // only every six heartbeats, or when the server replies again after an outage.
   void on_unsubscribed(Deadline now) noexcept;
   // Records that the server does not allow the subscription. The waiter falls back to polling at once.
   void on_subscription_refused(Deadline now) noexcept;
@@ -92,9 +92,10 @@ class WaitPlan {
   // request was sent at the local time L, the grant was made no earlier than L + (server_time - S), less the drift.
   std::optional<Deadline> on_grant(Deadline now, std::int64_t server_time) noexcept;
 
-  // Returns how long the backend should keep this waiter in the queue after a request, before it takes it for dead.
+  // Returns how long the backend should keep this waiter in the queue after each request. A waiter that is silent for
+  // longer counts as dead.
   Millis lifetime() const noexcept { return 3 * heartbeat_; }
-  // Whether the backend may have a queue entry of this waiter, so that it has to leave the queue.
+  // Whether the backend may have this waiter in its queue. If so, the waiter has to leave the queue when it gives up.
   bool in_queue() const noexcept { return in_queue_; }
 
  private:
@@ -130,8 +131,8 @@ class WaitPlan {
   std::optional<TimeReference> reference_{};
   LeaseClock::duration interval_{first_interval};
   LeaseClock::duration timeout_backoff_{max_interval};
-  // When the holder's ttl ends, according to the most recent reply. It is Deadline::min() unless this waiter can expect
-  // to be woken by a release.
+  // When the holder's ttl ends, according to the most recent reply. It is set only while this waiter can expect to be
+  // woken by a release, and is Deadline::min() otherwise.
   Deadline holder_expires_{Deadline::min()};
   SubscriptionState subscription_;
   std::uint8_t no_subscriber_count_{0};  // how many subscriptions in a row the server has failed to see

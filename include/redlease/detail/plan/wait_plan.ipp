@@ -20,8 +20,8 @@ constexpr Millis expiry_jitter{10};
 constexpr Millis head_stagger{5};
 constexpr Millis tail_stagger{20};
 constexpr LeaseClock::rep queue_head_size{16};
-// A waiter that has fallen back to polling tries to subscribe again after this many heartbeats. It never stops trying,
-// because a broken connection can look like a server that refuses subscriptions.
+// A waiter that has fallen back to polling tries to subscribe again after this many heartbeat intervals, of 1 to 5 s
+// each. It never stops trying, because a broken connection can look like a server that refuses subscriptions.
 constexpr int resubscribe_heartbeats{6};
 // A polling waiter pauses this long for each waiter ahead of it, so that a long queue does not flood the server.
 constexpr Millis poll_per_position{25};
@@ -60,7 +60,7 @@ bool WaitPlan::near_end(Deadline now) const noexcept {
 }
 
 // Chooses what the next request does if the lease is busy. A waiter joins the queue only once it has subscribed or has
-// fallen back to polling, because the server would skip it as dead before that.
+// fallen back to polling, because the server normally takes a waiter without a subscription for dead, and skips it.
 QueueMode WaitPlan::how() const noexcept {
   const bool has_time_to_wait = last_request_at() > config_.start;
   if (!config_.queue || !has_time_to_wait) return QueueMode::once;
@@ -85,8 +85,8 @@ void WaitPlan::on_reply(Deadline now) noexcept {
   const bool ends_outage = std::exchange(outage_, false);
   const bool needs_subscription = config_.queue && contended_ && subscription_ != SubscriptionState::up;
   if (!ends_outage || !needs_subscription) return;
-  // Attempts to subscribe that failed during the outage do not show that the server refuses them. The waiter tries
-  // again at once, since it might otherwise go on polling for six heartbeats.
+  // The server is back after an outage, which may be the only reason why subscribing failed. So the waiter tries to
+  // subscribe again at once, instead of polling until its next scheduled attempt.
   unsubscribed_since_.reset();
   subscribe_at_ = now;
 }
@@ -140,7 +140,8 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
   }
   no_subscriber_count_ = 0;
   reference_ = TimeReference{position.sent, position.server_time};
-  // The next request is the heartbeat, unless one of the cases below needs it sooner.
+  // A queued waiter repeats its request once per heartbeat interval, to show that it is alive. The cases below can
+  // bring that request forward.
   LeaseClock::duration delay = LeaseClock::duration(heartbeat_) * 9 / 10 + jitter(heartbeat_ / 10);
   const auto no_later = [&](LeaseClock::duration than) { delay = std::min(delay, than); };
   const auto ahead = static_cast<LeaseClock::rep>(std::min<std::size_t>(position.ahead, 10'000));
@@ -150,7 +151,8 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
     const auto stagger = ahead_in_head * head_stagger + (ahead - ahead_in_head) * tail_stagger;
     const Millis until_expiry = std::clamp(*position.remaining, Millis{0}, heartbeat_);
     no_later(until_expiry + key_expiry_margin + stagger + jitter(expiry_jitter));
-    // The lease is free, but more dead waiters were ahead than one request may remove. The next request removes more.
+    // The lease is free, but dead waiters are still ahead of us, since the server removes only a limited number of them
+    // per request. So we soon send another request.
     if (*position.remaining <= Millis{0}) no_later(key_expiry_margin + jitter(expiry_jitter));
   }
   // A holder that uses another library knows nothing of the queue and wakes nobody, so the waiter has to poll.
@@ -179,8 +181,8 @@ void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
 }
 
 // Returns the pause after a request has timed out. Quick retries by all waiters would keep a slow server slow. So a
-// waiter that expects to be woken waits for its next heartbeat or the end of the holder's ttl, as it would have anyway.
-// Other waiters back off from max_interval up to a heartbeat interval.
+// waiter that expects to be woken waits for its next regular request (the heartbeat) or the end of the holder's ttl, as
+// it would have anyway. Other waiters back off from max_interval up to a heartbeat interval.
 LeaseClock::duration WaitPlan::after_timeout(Deadline now) noexcept {
   const LeaseClock::duration heartbeat = heartbeat_;
   const LeaseClock::duration backoff = std::exchange(timeout_backoff_, std::min(2 * timeout_backoff_, heartbeat));
@@ -215,7 +217,8 @@ void WaitPlan::on_unsubscribed(Deadline now) noexcept {
   } else {
     subscribe_at_ = deadline_after(now, next_backoff());
   }
-  // The waiter may have missed a hand-over while it had no subscription. A request finds that grant.
+  // The waiter may have missed a hand-over while it had no subscription. So it sends an acquire request now, which
+  // returns the lease if it was handed over.
   if (!polling) ask_at_ = now;
 }
 
@@ -246,7 +249,8 @@ std::optional<Deadline> WaitPlan::on_grant(Deadline now, std::int64_t server_tim
   // server's clock from the check above.
   if (deadline_after(deadline_after(reference_->sent, nanos(since)), reply_slack_) < now) return std::nullopt;
   const Deadline from = deadline_after(reference_->sent, nanos(since * (1 - config_.drift)));
-  // With less than two thirds of the ttl left, the first renewal would already be overdue. A request gets a fresh ttl.
+  // With less than two thirds of the ttl left, the first renewal would already be overdue. So the waiter sends an
+  // acquire request instead, which restarts the ttl.
   const LeaseClock::duration whole = LeaseClock::duration(config_.ttl) - config_.margin;
   if (deadline_after(from, whole - LeaseClock::duration(config_.ttl) * 2 / 3) < now) return std::nullopt;
   return from;

@@ -29,15 +29,15 @@ class QuorumServers {
   SingleRouter& operator[](std::size_t server) noexcept { return *routers_[server]; }
 
   // Starts connecting to the servers that have no connection, and waits for them for up to 100 ms. Each operation
-  // begins with this. Without the wait, the first majority to connect would decide, and the other servers would never
-  // get the request. A new lease could then be ended by the failure of one server, and a release would leave a key
-  // behind.
+  // begins with this. An operation ends as soon as a majority has replied, so without this wait the servers that
+  // connect last would never get the request. A new lease could then be ended by the failure of one server, and a
+  // release would leave a key behind.
   Task<void> connect(const Cancellation&);
   // Calls connect(), and then holds an acquire back while the quorum is overloaded (quorum_admission.ipp). Returns
   // nothing once the acquire may be sent, or an error if the deadline passes or a stop is requested while it waits.
   Task<std::optional<Error>> admit(const Cancellation&);
-  // Whether requests to this server should fail at once instead of waiting for a connection. That is so if its
-  // connection has failed and a majority of the servers is connected, so that the quorum can do without it.
+  // Whether requests to this server should fail at once instead of waiting for a connection. They should if this
+  // server's connection has failed while a majority of the servers is still connected.
   bool is_skipped(std::size_t server) noexcept;
   // Estimates the servers' current time in microseconds, or returns 0 if no server's clock is known yet. It takes the
   // median, so that a minority of wrong clocks does not spoil the estimate.
@@ -47,7 +47,7 @@ class QuorumServers {
   QuorumNodes& nodes;
 
  private:
-  // An acquire that admit() is holding back.
+  // An acquire that admit() is holding back because the servers are overloaded.
   struct Waiting : ListHook<> {
     Waiting(Loop& loop, const RequestTime& of) : time(of), turn(loop) {}
     const RequestTime time;

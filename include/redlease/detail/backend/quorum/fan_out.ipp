@@ -40,8 +40,8 @@ Task<void> QuorumServers::connect(const Cancellation& cancellation) {
         std::min(link.attempt_starts_at() + max_connect_wait, now + (cancellation.deadline - now) / 4),
         cancellation.stop};
     if (loop.expired(brief)) continue;
-    // The request has the call's full deadline, and only our wait for it is brief. If the request itself expired, the
-    // link would conclude that its attempt to connect hangs, and start another.
+    // The empty request gets the call's full deadline, although we wait for it only briefly. If the request expired,
+    // the Link would conclude that its attempt to connect hangs, and start another attempt.
     Response ignored;
     Request probe(loop, nothing, cancellation.deadline, ignored);
     link.submit(probe, Link::Priority::release);
@@ -88,8 +88,8 @@ void FanOut::send_all(Encode encode, ServerSet servers) {
 }
 
 Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priority) {
-  // Whether the server may vote is checked only when the request is encoded. By then the server is connected, and we
-  // know whether another URL of the quorum leads to it too.
+  // A server loses its vote if two URLs of the quorum lead to it. We learn that only by connecting, so the check is
+  // made when the request is encoded, by which time the server is connected.
   const auto encode_if_it_votes = [&](Encoder& out) {
     out.refusal = servers_.nodes.no_vote(server);
     if (!out.refusal) encode(out, server);

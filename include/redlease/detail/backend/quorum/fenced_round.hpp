@@ -15,7 +15,7 @@ struct FencedRound {
   // How the round treats servers that are much slower than the majority.
   enum class Stragglers : std::uint8_t {
     wait,               // They are waited for as long as their vote can decide the round.
-    skip_if_contended,  // They are not waited for if another client competes, since our grants would block it.
+    skip_if_contended,  // They are skipped if another client competes, since our grants block that client.
   };
 
   FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Cancellation& cancellation)
@@ -26,8 +26,9 @@ struct FencedRound {
         key_(command.key),
         token_(token) {}
 
-  // Runs the round, whose outcome is then in `votes`. `encode` writes the first request to each server. `on_result`
-  // receives the results of those requests, and must record them in `votes` or through on_failure().
+  // Sends the requests and counts the replies, leaving the outcome in `votes`. `encode` writes the first request to
+  // each server. `on_result` receives the results of those requests, and must record them in `votes` or through
+  // on_failure().
   Task<void> run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, Stragglers);
   void on_failure(std::size_t server, Error, bool maybe_executed);
   // Returns the servers that have granted the lease or may still do so.

@@ -27,8 +27,9 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
       on_raised(*result);
     }
 
-    // Once all results that have arrived are counted, the servers whose fence is too low are asked to raise it. That
-    // is done even if the round is already decided, so that more servers store the fence; nobody waits for them then.
+    // Each server chooses a fence itself, but a majority must store the same one. So after counting the results that
+    // have arrived, we ask the servers with a lower fence to raise it. If the outcome is already decided, we still send
+    // these requests, so that more servers store the fence, but do not wait for the replies.
     for (std::size_t i = 0; i < servers_.size() && !requests.has_result(); ++i) {
       if (requests.is_pending(i)) continue;
       const auto fence = votes.raise(i);
@@ -38,7 +39,7 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
     }
   }
 
-  // A request that has not been sent by now never will be, so its server certainly has not granted the lease.
+  // Cancelling discards the requests that are still unsent, so we can be sure that their servers granted nothing.
   requests.cancel();
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     if (votes.ballot().vote(i) != Ballot::Vote::open || requests.connection(i) != 0) continue;

@@ -21,7 +21,8 @@ class LocalQueues {
   explicit LocalQueues(QuorumServers&);
   ~LocalQueues();
 
-  // Appends the waiter to the queue of its name. The waiter leaves the queue when its mailbox is destroyed.
+  // Appends the waiter to the queue of the lease that it wants. The waiter leaves the queue when its Mailbox, the
+  // object through which it is woken, is destroyed.
   void attach(Waiter&);
   // Returns when the waiter may send its first request. While other waiters are ahead, that is Deadline::max(), and the
   // waiter is woken once it is the first.

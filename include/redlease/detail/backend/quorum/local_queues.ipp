@@ -109,7 +109,8 @@ void LocalQueues::on_releasing(std::string_view key) noexcept {
   if (found == queues_.end()) return;
   found->second->released_at = servers_.loop.cached_now();
   // If our own waiter polled right behind the release, it would always beat the other Clients, so its poll is
-  // postponed. If the announcement of the release shows that nobody else waits, on_announcement() lets it go at once.
+  // postponed. The server's announcement of the release says how many Clients are waiting. If ours is the only one,
+  // on_announcement() cancels the delay.
   found->second->tickets.front()->notify(2 * yield_time());
 }
 

@@ -16,8 +16,8 @@ namespace redlease::inline v0::detail {
 // and the number of replies.
 template <class Held, class Same>
 Held main_holder(std::vector<const Held*> held, std::size_t needed, Same same) {
-  // The key of a released lease can remain at some servers until its min_hold ends. It gets no votes here, so that a
-  // real holder is reported instead.
+  // The key of a released lease can remain at some servers until its min_hold ends. Such replies are left out of the
+  // count, so that a real holder is reported instead.
   const auto named_by = [&](const Held* one) {
     return one->released ? 0 : std::ranges::count_if(held, [&](const Held* other) { return same(*one, *other); });
   };

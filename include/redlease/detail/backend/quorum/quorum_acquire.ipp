@@ -20,18 +20,19 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// If no client has a majority, the attempt is repeated. But a real holder can look like such a competitor, if we cannot
-// reach some of its servers. So we stop once the same client has had the most servers in this many attempts in a row.
+// An attempt is repeated if competing clients have split the servers so that nobody has a majority. But a lease that is
+// really held looks the same if some of its holder's servers are unreachable. So we stop once the same client has had
+// the most servers in this many attempts in a row.
 constexpr int max_attempts_against_one_holder = 6;
-// How far the time that we propose for the fence may be ahead of a server's clock. This must equal TOLERANCE_US in
-// src/lua/quorum/acquire.lua.
+// Fences are derived from the time, and we propose one time to all servers so that they choose the same fence. This is
+// how far that time may be ahead of a server's clock. It must equal TOLERANCE_US in src/lua/quorum/acquire.lua.
 constexpr std::int64_t max_ahead_micros = 10'000;
 
 // One attempt to acquire the lease, which sends src/lua/quorum/acquire.lua to all servers.
 //
-// Unlike an acquire at a single server, it does not set Command::expires, which reads the server's clock first if that
-// is unknown. The nearer servers would decide the attempt during that extra round trip, and a distant server would
-// never get the lease.
+// Unlike an acquire at a single server, an attempt leaves Command::expires unset. That flag costs an extra round trip
+// whenever a server's clock is still unknown. The nearer servers would form a majority in the meantime, and a distant
+// server would never get the lease.
 class AcquireAttempt {
  public:
   AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Cancellation& cancellation)
@@ -51,8 +52,8 @@ class AcquireAttempt {
     const auto count = [&](FanOut::Result& result) {
       std::int64_t now_us = 0;
       if (matches(result.reply, "late", now_us)) {
-        // By the server's clock the request had expired, so nothing was done. We correct our estimate of that clock,
-        // and send the request again.
+        // The request carries a deadline, which had passed by the server's clock, so the server did nothing. We correct
+        // our estimate of that clock, and send the request again.
         result.node->on_server_time(result, to_server_time(now_us));
         round.requests.send(result.index, encode);
       } else {
@@ -87,9 +88,10 @@ class AcquireAttempt {
     return error;
   }
 
-  // Returns when the first server's clock reaches the time that the fence was derived from. That is usually in the
-  // past, and at most 10 ms away. The caller must not get the lease earlier: if the servers then lost their data, they
-  // would derive the next fence from their clocks, and it could be lower than ours.
+  // A fence is derived from a time, which may be slightly ahead of the servers' clocks. This returns the moment at
+  // which the first of those clocks reaches that time. That is usually in the past, and at most 10 ms away. The caller
+  // must not get the lease earlier: if the servers then lost their data, they would derive the next fence from their
+  // clocks, and it could be lower than ours.
   Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
   // Describes the requests of this attempt that are still in doubt. `connected` is a time before the first was sent.
@@ -132,9 +134,9 @@ class AcquireAttempt {
     const Deadline now = result.received_at;
     const bool accepted = fence_time > 0 && fence_time == proposed_time_;
     if (Connection* const connection = result.node->commands.find(result.connection)) {
-      // If the server accepted our proposed time, our estimate of its clock is good, and only a more precise sample
-      // replaces it. A slow reply would push the estimate ahead, and the next acquire would have to wait for the
-      // server's clock to catch up with its fence.
+      // The request proposed a time for the fence, based on our estimate of the servers' clocks. If this server
+      // accepted that time, the estimate is good, and only a more precise sample replaces it. A slow reply would push
+      // the estimate ahead, and the next acquire would have to wait until the server's clock reached the proposed time.
       ServerClock& clock = connection->state().clock;
       if (!accepted || now - result.sent_at <= clock.error(now)) clock.on_sample(result.sent_at, now, server_time);
     }
@@ -158,7 +160,8 @@ class AcquireAttempt {
 }  // namespace
 
 Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Cancellation& cancellation) {
-  // The waiter's previous request may have been granted. Its token is withdrawn first, or it could block this request.
+  // The waiter's previous request got no reply, and may have been granted. We withdraw that request's owner token
+  // first, because its key would make the lease look busy to the new request.
   if (waiter.in_doubt) {
     const ReleaseRequest withdrawal{.key = waiter.request.key,
                                     .token = waiter.request.token,
@@ -240,8 +243,9 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
     }
 
     if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
-      // The releases get about as long as the attempt took. If a server is slower than that, we report the lease as
-      // busy, and a caller that waits will try again with a new token.
+      // Before retrying, we release the lease at the servers that granted it, and allow as long for that as the attempt
+      // took. If a server is slower than that, we report the lease as busy, and a caller that waits will try again with
+      // a new token.
       const Cancellation soon{
           std::min(cancellation.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
           cancellation.stop};
@@ -252,8 +256,8 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
       }
     }
 
-    // We have no majority, so we release the servers that we did get. That release is not announced. Other waiters
-    // would get the same minority and release it in turn, and so keep waking each other.
+    // We have no majority, so we release the lease at the servers that did grant it, without waking other waiters.
+    // Woken waiters would win the same few servers and release them in turn, and so keep waking each other.
     post_release({.key = std::string(request.key),
                   .token = std::string(request.token),
                   .ordered_since = connected,

@@ -10,9 +10,10 @@
 
 namespace redlease::inline v0::detail {
 
-// Returns the link to one of the overloaded servers if fewer than a majority would admit the request. Returns null if
-// the request may be sent. It may also be sent if no majority is connected, so that it fails with the real reason
-// instead of "overloaded". With `may_probe`, an idle connection admits any request, to measure the server anew.
+// Checks whether the quorum is too overloaded to take the request. If so, it returns the Link of one overloaded server,
+// and otherwise null. It also returns null while only a minority is connected, so that the request fails with the
+// connection error instead of "overloaded". With `may_probe`, an idle connection takes any request, in order to measure
+// the server's speed again.
 Link* QuorumServers::overloaded_link(const RequestTime& time, bool may_probe) const noexcept {
   std::size_t connected = 0;
   std::size_t admitting = 0;
@@ -52,8 +53,8 @@ Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation
 
   Waiting self(loop, time);
   waiting_.push_back(self);
-  // A call checks again after each wake-up. The call that woke it has sent its own requests in the meantime, and may
-  // have used up the servers' capacity.
+  // A call checks again after each wake-up. The call that woke this one has sent its own requests in the meantime, and
+  // may have used up the servers' capacity.
   while (next_waiting() != &self && !loop.expired(cancellation)) {
     wake_next();
     co_await self.turn.wait(cancellation);

@@ -2,9 +2,9 @@
 // The Backend for a `quorum:` URL, where a lease is held if a majority of independent servers has granted it (the
 // Redlock algorithm, with fencing tokens added). docs/quorum.md describes it for users.
 //
-// A Client has one QuorumBackend on its event loop for calls, and one on its loop for renewals. Each is used only under
-// the lock of its loop. Acquiring, renewing and releasing are in quorum_acquire.ipp, quorum_renew.ipp and
-// quorum_release.ipp, and the other operations are in quorum_backend.ipp.
+// A Client has two event loops, one for the program's calls and one for background renewals. Each loop has its own
+// QuorumBackend, which is used only under that loop's lock. Acquiring, renewing and releasing are in
+// quorum_acquire.ipp, quorum_renew.ipp and quorum_release.ipp, and the other operations are in quorum_backend.ipp.
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -21,7 +21,8 @@
 
 namespace redlease::inline v0::detail {
 
-// What the two backends of a Client both need to know about the servers and the leases. It is thread-safe.
+// What a Client knows about the quorum's servers and its own leases there. The backends of the Client's two event loops
+// share this object, so it is thread-safe.
 struct Quorum {
   Quorum(std::vector<ServerConfig> servers, Millis quarantine) : nodes(std::move(servers), quarantine) {}
   QuorumNodes nodes;

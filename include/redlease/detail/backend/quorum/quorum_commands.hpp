@@ -31,8 +31,9 @@ void encode_quorum_renew(Encoder&, Millis retention, const RenewRequest&, const 
 struct QuorumRelease {
   std::string key;
   std::string token;
-  // On a connection that was opened after this time, the release may overtake an earlier request of the token. The
-  // server is then told to revoke the token, so that the late request cannot create the lease again.
+  // Requests on different connections can arrive out of order. If the release uses a connection that was opened after
+  // this time, it may overtake an earlier acquire or renewal. The server is then told to revoke the owner token, which
+  // makes it reject that late request instead of creating the key again.
   Deadline ordered_since{Deadline::min()};
   bool notifies{true};  // whether the server announces the release to waiting Clients
   std::optional<Millis> min_hold{};

@@ -26,13 +26,14 @@ void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view to
 void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
                          Repair repair, Deadline now) {
   const HelperNames names(request.key);
-  // A lease with a min_hold is renewed with `adopt` set. If this request restores its key, the key must last until the
-  // min_hold ends, which can be longer than the ttl.
+  // A renewal recreates the key at a server that lacks it. That key must last until the lease's min_hold ends, which
+  // can be longer than the ttl. Renewals of a lease with a min_hold have `adopt` set.
   const Millis ttl =
       request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
   const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
-  // If the server's clock is not known yet, the time limit is 0, so the server extends an existing key but restores no
-  // missing one. It replies "late" with its time instead, which lets the next renewal restore the key.
+  // The server recreates a missing key only until `not_after`, by its own clock. While that clock is unknown, we send
+  // 0, so the server extends an existing key but restores no missing one. It replies "late" with its time instead,
+  // which lets the next renewal restore the key.
   const Decimal not_after(out.not_after(repair.until).value_or(0));
   out.script(Scripts::quorum_renew, /*keys=*/2,
              {request.key, names.meta(), request.token, Decimal(ttl), grant.who, Decimal(repair.fence), not_after,

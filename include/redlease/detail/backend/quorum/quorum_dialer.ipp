@@ -40,8 +40,8 @@ Task<Opened> QuorumDialer::open(const Cancellation& cancellation) {
   co_return std::move(opened);
 }
 
-// Asks the server for its identity and persistence settings. A server that reports no run_id is an error, because its
-// restarts could not be detected. It is accepted, with an empty run_id, only if ClientOptions::quarantine is 0.
+// Asks the server for its identity and persistence settings. We detect restarts by the run_id in INFO, so a missing
+// run_id is an error. The exception is ClientOptions::quarantine = 0, which turns off the protection against restarts.
 Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const Cancellation& cancellation) {
   const auto encode_info = [](Encoder& out) { out.command({"INFO"}); };
   const auto info = co_await connection.call(encode_info, cancellation);
@@ -49,8 +49,8 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
   const Reply& reply = info.value().front();
   NodeIdentity who;
   if (reply.kind == Reply::Kind::text) who = NodeIdentity::read(reply.text);
-  // While a server loads its append-only file, INFO says that it has none. Accepting the connection now would
-  // quarantine a durable server as if it had lost its data.
+  // While a server loads its append-only file, INFO says that it uses no such file. If we accepted the connection now,
+  // we would assume that the restart had lost the server's leases, and needlessly keep it from granting for a while.
   if (who.loading)
     co_return Error{Errc::not_ready, fmt::format("{} is loading its data; nothing was executed. Try again", server())};
   if (who.run_id.empty() && nodes_.quarantine() != Millis(0)) {
@@ -62,9 +62,9 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
                     server(), text)};
   }
   if (who.append_only && !who.run_id.empty()) {
-    // If a stray error reply arrived here, we would conclude that CONFIG is forbidden, and needlessly quarantine a
-    // durable server after a restart. So a script follows CONFIG. Its reply repeats a request ID, by which the
-    // connection notices if replies and requests no longer match.
+    // If CONFIG fails, we must assume that the server loses its leases in a restart. An error reply that belongs to
+    // another request could mislead us in that way, so a script is sent right after CONFIG. The script's reply repeats
+    // a request ID, by which the connection notices if replies and requests no longer match.
     const auto encode_config = [](Encoder& out) {
       out.command({"CONFIG", "GET", "*appendfsync*"});
       out.must_run = true;

@@ -1,7 +1,8 @@
 #pragma once
 // What a Client remembers about each lease that it holds, or may hold, at a quorum. A renewal needs the fence and the
-// holder's name to restore the lease at a server that lacks it. A release needs to know which earlier requests it may
-// overtake. The backends of the Client's two event loops share this table, so it is thread-safe.
+// holder's name to restore the lease at a server that lacks it. A release needs to know which earlier requests are
+// unanswered, since they could arrive after it. The backends of the Client's two event loops share this table, so it is
+// thread-safe.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -14,8 +15,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The acquires and renewals of one owner token that are in doubt. If a release on another connection overtakes such a
-// request, the request could create the key again after the release.
+// The acquires and renewals of one owner token that were sent but got no reply. At a quorum, both kinds of request
+// create a missing key. So if a release on another connection overtakes such a request, the released key can reappear.
 struct Unanswered {
   std::uint32_t servers{0};  // a bit mask of the servers that have not replied
   // A release cannot overtake these requests if its connection was already open at this time.
@@ -31,9 +32,10 @@ class QuorumGrants {
     std::string who{};      // the holder's name as the servers store it: "host:pid label"
     FencingToken fence{0};  // the lease's fence, or 0 if the acquire's outcome is unknown
     Deadline until{};       // when the lease ends at the latest, by the event loop's clock
-    // A time before the acquire was sent. A connection that has been open since then has carried the acquire, so a
-    // release on it arrives in order. Renewals may use other connections, so the first one sets this to
-    // Deadline::min(), which means that any release may overtake a request.
+    // Tells whether a release could overtake an earlier request. It is a time before the acquire was sent: a connection
+    // that has been open since then has carried the acquire, so a release on that connection arrives second. Renewals
+    // may use other connections, so the first renewal sets this to Deadline::min(), which means that any release may
+    // overtake a request.
     Deadline ordered_since{Deadline::min()};
     std::uint32_t servers{~0U};            // a bit mask of the servers that may have the lease
     Deadline renewed{Deadline::min()};     // when the latest successful renewal was sent, by ClientOptions::clock
@@ -46,14 +48,15 @@ class QuorumGrants {
   // Records that a renewal is about to be sent, and returns the entry as it was before. The result's fence is 0 if the
   // token is unknown or its lease has expired.
   Grant renewing(std::string_view token, Millis ttl, Deadline now);
-  // Records that a renewal was sent to the servers in this bit mask, and so may have restored the lease there.
+  // Adds the servers in this bit mask to those that may have the lease. It is called when a renewal was sent to them,
+  // because a renewal recreates a missing key.
   void on_sent(std::string_view token, std::uint32_t servers) noexcept;
   // Records that these servers have not replied to a renewal, which may restore the lease until `refused_after`.
   void on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after, Deadline now) noexcept;
   // Records that a majority has confirmed the renewal that was sent at the time `sent`.
   void renewed(std::string_view token, Deadline sent) noexcept;
-  // Whether a majority has confirmed a renewal that was sent after `sent`. For an unknown token that cannot be ruled
-  // out, so the result is true.
+  // Whether a majority has confirmed a renewal that was sent after `sent`. For an unknown token, the cautious answer is
+  // true.
   bool may_be_renewed_after(std::string_view token, Deadline sent) noexcept;
   // Removes the token's entry and returns it. For an unknown token, it returns a default Grant.
   Grant take(std::string_view token) noexcept;

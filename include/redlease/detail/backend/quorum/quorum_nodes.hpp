@@ -46,8 +46,9 @@ class QuorumNodes {
   const ServerConfig& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
   const std::string& server(std::size_t node) const noexcept { return endpoint(node).display; }
 
-  // Records which server a new connection has reached, and starts its quarantine if it may have forgotten leases.
-  // Returns an error for a replica, which is not an independent server.
+  // Records which server a new connection has reached. If that server may have forgotten leases in a restart, this
+  // starts its quarantine, during which it grants nothing. Returns an error for a replica, which is not an independent
+  // server.
   //
   // The caller must close the connection when the returned stop token is stopped. That happens when the URL turns out
   // to lead to another server. The former server could otherwise go on voting in the new one's name.
@@ -57,8 +58,8 @@ class QuorumNodes {
   // Closes the connections of URLs that lead to the same server, at most once a second. Somebody may have corrected the
   // addresses in the meantime, and only a new connection would show that.
   void recheck_duplicates(Deadline now);
-  // Records that this server was still running at the time `at`. After a restart, that bounds its uptime, even if the
-  // server reports a wrong one.
+  // Records that this server was still running at the time `at`. If the server restarts later, we then know how long it
+  // can have been up at most, even if it reports a wrong uptime.
   void on_alive(std::size_t node, Deadline at) noexcept;
 
   // Returns an error if this server has no vote because two URLs lead to it, and nothing otherwise.

@@ -37,12 +37,12 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
   }
   const bool is_new_process = own.run_id != who.run_id;
 
-  // An uptime that is too long would shorten the quarantine. The server computes it from whole seconds, so it may be
-  // too long by a second.
+  // A restarted server may grant leases only once it has been up for `quarantine_`, so its uptime must never be
+  // overestimated. The server computes the uptime from whole seconds, so we subtract one second.
   Millis uptime = std::max(who.uptime - Millis(1'000), Millis(0));
-  // If the server's clock was set forward, its uptime is too long by more. But a restarted server cannot have been up
-  // for longer than since we last saw the previous process. That does not apply to a URL that was a duplicate: it has
-  // probably been corrected, and now leads to a different server.
+  // The reported uptime is also too long if the server's clock was set forward. So after a restart, we limit it to the
+  // time since we last saw the previous process. The exception is a URL that led to the same server as another URL: its
+  // address has probably been corrected, so the new process is a different server rather than a restart.
   const bool was_duplicate = own.same_as != size();
   if (!was_duplicate && !own.run_id.empty() && is_new_process) {
     uptime = std::min(uptime, std::chrono::floor<Millis>(now - own.seen.load()));
@@ -51,8 +51,8 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
   // The settings before the restart matter too: a server that is durable now has only what the previous process saved.
   const bool may_have_forgotten = is_new_process && (who.forgets || own.forgets);
   if (may_have_forgotten && uptime < quarantine_) {
-    // A quarantine is never shortened, because this may be a delayed reply from an earlier process, or an earlier
-    // restart may have lost leases that are still held.
+    // The time during which the server grants nothing is never shortened, because this may be a delayed reply from an
+    // earlier process, or an earlier restart may have lost leases that are still held.
     own.quarantined_until = std::max(own.quarantined_until.load(), deadline_after(now, quarantine_ - uptime));
   }
   set_run_id(own, who.run_id);
@@ -68,8 +68,8 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
 }
 
 void QuorumNodes::set_run_id(Node& node, const std::string& run_id) {
-  // The connections to the former server are closed before the URL can regain its vote below. Otherwise their replies
-  // would count as votes of the new server.
+  // If the URL now leads to another server process, we first close the connections to the former process. Otherwise
+  // replies on those connections would count as votes of the new one.
   if (node.run_id != run_id) node.connections.request_stop();
   node.run_id = run_id;
   // Two URLs that lead to one server would give it two votes.
@@ -82,8 +82,8 @@ void QuorumNodes::set_run_id(Node& node, const std::string& run_id) {
   }
 }
 
-// A duplicate URL that can no longer be reached stops counting as a duplicate. Otherwise the other URL of that server
-// would never get its vote back.
+// When two URLs lead to the same server, both lose their vote. If one of these URLs becomes unreachable, we forget
+// where it led, so that the other URL gets its vote back.
 void QuorumNodes::on_unreachable(std::size_t node) {
   const MutexLock lock(mutex_);
   if (nodes_[node].same_as != size()) set_run_id(nodes_[node], {});

@@ -15,15 +15,15 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis background_timeout{1'000};
-// How long we assume that a request can be delayed on its way to a server. It matters for requests that the server
-// would not reject as too late, and for those of which we know nothing because another Client sent them.
+// How long we assume that a request can be delayed on its way to a server. We use it when a request carries no deadline
+// for the server to enforce, or when another Client sent the request and we do not know its deadline.
 constexpr Millis assumed_max_delay{10'000};
 // How long a release is retried if this Client does not know when the lease expires.
 constexpr std::chrono::minutes assumed_max_ttl{10};
 
-// Derives the outcome of a release from the votes, and leaves the error for the caller to fill in. The lease counts as
-// released if a majority no longer has it and at least one server really had it, unless a majority says that it was not
-// ours.
+// Derives the outcome of a release from the votes, and leaves the error for the caller to fill in. If a majority says
+// that the lease was not ours, the release has failed. Otherwise it has succeeded if our key is now gone at a majority,
+// and at least one server really had that key.
 //
 // `taken` tells whether a server reported another holder. `forgotten` is the number of yes votes from servers that did
 // not have the lease, but have restarted recently.
@@ -54,9 +54,9 @@ struct QuorumBackend::Release {
     Released released = decode_release(result, kind);
     if (!nothing_left(released.outcome)) return released;
     unconfirmed &= ~only(result.index);
-    // If the release may have overtaken an acquire or renewal, it is repeated after that request has expired. Revoking
-    // the token is not enough: a server remembers only the token that was revoked last, so the late request could still
-    // create the key.
+    // An earlier acquire or renewal that arrives after this release could create the key again. If that is possible,
+    // the release is repeated once the earlier request's deadline has passed. The release also revokes the token, but
+    // that alone is too weak, because a server remembers only the token that was revoked last.
     if (may_have_overtaken(result)) unconfirmed |= only(result.index);
     return released;
   }
@@ -82,8 +82,9 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
 
   QuorumGrants::Grant grant = grants_.take(request.token);
   const bool known = grant.until != Deadline();
-  // If we release a token that we do not know, another Client acquired it, and we have no request that could be
-  // overtaken. If we withdraw an unknown token, it may be our own and forgotten since, so we assume the worst.
+  // This time tells whether the release could overtake an earlier request of ours. An unknown token in an ordinary
+  // release was acquired by another Client, so there is no such request. An unknown token in a withdrawal may be our
+  // own, whose entry has been removed, so we assume that there is one.
   const Deadline ordered_since = known || withdrawal ? grant.ordered_since : Deadline::max();
   const Deadline expires_by = known ? grant.until : loop().cached_now() + assumed_max_ttl;
   auto release = std::make_unique<Release>(servers_,
@@ -103,9 +104,9 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
     has_waiters = has_waiters || matches(result.reply, "released_to_waiters");
     Released released = release->on_result(result, request.kind);
     why = std::move(released.error);
-    // A server that has just restarted may have forgotten the lease. It has granted nothing since, so its "not held"
-    // does not show that the lease was lost, and counts as a yes. Such servers must not form a majority on their own,
-    // or the release of any token would succeed.
+    // A server that has just restarted may have forgotten the lease. It is barred from granting for a while, so nobody
+    // else can have got the lease there, and its "not held" counts as a yes. Such servers must not form a majority on
+    // their own, or the release of any token would succeed.
     const bool minority = forgotten + 1 < majority_of(nodes_.size());
     if (released.outcome == ReleaseOutcome::not_held && minority &&
         nodes_.quarantined(result.index, loop().cached_now())) {
@@ -116,16 +117,17 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
     return vote_of(released.outcome);
   };
   VoteCount votes(servers_);
-  // A withdrawal accepts replies after its timeout, so that it is not sent again to servers that all stall. But once
-  // one server has a result, the others get only one more timeout, so that a single hung server cannot hold it up.
+  // A withdrawal keeps waiting for replies after its timeout, because sending it again is useless while all servers
+  // stall. But once one server has a result, the others get only one more timeout, so that a single hung server cannot
+  // block the withdrawal.
   co_await votes.count(release->requests, judge, VoteCount::Until::majority_or_timeout);
   Released released = released_by(votes.ballot(), taken, forgotten);
 
   if (nothing_left(released.outcome)) {
     releases_.spawn(finish_release(std::move(release), expires_by));
     if (has_waiters) queues_.on_released_to_waiters(request.key);
-    // The caller need not repeat the release for its requests in doubt. The servers have revoked the token where that
-    // was needed, and finish_release() takes care of the rest.
+    // The caller would normally repeat the release later, in case an unanswered request creates the key again. Here
+    // finish_release() does that for each server, so we clear the caller's reminder.
     if (request.in_doubt_requests != nullptr) request.in_doubt_requests->refused_after = Deadline::min();
     co_return std::move(released);
   }
@@ -153,7 +155,8 @@ void QuorumBackend::post_release(QuorumRelease what, ServerSet holders, Deadline
 }
 
 // Waits for the remaining replies to a release, and then queues a retry for each server that has not confirmed it. If
-// an earlier request to that server is in doubt, the retry waits until that request can no longer create the key.
+// an earlier request to that server got no reply, it could still arrive and create the key, so the retry waits until
+// that request has expired.
 Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadline expires_by) {
   const QuorumRelease& what = release->release;
   const Deadline refused_after =

@@ -13,8 +13,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Changes the outcome `lost` to `unavailable` if it comes from a server that has just restarted and is in quarantine.
-// Such a server may have lost its data or loaded old data, so its reply does not show that the lease was lost.
+// Changes the outcome `lost` to `unavailable` if it comes from a server that is in quarantine, the period after a
+// restart in which it grants nothing. Such a server may have lost its data or loaded old data, so its reply does not
+// show that the lease was lost.
 Renewal unless_forgotten(Renewal renewal, std::optional<Error> quarantined) {
   if (renewal.outcome != RenewOutcome::lost || !quarantined) return renewal;
   return {.outcome = RenewOutcome::unavailable, .error = *std::move(quarantined)};
@@ -32,17 +33,18 @@ struct RenewalJudge {
   Ballot::Vote vote(FanOut::Result& result, Error& why) {
     const Reply& reply = result.reply;
     std::optional<Error> quarantined = servers.nodes.quarantined(result.index, servers.loop.cached_now());
-    // A server that had to restore the key votes no this time. Another client may have held the lease there in the
-    // meantime, and a yes would hide that we had lost it. A server in quarantine is the exception, because it has
-    // granted nothing since its restart.
+    // "restored" means that the key was missing and this renewal has recreated it. That counts as a no. Another client
+    // may have held the lease there in the meantime, and a yes would hide that we had lost it. The exception is a
+    // server in quarantine, which has just restarted and has been barred from granting since.
     if (matches(reply, "restored")) return quarantined ? Ballot::Vote::yes : Ballot::Vote::no;
 
     Renewal renewal{RenewOutcome::lost};
     std::int64_t now_us = 0;
     std::int64_t other_fence = 0;
     if (matches(reply, "late", now_us) || matches(reply, "granted_since", now_us, other_fence)) {
-      // The server lacks the key and has not restored it. We update our estimate of its clock: if that clock was set
-      // forward, the server would otherwise reject all further repairs as late.
+      // The key is missing, and the server has refused to recreate it. A server does that once the request's deadline
+      // has passed by its own clock, among other reasons. So we update our estimate of that clock, in case it was set
+      // forward and would make every further renewal look late.
       result.node->on_server_time(result, to_server_time(now_us));
       granted_since[result.index] = to_fence(other_fence);
     } else {
@@ -56,16 +58,17 @@ struct RenewalJudge {
 
   QuorumServers& servers;
   bool taken{false};  // At least one server has reported another holder.
-  // For each server that refused to restore the key because it has granted the lease to another client since, the fence
-  // of that grant. It is 0 for the other servers.
+  // A server refuses to recreate our missing key if it has granted the lease to another client in the meantime. This
+  // array has the fence of that grant for each such server, and 0 for the others.
   std::array<FencingToken, max_nodes> granted_since{};
 };
 
 }  // namespace
 
-// Records in QuorumGrants which requests of a renewal are still in doubt when it ends. The release must know them,
-// because they could restore the key afterwards. This is done in a destructor, since releasing a lease can cancel the
-// coroutine that is renewing it.
+// When a renewal ends, this records in QuorumGrants which servers have not replied. At a quorum, a renewal recreates a
+// missing key, so a delayed request could bring the key back after the lease is released. The release needs the list of
+// servers to guard against that. The recording is done in a destructor, because the renewing coroutine can be
+// cancelled.
 class QuorumBackend::RenewalInFlight {
  public:
   RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests) noexcept
@@ -90,7 +93,8 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
     co_return Renewal{.error = named("renew", request.key, *std::move(error))};
   co_await servers_.connect(cancellation);
   const QuorumGrants::Grant grant = grants_.renewing(request.token, request.ttl, loop().cached_now());
-  // Restoring a key needs the lease's fence. If another Client acquired the lease, adopt() has to read the fence first.
+  // A renewal recreates the key at servers that lack it, and needs the lease's fence for that. If another Client
+  // acquired the lease, adopt() has to read the fence first.
   if (grant.fence == FencingToken{0}) co_return co_await adopt(request, cancellation);
 
   const Deadline begun = loop().cached_now();
@@ -129,9 +133,10 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
                   .counted_from = counted_from,
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
   if (request.adopt) renewal.fence = grant.fence;
-  // Some servers may have refused to restore the key because they have granted the lease to another client since. A
-  // majority has just confirmed our lease, so that client's attempt must have failed. We therefore ask those servers
-  // again, now with that client's fence. This is safe only while our lease is certain to last, hence the time limit.
+  // Some servers may have refused to recreate our missing key because they have granted the lease to another client
+  // since. A majority has just confirmed our lease, so that client's attempt must have failed. We therefore ask those
+  // servers again, now with that client's fence. This is safe only while our lease is certain to last, hence the time
+  // limit.
   const Deadline repair_until = std::min(cancellation.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
     if (cancellation.stop.stop_requested()) return;  // The lease may have been released, and must not be restored then.
@@ -152,7 +157,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   if (!request.on_majority) co_return std::move(renewal);
 
   // The caller gets the result now, and we go on reading the slower servers' replies. If one of those servers lacked
-  // the lease, the caller is told once more, so that it can renew early.
+  // the lease, the caller is told once more, so that it can schedule an early renewal, which recreates missing keys.
   request.on_majority(renewal);
   for (;;) {
     FanOut::Result* const result = co_await requests.next(cancellation.deadline);

@@ -15,8 +15,8 @@ bool NodeErrors::is_slow(const Ballot& ballot, std::size_t node) const noexcept 
   return ballot.vote(node) == Ballot::Vote::open || errors_[node].code == Errc::timed_out;
 }
 
-// Returns false if so many servers have failed outright that the rest are no majority. Nobody waits for the rest then,
-// so the error must not blame them for being slow.
+// Whether the servers that have not replied could still have helped to form a majority. If too many others have failed,
+// the operation ends without waiting for those servers, and the error must not blame them for being slow.
 bool NodeErrors::slow_servers_matter(const Ballot& ballot) const noexcept {
   std::size_t failed = 0;
   for (std::size_t i = 0; i < ballot.nodes(); ++i) {
@@ -49,7 +49,8 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
       ++final_errors;
     }
   }
-  // Servers that nobody waited for may have voted yes, so the message includes them and says "at most".
+  // If the operation ended early, the servers whose reply is outstanding may have voted yes. So the message counts them
+  // too, and says "at most".
   const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);
   std::error_code code = Errc::no_quorum;
   if (ballot.nodes() - final_errors < ballot.majority()) {
