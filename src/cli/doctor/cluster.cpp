@@ -286,7 +286,8 @@ Verdict no_setting(Cluster& cluster) {
   const Probe* const probe = first_probe(cluster);
   if (probe == nullptr) return unknown("no primary can be reached");
   Verdict verdict = probe->unknown();
-  verdict.rule.clear();  // so that the report prints this verdict's own fix, which names the ACL rule
+  // The report omits the fix of a verdict that has an ACL rule set, and this fix must be printed.
+  verdict.rule.clear();
   return verdict;
 }
 
@@ -307,7 +308,8 @@ Verdict failover(Cluster& cluster) {
     longest = std::max(longest, Millis(to_integer(value).value_or(0)));
   }
   if (longest == 0ms) return no_setting(cluster);
-  // Nodes suspect a primary after the timeout, and need up to half of it again to tell each other.
+  // Nodes suspect that a primary has failed after cluster-node-timeout, and need up to half of that time again to tell
+  // each other.
   const Millis ttl = cluster.options.ttl, lasts = longest * 3 / 2 + election_time;
   // Only about 62 % of the ttl may be left when the primary fails: guards renew after a third of the ttl, and up to a
   // tenth of that later, and the margin for clock drift takes 1 %.

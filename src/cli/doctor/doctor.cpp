@@ -116,7 +116,8 @@ void examine_members(Group& group, const StopOnSignal& signals) {
   std::vector<std::future<void>> results;
   for (Member& member : group.members) {
     results.push_back(std::async(std::launch::async, [&] {
-      // A cluster's primary has no scratch key if no lease with the user's prefix can be in its slots.
+      // Skip a cluster's primary for which no test lease could be named, because all names with the user's prefix hash
+      // to the slots of other nodes.
       if (member.options.cluster != nullptr && member.options.scratch_key.empty()) return;
       member.probe = std::make_unique<Probe>(*member.context, member.options, signals.token());
       member.report = examined(*member.probe, signals, nullptr);

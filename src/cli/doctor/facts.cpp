@@ -51,7 +51,8 @@ std::optional<std::string> Probe::fact(const std::string& field, const std::stri
   if (field == "aof_enabled" && info("loading") == "1") return config(setting);
   if (auto reported = info(field)) return reported;
   if (auto set = config(setting)) return set;
-  // Both have failed. Make last_error() name the problem with INFO, since more checks depend on that command.
+  // INFO and CONFIG GET have both failed. Make last_error() name the problem with INFO, since more checks depend on
+  // that command.
   info(field);
   return std::nullopt;
 }
@@ -63,8 +64,8 @@ std::optional<std::int64_t> Probe::number(const std::string& field) {
   return value;
 }
 
-// The first call asks for one setting. Only if the server allows that, it fetches all others in one round trip. Asking
-// for all at once would record a dozen refusals in the ACL LOG of a server that denies CONFIG GET.
+// The first call asks for one setting, and fetches all others in one round trip only if that succeeds. Asking for all
+// at once would record a dozen refusals in the ACL LOG of a server that denies CONFIG GET.
 std::optional<std::string> Probe::config(const std::string& name) {
   static const std::vector<std::string> settings{"active-replica",
                                                  "appendfsync",

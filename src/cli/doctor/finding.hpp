@@ -50,8 +50,8 @@ template <class Subject>
 struct CheckOf {
   std::string_view id;
   Verdict (*run)(Subject&);
-  /// The risk to report if the status is `unknown`. A check that has this text is called essential: an `unknown` result
-  /// changes doctor's exit code, which it does not for other checks.
+  /// The risk to report if the status is `unknown`. A check that has this text is called essential: only for such
+  /// checks does an `unknown` result change doctor's exit code.
   std::string_view risk_if_unknown{};
 };
 using Check = CheckOf<Probe>;

@@ -41,7 +41,7 @@ struct Group {
 /// How many commands the ACLs of all servers refused.
 std::size_t refusals(const Group&);
 
-/// Prints the findings about the group, and those of its servers that are not ok. The parts with failures come last.
+/// Prints the findings about the group, and the problems of each server. The parts with failures come last.
 void print_report(const Group&);
 /// Returns the report in the JSON format that docs/tool.md describes.
 Json to_json(const Group&);

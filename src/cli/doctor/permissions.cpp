@@ -36,7 +36,8 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
-// Leases work without these rules, but take more round trips, or leave a helper key on the server for longer.
+// Leases work without these rules, but take more round trips, or leave the keys that the scripts store beside a lease
+// on the server for longer.
 constexpr std::array<Rule, 3> efficiency_rules{{
     {"+exists", "EXISTS K", Kind::integer},
     {"+getrange", "GETRANGE K 0 0", Kind::text},
@@ -78,8 +79,8 @@ constexpr std::array<Rule, 2> cluster_rules{{
 }};
 constexpr std::array<Rule, 1> name_rules{{{"+client|setname", "CLIENT SETNAME redlease-cli", Kind::status}}};
 
-// Splits a rule's test command into words, and fills in the placeholders. K is the scratch key, M, Q and W are its
-// helper keys, and C is a channel that nobody uses.
+// Splits a rule's test command into words, and fills in the placeholders. K is the key of doctor's test lease, M, Q and
+// W are the keys that the scripts store beside it, and C is a channel that nobody uses.
 Words words_of(const Probe& probe, std::string_view command) {
   const std::string key = probe.scratch_key();
   const HelperNames names(key);
@@ -186,7 +187,8 @@ Verdict judged(const Probe& probe, const RuleResults& asked, Status worst, std::
 
 Verdict lease(Probe& probe) {
   constexpr std::string_view risk = "leases are refused (denied), or cannot be renewed or released";
-  // Send one EVAL without keys and one with the scratch keys. If only the second is refused, the keys are the reason.
+  // Send one EVAL without keys and one with the keys of doctor's test lease. If only the second is refused, the keys
+  // are the reason.
   constexpr std::array<Rule, 2> first{eval_rule, keys_rule};
   const RuleResults keys = ask(probe, first);
   if (keys.unknown.size() == first.size()) {
@@ -233,9 +235,9 @@ Verdict wake(Probe& probe) {
         probe, asked, Status::warn,
         "a waiter that fails to leave the queue closes the shared connection, and the others subscribe again");
   }
-  // NOPERM may be about the command or about the channel. If PUBLISH or SUBSCRIBE passes, the channel is allowed, so
-  // the fix includes a rule for it only if both are refused. Redis 6.0 has no rules for channels, and would reject that
-  // fix.
+  // NOPERM may be about the command or about the channel. If PUBLISH or SUBSCRIBE passes, the channel is allowed, so we
+  // suggest an ACL rule for the channel only if both commands are refused. Redis 6.0 has no rules for channels, and
+  // would reject that fix.
   const auto version = probe.info("redis_version");
   const bool has_channels = !version.value_or("").starts_with("6.0.");
   const bool channel = has_channels && contains(asked.refused, "+publish") && contains(asked.refused, "+subscribe");

@@ -58,7 +58,7 @@ Probe::~Probe() {
   try {
     if (wrote_scratch_) remove_scratch();
   } catch (...) {
-    // The scratch keys expire by themselves.
+    // A failed cleanup is harmless, because the keys of the test lease expire by themselves.
   }
 }
 

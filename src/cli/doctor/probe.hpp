@@ -64,7 +64,8 @@ struct QueryResult {
 /// empty optional, and last_error() then says why.
 class Probe {
  public:
-  /// Connects to the server. Throws Failure if it cannot be reached, or if the chosen scratch key is in use.
+  /// Connects to the server. Throws Failure if it cannot be reached, or if the name chosen for the test lease is in
+  /// use.
   Probe(const Context&, DoctorOptions, std::stop_token);
   ~Probe();
   Probe(const Probe&) = delete;
@@ -94,7 +95,8 @@ class Probe {
 
   /// Sends one command. Returns its reply, which may be an error, or nothing if no reply came.
   std::optional<Reply> ask(Words);
-  /// Sends one command and then closes the connection. This is for SUBSCRIBE, which makes it useless for other checks.
+  /// Sends one command and then closes the connection. This is for SUBSCRIBE, which makes the connection useless for
+  /// other checks.
   QueryResult ask_and_close(Words);
   /// Sends the commands in one pipeline, and returns a result for each. They must be safe to repeat: if the server
   /// closes the connection, they are sent again one by one, to find the command that caused it.
@@ -147,7 +149,8 @@ class Probe {
   /// Returns how many commands the server's ACL has denied. The report mentions them, since they show up in ACL LOG.
   std::size_t refusals() const { return refusals_; }
 
-  // These functions clean up the scratch key and the helper keys that the scripts store beside it (scratch.cpp).
+  // These functions clean up the key of doctor's test lease (the scratch key) and the helper keys that the scripts
+  // store beside it (scratch.cpp).
 
   /// Makes the helper keys expire in a minute, in case doctor is killed before it removes them. Call it after every
   /// attempt to acquire the test lease.
@@ -164,10 +167,10 @@ class Probe {
   /// If a check finds that this kind of server cannot grant leases, such as a replica, it puts its own id here. The
   /// remaining checks of the server are then skipped.
   std::string_view wrong_server;
-  bool keys_refused{false};                    ///< whether the ACL denies all access to the scratch keys
+  bool keys_refused{false};                    ///< whether the ACL denies all access to the test lease's keys
   bool scripts_silent{false};                  ///< whether scripts get no usable reply
-  bool may_lease{false};                       ///< whether acl.lease found nothing missing that leases need
-  bool may_queue{false};                       ///< whether acl.queue found nothing missing that waiters need
+  bool may_lease{false};                       ///< whether the check acl.lease found that leases are permitted
+  bool may_queue{false};                       ///< whether the check acl.queue found that waiting is permitted
   bool leased{false};                          ///< whether the test lease was acquired
   std::vector<LeaseClock::duration> renewals;  ///< how long each renewal of the test lease took
   std::vector<Sentinel> sentinels;             ///< what the sentinels in the URL have replied

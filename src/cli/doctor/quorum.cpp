@@ -130,11 +130,13 @@ Verdict persistence(Quorum& quorum) {
     if (forgetful == nullptr) {
       why.found =
           fmt::format("unknown whether a restart loses leases at {}: {}", which_servers(silent, quorum), why.found);
-      why.rule.clear();  // so that the report prints this verdict's own fix, which names the ACL rule
+      // The report omits the fix of a verdict that has an ACL rule set, and this fix must be printed.
+      why.rule.clear();
       return why;
     }
     std::string fix = "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients";
-    // Managed services rarely sync every write, and without CONFIG, doctor could not confirm that they do.
+    // Suggest syncing every write only if the server allows CONFIG GET. Otherwise it may be a managed service, which
+    // rarely offers that, and doctor would be unable to confirm the change.
     if (forgetful->config("appendonly")) {
       fix += "; or, on these servers, " +
              forgetful->advise_settings({"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite no"});

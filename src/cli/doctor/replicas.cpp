@@ -19,8 +19,8 @@ constexpr std::string_view upgrade =
     "upgrade to Redis 7.0 or newer or to Valkey, which apply min-replicas-to-write to scripts as well";
 
 // Whether the server applies min-replicas-to-write to scripts, and so to leases. While replicas are missing, a harmless
-// write in a script shows that directly. Otherwise we look for redis.acl_check_cmd, which came with the same release of
-// Redis. Returns nothing if there is no reply.
+// write in a script shows that directly. Otherwise we look for redis.acl_check_cmd, which came with the release of
+// Redis that began to apply the setting to scripts. Returns nothing if there is no reply.
 std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
   const std::string key = probe.scratch_key();
   const auto reply = replicas_are_missing ? probe.ask({"EVAL",

@@ -106,11 +106,11 @@ std::string missing_rules(const Shown& shown, const Probes& probes) {
                                  probes.front()->context().user(), fmt::join(rules, " ")));
 }
 
-// Suggests a command line with --accept for the essential checks whose results are unknown.
+// Suggests a command line with --accept for the checks whose unknown results make doctor's exit code nonzero.
 std::string how_to_accept(const Shown& shown, const Context& context, const DoctorOptions& options) {
   std::vector<std::string_view> open;
   for (const Finding* finding : shown) {
-    // Accepting lease.cycle is never suggested, because no other check shows whether leases work at all.
+    // lease.cycle is left out of the suggestion, because it is the only check that shows whether leases work at all.
     if (!is_essential_unknown(*finding) || !affects_exit_code(*finding) || finding->id == "lease.cycle") continue;
     if (std::ranges::find(open, finding->id) == open.end()) open.push_back(finding->id);
   }
@@ -154,7 +154,8 @@ std::string how_to_reach(const Shown& shown, const Probes& probes) {
   return wrapped_at(0, text);
 }
 
-// A part of a group's report. It has the problems that the same set of servers share, so that each is printed once.
+// A part of the report on a quorum or cluster. It has the problems that the same set of servers share, so that each is
+// printed once.
 struct Section {
   std::vector<std::size_t> at;  // the servers, as indexes into Group::members
   Shown shown;

@@ -16,7 +16,7 @@ struct Report {
 };
 
 std::string_view name_of(Status);
-/// Whether the check is essential and its result unknown.
+/// Whether the check's result is unknown, and the check is essential: so important that this changes the exit code.
 bool is_essential_unknown(const Finding&);
 std::int64_t count(const Report&, Status);
 

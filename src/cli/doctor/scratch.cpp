@@ -20,8 +20,8 @@ Words Probe::scratch_names() const {
   return {key, std::string(names.meta()), std::string(names.queue()), std::string(names.seen())};
 }
 
-// Throws if the scratch key or one of its helper keys exists. A name that the user has chosen may belong to a real
-// lease, whose keys doctor would delete at the end.
+// Throws if the key of doctor's test lease, or one that the scripts store beside it, exists. A name that the user has
+// chosen may belong to a real lease, whose keys doctor would delete at the end.
 void Probe::require_unused_scratch() {
   for (const std::string& name : scratch_names()) {
     const auto left = ask_for(Reply::Kind::integer, {"PTTL", name});
@@ -32,8 +32,8 @@ void Probe::require_unused_scratch() {
   }
 }
 
-// Runs a script on the scratch key and its helper keys. The cleanup uses scripts, as leases do, because some servers
-// refuse plain writes but let scripts write.
+// Runs a script on all keys of doctor's test lease. The cleanup uses scripts, as leases do, because some servers refuse
+// plain writes but let scripts write.
 std::optional<Reply> Probe::eval_on_scratch(const std::string& script) {
   Words words = scratch_names();
   words.insert(words.begin(), {"EVAL", script, std::to_string(words.size())});

@@ -126,7 +126,8 @@ Verdict role(Probe& probe) {
   if (!role) {
     const auto reply = probe.ask_for(Reply::Kind::array, {"ROLE"});
     if (!reply || reply->elements == 0) {
-      // Both have failed. Make last_error() name the problem with INFO, since more checks depend on that command.
+      // INFO and ROLE have both failed. Make last_error() name the problem with INFO, since more checks depend on that
+      // command.
       probe.info("role");
       return probe.unknown();
     }

@@ -27,7 +27,8 @@ struct Change {
   LeaseInfo::Holder holder;                   ///< the holder that came or went; for `waiting`, the oldest holder
   std::size_t waiters;                        ///< the number of waiters when this holder was seen
   std::optional<LeaseInfo::Holder> before{};  ///< the previous holder, if the kind is `handed_over`
-  bool may_be_data{false};                    ///< whether a newly seen key may be data rather than a lock
+  /// Whether a newly seen key may hold an application's data rather than a lease.
+  bool may_be_data{false};
 };
 
 /// Returns the changes between two inspections of a key, in order. `before` is null if this is the first inspection,

@@ -16,8 +16,8 @@ inline bool is_shared(const LeaseInfo& info) noexcept {
   return !info.holders.empty() && is_shared(info.holders.front().share);
 }
 
-/// Returns the oldest holder, or the one that has released the lease. If there is neither, the result is empty except
-/// for the name's last fence.
+/// Returns the oldest holder, or the last one if the lease was released and its min_hold still keeps it busy. If there
+/// is neither, the result is empty except for the name's last fence.
 LeaseInfo::Holder first_holder(const LeaseInfo&);
 /// Returns the current holders, oldest first. There are none if the lease is free, or if it was released and only its
 /// min_hold keeps it busy.
@@ -44,7 +44,8 @@ PermitUse permit_use(const LeaseInfo&);
 
 /// Names a holder as "host:pid (label)", or as "another client" if it is unknown. The text is safe for a terminal.
 std::string holder_name(const LeaseInfo::Holder&);
-/// Describes a share as "reader", "slot 0, limit 4" or "2 permits, limit 4". For an exclusive lease the text is empty.
+/// Describes how a holder or waiter shares a lease with others, as in "reader", "slot 0, limit 4" or "2 permits, limit
+/// 4". For an exclusive lease the text is empty.
 std::string share_text(const Share&, std::optional<std::uint32_t> slot = {});
 /// Returns share_text() in brackets, to append to a holder's name: " [reader]". It is empty for an exclusive lease.
 std::string share_tag(const Share&, std::optional<std::uint32_t> slot = {});

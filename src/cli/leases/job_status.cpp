@@ -7,7 +7,8 @@
 namespace redlease::cli {
 namespace {
 
-// After a failover or a small correction of the clock, a success that has just happened may seem to lie in the future.
+// After a failover or a small correction of the clock, a job's successful run that has just ended may seem to lie in
+// the future.
 constexpr Millis harmless_clock_step = std::chrono::minutes(1);
 
 JobStatus::Success success_at(const std::string& period, std::chrono::sys_time<Millis> end,
@@ -29,8 +30,8 @@ std::optional<Millis> period_length_of(const RunRecord& run) {
 }
 
 std::int64_t whole_periods_since(const JobStatus::Success& success, const RunRecord& run, Millis length) {
-  // If periods are named by dates, we do not know their time zone, and so not when they begin. We then assume that one
-  // began at the moment of the success, which never counts too many missed periods.
+  // If a job names its periods by dates, their time zone and thus their start are unknown. We then assume that a period
+  // began when the last successful run ended, which never counts too many missed periods.
   const auto boundary = run.period_start.value_or(success.ended_at);
   Millis into_period = (success.ended_at - boundary) % length;
   if (into_period < Millis(0)) into_period += length;

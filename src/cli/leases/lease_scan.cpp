@@ -131,8 +131,8 @@ class Pass {
   std::optional<Reply> next_page_;
 };
 
-// If `key` is a helper key with this suffix, returns the name K of its lease. The part before the suffix is either "K:"
-// or "K:{K}", so both lengths of K are tried.
+// If `key` is one of the helper keys that redlease stores beside a lease, and has this suffix, returns the name K of
+// its lease. The part before the suffix is either "K:" or "K:{K}", so both lengths of K are tried.
 std::optional<std::string> lease_of(std::string_view key, std::string_view suffix) {
   if (!key.ends_with(suffix)) return std::nullopt;
   const std::string_view body = key.substr(0, key.size() - suffix.size());
@@ -160,7 +160,8 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
   std::string match = glob_escaped(prefix + glob_head(pattern)) + "*";
   // Ask only for the helper keys that redlease stores beside a lease, so that the server does not send all keys of the
   // application. The user's pattern is about the names of leases, so fits() applies it afterwards. Queue keys are
-  // included because a lease without a fence has no meta key, but can still be found by its waiters.
+  // included because a lease without a fence has no meta key (which records the holder and the fence), but can still be
+  // found by its waiters.
   if (wanted == KeyFilter::ours) match += "lease:[mq]*";            // matches meta and queue keys
   if (wanted == KeyFilter::ours_and_jobs) match += "lease:[mqo]*";  // also matches the "once" keys of jobs
   const auto fits = [&](std::string_view key) {
@@ -205,10 +206,11 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     std::vector<Look> known;
     std::vector<std::string> to_ask;
     for (Look& look : looks) {
-      // A cluster cannot lease a name whose helper keys would be in another slot. Such a key belongs to another
-      // program, and inspecting it would fail.
+      // On a cluster, a lease and the keys stored beside it must share a slot. If a name makes that impossible, its key
+      // belongs to another program, and inspecting it would fail.
       if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
-      // Report a job even without its lease's state, because the result of look_at() below will not have is_job set.
+      // Only the scan knows that this name belongs to a once-per-period job, so report that now. The state of its lease
+      // follows from look_at() below, which never sets is_job.
       if (look.is_job && !look.info) known.push_back(look);
       const bool is_idle = look.info && !look.info->held && look.info->waiters == 0;
       if (is_idle && !look.is_job && wanted != KeyFilter::all) continue;

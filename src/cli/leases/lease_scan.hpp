@@ -17,7 +17,7 @@ namespace redlease::cli {
 /// Which names scan_leases() finds.
 enum class KeyFilter : std::uint8_t {
   ours,           ///< leases that are held or waited for, and have a meta key or a queue
-  ours_and_jobs,  ///< those leases, and names that have the record of a once-per-period job
+  ours_and_jobs,  ///< those leases, and once-per-period jobs whose last run is stored on the server
   all,            ///< every name that has a helper key, even if it is free, and every other key that expires
 };
 
@@ -27,7 +27,7 @@ struct Look {
   Deadline at;                    ///< the approximate time of the reply
   std::optional<LeaseInfo> info;  ///< empty if the key holds data that is not a lease, or a stop was requested
   LeaseClock::duration margin{};  ///< set by look_at(): the server read the key within this time of `at`
-  bool is_job{false};             ///< whether scan_leases() has found the record of a job with this name
+  bool is_job{false};             ///< whether scan_leases() has found a once-per-period job with this name
 };
 
 /// Inspects all names, several in parallel. Returns the results in the order of the names. Throws Failure.

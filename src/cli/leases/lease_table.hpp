@@ -18,8 +18,8 @@ std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, So
 /// Counts the held leases and their waiters, as in "100 held, 5 waiting".
 std::string lease_totals(const std::map<std::string, LeaseInfo>&);
 
-/// The note below a table that comes from a scan for helper keys. A lease without a fence writes no helper key, and to
-/// find it we would have to examine every key of the application too.
+/// The note below a table that comes from a scan for the helper keys that redlease stores beside each lease. A lease
+/// without a fence writes no helper key, and to find it we would have to examine every key of the application too.
 inline constexpr std::string_view unfenced_note = "leases without a fence may be missing here; ls --all lists them";
 
 }  // namespace redlease::cli

@@ -21,7 +21,8 @@ constexpr Millis poll_interval{20};
 
 ReleaseRetries::Report ReleaseRetries::release(const std::function<ReleaseOutcome()>& first_try, Deadline until) {
   {
-    // The events so far were about other tokens, such as that of an acquire which got no reply.
+    // Forget the Client's earlier events. They were about other owner tokens, such as that of an acquire which got no
+    // reply.
     const std::scoped_lock lock(mutex_);
     failed_.clear();
     withdrawn_.clear();
@@ -56,7 +57,8 @@ bool ReleaseRetries::is_retrying() const {
   return !std::ranges::includes(withdrawn_, failed_);
 }
 
-// A retry runs on another thread, so its event may come before that of the first try. That is why there are two sets.
+// The Client retries a release on another thread, so the retry's success may be reported before the first try's
+// failure. Both are therefore collected, in withdrawn_ and failed_, and is_retrying() compares the two sets.
 void ReleaseRetries::on_event(const Event& event) noexcept {
   if (event.kind == Event::Kind::withdrawn) {
     const std::scoped_lock lock(mutex_);

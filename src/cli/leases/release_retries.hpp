@@ -24,13 +24,13 @@ class ReleaseRetries final : public Observer {
   /// What has become of a release.
   struct Report {
     ReleaseOutcome first_try;  ///< what the library's release has returned
-    bool may_be_held;          ///< whether the server has confirmed neither that try nor a later one
+    bool may_be_held;          ///< true if the first try and all retries have remained unconfirmed
   };
 
   explicit ReleaseRetries(const Context& context) : context_(context) {}
 
-  /// Calls `first_try`, which releases a lease or a guard. If that fails for a reason that may pass, this function says
-  /// so and waits until the Client has released all names, `until` has come, or a signal tells the tool to stop.
+  /// Calls `first_try`, which releases a lease or a guard. If that fails for a temporary reason, this function tells
+  /// the user and waits until the Client has released all names, `until` has come, or a signal tells the tool to stop.
   Report release(const std::function<ReleaseOutcome()>& first_try, Deadline until);
 
   void on_event(const Event&) noexcept override;
@@ -44,7 +44,7 @@ class ReleaseRetries final : public Observer {
   std::set<std::string> failed_;     // the names whose first try has failed, and for which a retry may help
   std::set<std::string> withdrawn_;  // the names that a retry has released
   std::string reason_;               // why the last of the names in `failed_` has failed
-  bool is_refused_{false};           // whether a first try has failed for a reason that will not pass
+  bool is_refused_{false};           // whether a first try has failed for a permanent reason
 };
 
 }  // namespace redlease::cli

@@ -44,7 +44,7 @@ void HelperPool::join_idle() noexcept {
   // Destroying this list joins the threads, which need the mutex to finish. So the list is declared before the lock.
   std::list<Worker> ending;
   const std::scoped_lock lock(mutex_);
-  // Queued jobs need the idle threads. They belong to another Client, which will call join_idle() in its turn.
+  // Queued jobs need the idle threads. Those jobs belong to another Client, which will call join_idle() in its turn.
   if (!queued_.empty()) return;
   for (auto next = workers_.begin(); next != workers_.end();) {
     const auto worker = next++;

@@ -47,8 +47,8 @@ class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
   void watch(int descriptor, short events) noexcept;
   void unwatch() noexcept;
   // Asks the loop to call flush() after all ready tasks have run, so that their requests leave in one write. If another
-  // thread is driving the loop, the flush is normally left to that thread, which lets more requests collect. With
-  // `at_once`, the current thread does it when it unlocks the loop.
+  // thread is polling the loop's sockets, the flush is normally left to that thread, which lets more requests collect.
+  // With `at_once`, the current thread does it when it unlocks the loop.
   void schedule_flush(bool at_once) noexcept;
 
  private:
@@ -91,7 +91,7 @@ class CallerJob : public ListHook<> {
 
 // The state of one thread that is blocked in Loop::run(). It lives on that thread's stack.
 struct Caller : ListHook<> {
-  // The thread sleeps on this semaphore while another thread drives the loop.
+  // The thread sleeps on this semaphore while another thread polls the loop's sockets.
   Semaphore wakeup;
   // The functions that tasks have passed to Loop::on_caller(), and that this thread has yet to execute.
   IntrusiveList<CallerJob> jobs;
@@ -99,8 +99,8 @@ struct Caller : ListHook<> {
   std::exception_ptr exception;
   // The events that this thread will pass to the observer once it has released the loop's lock.
   EventQueue events;
-  // When the loop's own thread takes over the driving, this thread may still be inside poll(2). Loop::take_over() moves
-  // the descriptor list and the waker of that poll here, so that they remain valid.
+  // When the loop's own thread takes over the polling of the sockets, this thread may still be inside poll(2).
+  // Loop::take_over() moves the descriptor list and the waker of that poll here, so that they remain valid.
   std::vector<pollfd> descriptors;
   std::unique_ptr<Waker> waker;
   bool done{false};
@@ -179,8 +179,8 @@ class Loop {
   }
   // Whether the loop has an observer, and report_once() would still accept an event of this kind.
   bool wants_report(Event::Kind kind) const noexcept { return observer_ && (reported_kinds_ & bit_of(kind)) == 0; }
-  // Moves the queued events to `into`. The Renewer collects them in this way, since its loop has no callers that would
-  // deliver them.
+  // Moves the queued events to `into`. The Renewer collects them in this way, since events are otherwise delivered by
+  // threads inside run(), and its loop has none.
   void take_events(EventQueue& into) noexcept {
     if (!events_.empty()) into.take(events_);
   }
@@ -208,7 +208,8 @@ class Loop {
     wake(caller);
   }
 
-  // These functions decide which thread drives the loop. They are defined in loop_driver.ipp.
+  // These functions decide which thread drives the loop, that is, polls its sockets. They are defined in
+  // loop_driver.ipp.
   void block(FunctionRef<Task<void>(Caller&)> root);
   void run_jobs(Caller&) noexcept;
   void deliver(EventQueue&) const noexcept;
@@ -236,8 +237,8 @@ class Loop {
 
   std::mutex mutex_;
   FramePool frames_;
-  // The pool that the thread used before it locked this loop, and gets back when it unlocks. It is null unless the
-  // thread also holds the lock of another loop.
+  // The pool of coroutine frames that the thread used before it locked this loop, and gets back when it unlocks. It is
+  // null unless the thread also holds the lock of another loop.
   FramePool* outer_frames_{nullptr};
   Deadline now_{};
   std::minstd_rand random_;
@@ -266,7 +267,8 @@ class Loop {
   IntrusiveList<Caller> sleeping_callers_;
   // The sleeping threads that will be woken as soon as the mutex is released.
   IntrusiveList<Caller> to_wake_;
-  // The caller that is driving the loop. It is null if the loop's own thread is driving, or nobody is.
+  // The thread inside run() that is driving the loop, that is, polling its sockets. The pointer is null if the loop's
+  // own thread is driving, or nobody is.
   Caller* driving_caller_{nullptr};
   // From this time on, the loop's own thread may take over the driving from driving_caller_.
   Deadline take_over_at_{};
@@ -275,8 +277,8 @@ class Loop {
   std::size_t takeovers_{0};
   bool driven_{false};
   bool stopping_{false};
-  // Another call often follows soon after one has ended. Until this time the loop's own thread does not drive merely
-  // for background tasks, so that the next caller can drive the loop itself.
+  // Another call often follows soon after one has ended, and a call is fastest if its thread polls the sockets itself.
+  // So until this time, the loop's own thread leaves them to the next caller, even if background tasks are waiting.
   Deadline reserved_until_{};
   std::condition_variable thread_wakeup_;
   bool thread_running_{false};

@@ -141,7 +141,8 @@ void Loop::poll() noexcept {
   system_.poll(descriptors, timeout);
   if (has_waker && descriptors.back().revents != 0) waker->clear();
   lock();
-  // If the loop's own thread has taken over meanwhile, it handles the sockets, and this poll's results are dropped.
+  // If the loop's own thread has taken over the polling meanwhile, it handles the sockets, and this poll's results are
+  // dropped.
   if (takeovers != takeovers_) return;
 
   const Deadline polled_at = now_;
@@ -157,8 +158,9 @@ void Loop::poll() noexcept {
       if (signal->stopped_) signal->schedule();
     }
   }
-  // A timer later than poll_until_ has to wait for the next poll, even if it is due by now. This thread may have been
-  // paused after poll(2) returned, and firing the timer could time out a request whose reply has arrived since.
+  // A timer later than this poll's timeout (poll_until_) has to wait for the next poll, even if it is due by now. This
+  // thread may have been paused after poll(2) returned, and firing the timer could time out a request whose reply has
+  // arrived since.
   while (timers_.next() <= std::min(polled_at, poll_until_)) timers_.top().schedule();
 }
 

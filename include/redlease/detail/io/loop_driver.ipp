@@ -35,7 +35,8 @@ void Loop::unlock() noexcept {
   if (!driven_) {
     if (has_work()) find_driver();
   } else if (poll_outdated_ || !unflushed_.empty() || timers_.next() < poll_until_) {
-    // The driving thread began its poll before these changes were made, and would sleep through them.
+    // Another thread is polling the sockets. Wake it, or it would miss the sockets, output or timers that have changed
+    // since its poll began.
     const MutexLock lock(post_mutex_);
     interrupt_poll();
   }
@@ -78,8 +79,8 @@ void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
       take_over_at_ = now_ + max_caller_drive;
       drive(is_needed);
     } else {
-      // If another thread of the program is driving, the loop's own thread must be ready to take over in case it
-      // stalls.
+      // If another thread of the program is polling the sockets, this call depends on it. The loop's own thread must be
+      // ready to take over in case that thread stalls.
       if (driving_caller_ != nullptr) wake_thread(Urgency::next_check);
       caller.sleeping = true;
       sleeping_callers_.push_back(caller);
@@ -132,7 +133,8 @@ void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
     if (to_wake_.empty()) {
       poll();
     } else {
-      // Releasing the mutex wakes the threads in to_wake_. This thread may not need to drive any more after that.
+      // Releasing the mutex wakes the threads in to_wake_. That can change the result of should_stop(), so it is
+      // checked again.
       release_mutex();
       lock();
     }
@@ -143,9 +145,9 @@ void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
   driven_ = false;
 }
 
-// Takes the driving away from a thread of the program. That thread may be stalled, so this function does not wait for
-// it. The thread keeps the current Waker, and the loop will create a new one. If they shared it, the next driver could
-// clear the Waker before the old driver had woken from its poll.
+// Takes the polling of the sockets away from a thread of the program, without waiting for that thread, which may be
+// stalled. That thread keeps the Waker that interrupts its poll, and the loop will create a new one. With a shared
+// Waker, the next thread to poll could clear it before the old thread had woken up.
 void Loop::take_over() noexcept {
   Caller& caller = *std::exchange(driving_caller_, nullptr);
   const MutexLock lock(post_mutex_);
@@ -169,7 +171,7 @@ bool Loop::wake_thread(Urgency urgency) noexcept {
   return true;
 }
 
-// Finds a thread to drive the loop when there is work and nobody is driving.
+// Finds a thread to drive the loop (poll its sockets and timers) when there is work and no thread is doing so.
 void Loop::find_driver() noexcept {
   if (sleeping_callers_.empty()) {
     wake_thread(Urgency::next_check);
@@ -186,7 +188,8 @@ void Loop::find_driver() noexcept {
 void Loop::ensure_thread() {
   if (thread_running_ || stopping_) return;
   // The previous thread may still be destroying thread_local objects that the program's Clock has created. To avoid
-  // waiting for that under the lock, the new thread takes its handle, and joins it when it ends itself.
+  // waiting for that under the lock, the new thread takes the previous thread's handle, and joins that thread as its
+  // own last step.
   thread_ = start_thread(thread_name_, [this, former = std::move(thread_)] { run_thread(); });
   thread_running_ = true;
 }
@@ -222,8 +225,8 @@ void Loop::run_thread() noexcept {
     std::unique_lock held(mutex_, std::adopt_lock);
     thread_wakeup_.wait_for(held, thread_parked_ ? loop_thread_idle_timeout : caller_precedence);
     held.release();
-    // The condition variable has locked the mutex without calling lock(), and other threads may have changed
-    // outer_frames_ meanwhile.
+    // The condition variable has locked the mutex directly, so Loop::lock() has not saved this thread's FramePool.
+    // outer_frames_ may still hold the pool that another thread saved there.
     outer_frames_ = nullptr;
     now();
   }

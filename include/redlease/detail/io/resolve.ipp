@@ -98,8 +98,8 @@ class Resolver {
     std::uint64_t started{0}, finished{0}, answered{0};
     // The results of the newest lookup that got an answer, and of the last one that failed.
     Found answer{}, error{};
-    // Calls that had to fall back on the old addresses in `answer` get a token of this source. It is stopped if the
-    // next answer lacks one of those addresses, which closes the connections that those calls made.
+    // Calls that had to fall back on the old addresses in `answer` get a stop token of this source. The source is
+    // stopped if the next answer lacks one of those addresses, which closes the connections that those calls made.
     std::stop_source outdated{std::nostopstate};
     Deadline started_at{};
     // Since when calls have been waiting for the name server. It is reset whenever a lookup of this name ends.

@@ -39,7 +39,7 @@ class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
   Loop& loop() const noexcept { return loop_; }
   // Sets the flag. The loop resumes the waiting task later, never inside this call.
   void set() noexcept;
-  // Asks the thread that drives the loop to set the flag. Any thread may call this, whatever locks it holds.
+  // Asks the thread that polls the loop's sockets to set the flag. Any thread may call this, whatever locks it holds.
   void post() noexcept;
 
   // Waits for the flag. co_await returns true and clears the flag if it was set, and returns false if the deadline or a

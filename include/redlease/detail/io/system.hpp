@@ -42,8 +42,8 @@ class Stream {
 
 struct Resolved {
   std::vector<SocketAddress> addresses;
-  // If the name server was slow or failed, `addresses` come from an earlier lookup. This token is then stopped if the
-  // next answer lacks one of them, so that a connection to the wrong server can be closed.
+  // If the name server was slow or failed, `addresses` come from an earlier lookup. This stop token is then stopped if
+  // the next answer lacks one of them, so that a connection to the wrong server can be closed.
   std::stop_token outdated{};
 };
 

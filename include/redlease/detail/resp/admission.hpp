@@ -83,8 +83,8 @@ class LatencyModel {
   }
 
  private:
-  // The optimistic prediction is trusted until the pipeline is this many times as deep as the deepest one that the
-  // server has answered.
+  // The optimistic prediction, which blames only part of the latency on the server, is trusted until the pipeline is
+  // this many times as deep as the deepest one that the server has answered.
   static constexpr std::size_t max_growth = 4;
   // It takes about this many fast replies to make the model forget a slow one.
   static constexpr LeaseClock::rep replies_to_forget = 256;
@@ -98,22 +98,23 @@ class LatencyModel {
     return std::min(distance_ + work * static_cast<LeaseClock::rep>(in_flight), cautious_latency(in_flight));
   }
 
-  // Returns whether to use the optimistic prediction. Beyond max_growth, a request normally waits until more replies
-  // have confirmed that prediction. A request that has no time for this extra round trip would fail anyway if it
-  // waited, so it gets the optimistic prediction too.
+  // Returns whether to use optimistic_latency(). Once the pipeline is max_growth times as deep as any that the server
+  // has answered, a request normally waits until more replies have confirmed that prediction. A request that is too
+  // close to its deadline for such a wait gets the optimistic prediction anyway.
   bool trusts_optimistic(std::size_t in_flight, LeaseClock::duration left) const noexcept {
     return in_flight < max_growth * max_depth_ || left < 2 * distance_;
   }
 
-  // An overloaded server answers quickly whenever its queue has drained. If one such reply could undo what the slow
-  // ones have shown, the connection would flood the server again and again.
+  // Raises the estimate of the server's work per request at once, but lowers it only slowly. An overloaded server
+  // answers quickly whenever its queue has drained. If one such reply could undo what the slow ones have shown, the
+  // connection would flood the server again and again.
   void remember_work() noexcept {
     const LeaseClock::duration faded = remembered_work_ - remembered_work_ / replies_to_forget;
     remembered_work_ = std::max(work_per_request_, faded);
   }
 
   LeaseClock::duration distance_{};  // the shortest latency so far, which is taken for the time on the network
-  // The latency with few requests in flight. Unlike the distance, it grows when other clients load the server.
+  // The latency with few requests in flight. Unlike distance_, it grows when other clients load the server.
   RoundTrip round_trip_;
   LeaseClock::duration latency_per_request_{}, work_per_request_{};  // computed from the latest reply
   // The server's work per request, as measured with more than min_window requests in flight. It falls only slowly.

@@ -113,7 +113,7 @@ class Connection final : public Pollable {
 
   // Reads what has arrived while no thread was polling the socket. Call this before sending: if the server has closed
   // the connection meanwhile, a request sent on it would needlessly end in doubt. An idempotent request could simply be
-  // sent again, so for it the read is worth its system call only after a longer pause.
+  // sent again, so with `is_idempotent` the read is skipped more often, to save a system call.
   void catch_up(bool is_idempotent = false) noexcept;
 
   bool is_open() const noexcept { return stream_ != nullptr; }
@@ -124,7 +124,7 @@ class Connection final : public Pollable {
   // many requests one broken connection can leave in doubt.
   bool is_full() const noexcept;
   // Returns whether a request that is sent now is likely to be answered in time. With `may_probe`, an idle connection
-  // admits any request, so that the reply can correct an outdated prediction.
+  // admits any request, so that the reply can correct an outdated prediction of the latency.
   bool admits(const RequestTime&, bool may_probe) const noexcept;
   // The error for a request that admits() has refused.
   Error overload() const;
@@ -146,8 +146,9 @@ class Connection final : public Pollable {
   // Sets the stop source that all connections to the same primary share. Stopping it, after a failover, closes them
   // all.
   void set_primary(std::stop_source);
-  // Call this when the server has answered as a replica. It retires this connection, and closes all that share its
-  // source from set_primary(). New connections will prefer the other addresses of the host name.
+  // Call this when the server has answered as a replica. It keeps new requests off this connection, and closes all
+  // connections that share its stop source from set_primary(). New connections will prefer the other addresses of the
+  // host name.
   void on_demoted() noexcept;
   const ChosenAddress& address() const noexcept { return address_; }
   void set_address(const ChosenAddress& address) noexcept { address_ = address; }

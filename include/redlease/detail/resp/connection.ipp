@@ -177,7 +177,7 @@ Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const 
 }
 
 void Connection::catch_up(bool is_idempotent) noexcept {
-  if (!is_idle() && loop().is_driven()) return;  // the thread that drives the loop is reading the replies anyway
+  if (!is_idle() && loop().is_driven()) return;  // another thread is polling, and reads the replies anyway
   const auto min_pause = is_idempotent ? idempotent_catch_up_after : catch_up_after;
   if (loop().cached_now() - read_at_ > min_pause) read();
 }
@@ -211,8 +211,9 @@ void Connection::write() noexcept {
 void Connection::read() noexcept {
   std::array<char, 16'384> buffer;
   for (int reads = 1; is_open(); ++reads) {
-    // The server may have answered abandoned requests and then closed the connection. If no thread drives the loop,
-    // nobody else would notice the close before the next request is sent, so keep reading after such replies.
+    // The server may have answered requests whose callers have given up, and then closed the connection. While no
+    // thread is polling the socket, the close would go unnoticed until the next request is sent, so keep reading after
+    // such replies.
     const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
     // If TLS has buffered input, receive() does not look at the socket, so a further read is needed for that.
     const bool buffered = stream_->has_buffered_input();
@@ -264,8 +265,8 @@ bool Connection::verify(Reply& reply) noexcept {
 void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
   if (login_ && is_logged_out(text)) {
     login_.refuse();
-    // The server refuses all later requests too. Counting them as unsent makes close() report them as not executed
-    // rather than in doubt.
+    // The connection is logged out, so the server will refuse the other requests in flight too. Counting them as unsent
+    // makes close() report them as not executed rather than in doubt.
     bytes_sent_ = 0;
     close({Errc::connection_closed,
            fmt::format("the login of a connection to {} has expired ({})", server_, quotable(text))});
@@ -279,8 +280,8 @@ void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
   state_.cached_scripts &= ~missing;
 }
 
-// If this is a published message or the end of a shard subscription, passes it to the handler. Returns true if that was
-// all there is to do, and false if it must be treated as the reply to a request.
+// If the reply is a published message or the end of a shard subscription, passes it to the handler. Returns true if
+// that was all there is to do, and false if it must be treated as the reply to a request.
 bool Connection::deliver_push(const Reply& reply) {
   if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
   const std::string& type = reply.items[0].text;

@@ -31,7 +31,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     explicit Server(ServerConfig at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
     bool known() const noexcept { return login.ticket.version != 0; }
     bool refused() const noexcept { return known() && login.ticket.status->last_refused == login.ticket.version; }
-    bool in_use() const noexcept { return login.ticket.status->tickets > 1; }  // the cache itself has one ticket
+    // Whether a connection holds a LoginTicket for this server. One of the tickets is the cache's own.
+    bool in_use() const noexcept { return login.ticket.status->tickets > 1; }
 
     ServerConfig endpoint;  // never changes, so the provider reads it without the mutex
     Login login{{}, {LoginStatusRef(std::make_shared<LoginStatus>())}};
@@ -55,7 +56,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     return server;
   }
 
-  // Forgets unused servers, and starts the calls of the provider that are due. Returns when it should run again.
+  // Forgets unused servers, and starts the calls of the credentials provider that are due. Returns when it should run
+  // again.
   Deadline step(Deadline now) noexcept REDLEASE_REQUIRES(mutex) {
     // Wake up at least once a minute, because a timed wait does not count the time for which the machine is suspended.
     Deadline next = deadline_after(now, std::chrono::minutes(1));
@@ -125,8 +127,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     const MutexLock lock(mutex);
     while (!closed) {
       const Deadline now = LeaseClock::now();
-      // A finished call stays in the list for a while. Its job is destroyed a little later, and close() must be able to
-      // wait for that.
+      // A finished call of the provider stays in the list for a while. Its helper thread destroys the job only after
+      // `done` is set, and close() must be able to wait for that.
       std::erase_if(calls, [&](const Call& call) { return call.done && now - call.started > shutdown_timeout; });
       const Deadline next = step(now);
       changed.wait_for(mutex, next - now);
@@ -153,8 +155,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   std::condition_variable_any changed;
   std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
   std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
-  // The ServerConfig::primary of each server that has accepted a login. That name tells a primary from its sentinels,
-  // for which it is empty: a login that works at a sentinel need not work at the primary.
+  // The ServerConfig::primary of each server that has accepted a login. That name is empty for sentinels, so they are
+  // recorded apart from their primary, which may refuse a login that they accept.
   std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
   std::optional<HelperPool::JobId> schedule_job REDLEASE_GUARDED_BY(mutex);
   bool closed REDLEASE_GUARDED_BY(mutex){false};
@@ -192,9 +194,9 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
     server.urgent = true;
     state.changed.notify_all();
 
-    // If there is an old login to fall back on, wait for half of the time and keep the rest for trying it. Otherwise
-    // stop a little before the deadline. A caller that began to wait a moment earlier with the same timeout then gets
-    // an error that names the provider, instead of a bare timeout.
+    // If there is an old login to fall back on, wait for the credentials provider for half of the time, and keep the
+    // rest for trying the old login. Otherwise stop a little before the deadline. A caller that began to wait a moment
+    // earlier with the same timeout then gets an error that names the provider, instead of a bare timeout.
     fall_back = server.known() && !retry;
     const auto left = time_left(cancellation.deadline, now);
     until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
@@ -213,7 +215,7 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
   const State::Server& server = state.server_at(at);
   if (fall_back || server.login.ticket.version != before.version) co_return Login(server.login);
   if (server.failure) co_return *server.failure;
-  // If the provider was not called because of its backoff, the old login is the only one to try.
+  // If the call of the credentials provider is still delayed by a backoff, the old login is the only one to try.
   if (server.known() && !server.schedule.pending_since()) co_return Login(server.login);
   co_return Error{Errc::timed_out,
                   fmt::format("ClientOptions::credentials gave no login for {} in time; nothing was executed. "

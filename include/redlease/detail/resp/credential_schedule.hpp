@@ -14,8 +14,8 @@ class CredentialSchedule {
   static constexpr Millis min_backoff{50};
   static constexpr Millis max_urgent_backoff{1'000};  // the maximum while a connection waits for credentials
   static constexpr Millis max_backoff{30'000};
-  // After a call has run for this long, another may start, so that a call which never returns does not block all later
-  // ones.
+  // After a call of the provider has run for this long, another may start, so that a call which never returns does not
+  // block all later ones.
   static constexpr Millis hung_after{10'000};
   static constexpr int max_calls{4};  // the most calls that may run at once, including those that hang
 
@@ -38,7 +38,8 @@ class CredentialSchedule {
   }
 
   // Records that the provider has returned credentials. `after_refusal` says that the server had refused the previous
-  // ones. The backoff then grows, because a provider that lags behind the server may return them many more times.
+  // ones. The backoff then grows, because a provider that lags behind the server may return the refused credentials
+  // many more times.
   void on_credentials(Deadline started, Deadline now, std::optional<Millis> valid_for, bool after_refusal) noexcept {
     on_return(now, /*back_off=*/after_refusal);
     expires_at_ = valid_for ? deadline_after(started, std::max(*valid_for, Millis(0))) : Deadline::max();

@@ -16,9 +16,10 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// For how long handshakes leave out their optional commands after a proxy seems to have closed a connection because of
-// them. The time is short, because a network fault can look the same, and without TIME each new connection costs one
-// more round trip. If it was a proxy, it closes one more connection each time that this period ends.
+// Some proxies close the connection on optional commands such as TIME. When that seems to have happened, handshakes
+// leave those commands out for this long. The period is short, because a network fault can look the same, and without
+// TIME each new connection needs one more round trip to read the server's clock. In return, such a proxy closes one
+// connection after each period.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
 Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
@@ -101,8 +102,8 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
       opened.value()->set_login(ticket);
     }
     if (opened.has_value() || opened.error().code != Errc::denied) co_return std::move(opened);
-    // When a password is rotated, the server and the provider never change at the same instant. In between, report
-    // not_ready, which waiting callers retry, because `denied` would end their waits.
+    // When a password is rotated, the server and the credentials provider never change at the same instant. In between,
+    // report not_ready, which waiting callers retry, because `denied` would end their waits.
     const bool rotating = cache.on_refused(endpoint, ticket);
     if (retry) co_return Error{rotating ? Errc::not_ready : Errc::denied, opened.error().detail};
   }

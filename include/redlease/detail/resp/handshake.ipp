@@ -36,8 +36,9 @@ std::optional<Error> eviction_risk_in(std::string_view info, const ServerConfig&
 }  // namespace
 
 Handshake::Handshake(const ServerConfig& endpoint, bool minimal, Pace pace) : to_(endpoint), pace_(pace) {
-  // A PING shows that the server answers at all. A minimal handshake may have no other command to show that, and one
-  // that goes command by command must know it before it blames a command for a closed connection.
+  // A PING shows that the server answers at all. A minimal handshake may have no other command to show that. A
+  // one-by-one handshake looks for the command on which the server closes the connection, so it must first rule out a
+  // server that closes on every command.
   if (minimal || pace == Pace::one_by_one) add(Step::ping);
   if (has_login(to_)) add(Step::auth);
   if (to_.db != 0) add(Step::select);
@@ -53,7 +54,7 @@ bool Handshake::is_optional(Step step) noexcept {
 
 std::size_t Handshake::append_next(std::string& frame) {
   // If every command got a generic "ERR", the server may be turning all clients away, and be about to close the
-  // connection. A final PING shows whether it is.
+  // connection. A final PING shows whether the connection stays open.
   const bool got_only_errors = sent_ == count_ && !has_replied_;
   const bool has_pinged = steps_.front() == Step::ping || steps_[count_ - 1] == Step::ping;
   if (got_only_errors && !has_pinged) add(Step::ping);

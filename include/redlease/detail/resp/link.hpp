@@ -34,7 +34,8 @@ class Link final : private Connection::Handler {
   struct Options {
     // The most replaced connections that may stay open for their outstanding replies.
     std::size_t max_draining{8};
-    // Whether replies may exceed the usual size limits of a ReplyReader, as a fenced value may.
+    // Whether replies may exceed the usual size limits of a ReplyReader, as when they hold a value that the program has
+    // stored with a fenced write.
     bool large_replies{false};
     // Set this if callers send a request again after its connection was closed. The Link may then close a replaced
     // connection on which a caller still waits, in order to open a new one.
@@ -70,8 +71,8 @@ class Link final : private Connection::Handler {
   bool admits(const RequestTime& time, bool may_probe) const noexcept { return current_->admits(time, may_probe); }
   // Returns the error for a request that admits() has refused. Requires is_usable().
   Error overload() const { return current_->overload(); }
-  // Call this when a request has given up before it could be sent. If the connection has been silent meanwhile, it then
-  // counts as stalled, and is replaced.
+  // Call this when a request has given up before it could be sent. If the connection has been silent meanwhile, the
+  // connection then counts as stalled, and is replaced.
   void on_not_admitted(Deadline deadline) noexcept {
     if (current_) current_->on_overdue(deadline);
   }

@@ -29,8 +29,8 @@ void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
       return;
     }
   }
-  // connection() first sends as much of the backlog as it can. So this request can overtake only acquires that
-  // admission control is holding back.
+  // connection() first sends as much of the backlog as it can. So this request can overtake only acquires that are held
+  // back because the server is too slow to answer them in time.
   Connection* const usable = connection(request.is_idempotent);
   if (usable != nullptr) {
     const bool can_send =
@@ -97,7 +97,8 @@ bool Link::has_backlog() const noexcept {
   return renewals.size + releases.size + acquires.size > 0;
 }
 
-// Returns the request to send next, or null if the backlog is empty or admission control holds all of it back.
+// Returns the request to send next, or null if the backlog is empty or has only acquires whose replies would come too
+// late.
 Request* Link::next_request() const noexcept {
   const auto& [renewals, releases, acquires] = backlogs_;
   if (renewals.size > 0) return renewals.requests.front();

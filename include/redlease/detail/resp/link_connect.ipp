@@ -119,8 +119,8 @@ void Link::retire() noexcept {
   if (options_.on_disconnect) options_.on_disconnect();
 }
 
-// Replaces a connection whose login will expire, as soon as the provider has given new credentials. Sending AUTH again
-// is no alternative, because a connection with subscriptions does not accept it.
+// Replaces a connection whose login will expire, as soon as the credentials provider has given a new login. Sending
+// AUTH again is no alternative, because a connection with subscriptions does not accept it.
 Task<void> Link::replace_before_expiry(LoginTicket ticket) {
   Broadcast::Listener changed(loop(), ticket.status->changed);
   while (!ticket.is_outdated()) co_await changed.wait();

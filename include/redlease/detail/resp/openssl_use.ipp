@@ -107,7 +107,8 @@ void reopen_openssl_in_child() {
 }
 
 // Registers our fork handlers when the library is loaded. Handlers that are registered first run last before a fork. So
-// the program's own handlers can wait for threads that are in a redlease call before ours lock those threads out.
+// the program's own handlers can wait for threads that are in a redlease call before our handler keeps those threads
+// out of OpenSSL.
 [[gnu::constructor]] void protect_openssl_from_forks() {
   ::pthread_atfork(keep_threads_out_of_openssl, reopen_openssl_in_parent, reopen_openssl_in_child);
 }

@@ -86,7 +86,8 @@ class ReplyReader {
   // Takes back the memory of an array that was moved out of reply(), so that a later reply need not allocate.
   void recycle(Reply&) noexcept;
 
-  // Raises the size limits to fit the slot map of any cluster, or a fenced value.
+  // Raises the size limits to fit the slot map of any cluster, or a value that the program has stored with a fenced
+  // write.
   void raise_size_limits() noexcept {
     element_limit_ = 128 * max_elements;
     byte_limit_ = 16 * max_bytes;

@@ -156,7 +156,7 @@ ReplyReader::ReplyReader() {
   }
   reader_->privdata = this;
   // Parse a dummy reply, to grow hiredis' buffer now. hiredis keeps a buffer of up to 16 KiB, so later small replies
-  // need no allocation, which Lease::renew promises.
+  // need no allocation, as Lease::renew promises to allocate nothing.
   feed("$2048\r\n" + std::string(2048, ' ') + "\r\n");
   next();
 }

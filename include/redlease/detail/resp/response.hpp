@@ -29,8 +29,8 @@ struct Response {
 
   // The name of the server, for error messages.
   std::string_view server{};
-  // The Lua text of the request's last script. An error may name only a line, and the refused command is looked up
-  // here.
+  // The Lua text of the request's last script. If the server refuses a command inside the script, its error may give
+  // only a line number, so the command is looked up in this text.
   std::string_view script_source{};
   // The id of the connection that took the request, or 0 if none did.
   std::uint64_t connection{0};

@@ -45,13 +45,13 @@ struct ScriptRefusal {
 // Lua itself does not count, because it proves nothing about what the script has done.
 std::optional<ScriptRefusal> script_refusal_in(const Reply&) noexcept;
 
-// Returns the error code for a ScriptRefusal::reason. classify() would not do here: older servers put a position and a
-// dash before the first word, and inside a script neither an ACL error nor an unknown command has a first word of its
-// own.
+// Returns the error code for a ScriptRefusal::reason. classify() goes by an error's first word, such as NOPERM, which
+// is unreliable inside a script: older servers put a position before that word, and ACL errors and unknown commands
+// have only a generic one.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
-// Returns whether this error can be the reply to a script. It cannot if it complains about an unknown command other
-// than EVAL or EVALSHA, as happens when other code writes stray text to the socket.
+// Returns whether this error can be the reply to a script. An "unknown command" error that names something other than
+// EVAL or EVALSHA belongs to another command. Such errors come when other code writes stray text to the socket.
 bool may_answer_script(std::string_view error_text) noexcept;
 
 // Whether the server turns the connection away because it has reached maxclients.

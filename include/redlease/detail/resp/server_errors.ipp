@@ -77,9 +77,10 @@ std::string_view bare(std::string_view text) noexcept {
   return text;
 }
 
-// A command that is renamed, disabled or unknown to a proxy has no first word of its own in the error. Outside of
-// scripts servers say "ERR unknown command 'TIME'". Inside they say "Unknown Redis command called from Lua script"
-// (6.0), "ERR Unknown Redis command called from script" (7 and 8) or "ERR Unknown command called from script" (Valkey).
+// A command that is renamed, disabled or unknown to a proxy gets only a generic error, which must be recognized by its
+// wording. Outside of scripts servers say "ERR unknown command 'TIME'". Inside they say "Unknown Redis command called
+// from Lua script" (6.0), "ERR Unknown Redis command called from script" (7 and 8) or "ERR Unknown command called from
+// script" (Valkey).
 constexpr std::string_view unknown_outside = "ERR unknown command";
 
 bool unknown_inside(std::string_view text) noexcept {
@@ -94,7 +95,7 @@ std::string_view unknown_command(std::string_view text) noexcept {
   return text.substr(2, text.find(text[1], 2) - 2);
 }
 
-// A cluster checks the key of each command in a script again. It refuses one that the script has just deleted from a
+// A cluster checks the key of each command in a script again. It refuses a key that the script has just deleted from a
 // migrating slot. Source: scriptVerifyClusterState() in Redis 7.0.
 bool refused_by_cluster(std::string_view text) noexcept {
   return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;

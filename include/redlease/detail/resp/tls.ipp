@@ -66,7 +66,8 @@ Result<TlsSession> make_session(const ServerConfig& endpoint) {
   const bool address =
       ::inet_pton(AF_INET, name.c_str(), ignored) == 1 || ::inet_pton(AF_INET6, literal.c_str(), ignored) == 1;
   if (!address && ::SSL_set_tlsext_host_name(raw, name.c_str()) != 1) return setup_failed(Errc::tls_failed, endpoint);
-  // The name check belongs to the session, because all Clients that have the same files share one context.
+  // The expected host name is set on the TLS session, because the OpenSSL context is shared by all Clients that have
+  // the same certificate files, whatever their servers.
   if (!endpoint.tls.verify || !endpoint.tls.verify_name) return session;
   ::SSL_set_hostflags(raw, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(raw), literal.c_str())
@@ -123,8 +124,9 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
 // Says why a TLS handshake has failed. `end` is the result of its last step, which is would_block if the deadline has
 // passed or a stop was requested.
 //
-// Only a reply that is not TLS leads to the advice to use redis://. Silence or a closed connection may as well come
-// from a TLS server that is slow or full, and whoever followed the advice would then send the password unencrypted.
+// We advise redis:// only if the server has answered with something other than TLS. Silence or a closed connection may
+// also come from a TLS server that is slow or full, and whoever followed the advice would then send the password
+// unencrypted.
 Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
   const OpensslUse use;
   if (!use) return openssl_unusable(endpoint);

@@ -120,8 +120,9 @@ TlsSource examine_source(const std::string& path) {
   return {path, hash};
 }
 
-// Returns an error if a source that could be read before cannot be read now. Parsing alone would not always notice:
-// when the system's certificates are out of reach, as after a chroot, OpenSSL makes a context that trusts nobody.
+// Returns an error if a certificate or key file, or a folder of them, has become unreadable. Parsing alone would not
+// always notice: when the system's certificates are out of reach, as after a chroot, OpenSSL makes a context that
+// trusts nobody.
 std::optional<Error> lost_source(const std::vector<TlsSource>& before, const std::vector<TlsSource>& now) {
   for (const TlsSource& source : now) {
     const auto earlier = std::ranges::find(before, source.path, &TlsSource::path);

@@ -15,7 +15,7 @@
 namespace redlease::inline v0::detail {
 
 // Gives the servers and their sentinels these options. If any of them uses TLS, they all get one TlsLoader, and this
-// function blocks while that loads the files. Starting OpenSSL and parsing the system's certificates takes over a
+// function blocks while the loader reads the files. Starting OpenSSL and parsing the system's certificates takes over a
 // second under a tight CPU limit, so it must be done before the timeout of a call begins. If it fails, the first
 // connection tries again and reports the error.
 REDLEASE_EXPORT void set_up_tls(std::span<ServerConfig> servers, const TlsOptions&);
@@ -45,7 +45,8 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   // recognized as a rotation.
   void on_connected(const TlsChoice&);
 
-  // Returns a warning if reloading the files has failed. It returns no further warning until a load has succeeded.
+  // Returns a warning if reloading the files has failed. It warns once, and again only after a successful load in
+  // between.
   std::optional<Error> take_warning();
 
  private:

@@ -67,8 +67,8 @@ void TlsLoader::load() {
   has_warned_ = false;
 }
 
-// Returns the running reload, or starts one. Connections share it, so a file that hangs blocks only one thread. Returns
-// null if OpenSSL cannot be used.
+// Returns the running reload of the TLS files, or starts one. Connections share a reload, so a file that hangs blocks
+// only one thread. Returns null if OpenSSL cannot be used.
 std::shared_ptr<TlsLoader::Reload> TlsLoader::join_or_start_reload(Deadline now) {
   std::shared_ptr<Reload> reload;
   {
