@@ -19,8 +19,12 @@ Duration to_monotonic(const Node& node, std::int64_t expires_at) {
 
 void Ledger::on_write(const Node& node, std::string_view key, const std::optional<Entry>& entry) {
   if (!detail::is_helper_name(key)) {
-    std::erase_if(leases_, [&](const Copy& copy) { return copy.node == &node && !copy.lost; });
+    const auto is_at_node = [&](const Copy& copy) { return copy.node == &node && !copy.lost; };
+    const bool was_free = std::erase_if(leases_, is_at_node) == 0;
     if (entry) add_holders(node, *entry);
+    for (Copy& copy : leases_) {
+      if (is_at_node(copy)) copy.is_new = was_free;
+    }
   }
   if (!entry) return;
   if (key.ends_with(detail::meta_suffix)) {
@@ -64,6 +68,10 @@ bool Ledger::depends_on(const Node& node, std::size_t others) const {
     if (own.node != &node || own.lost || own.true_expiry() < now()) return false;
     // A holder's deadline is at least 2 ms before the expiry, so a copy that ends this much sooner still covers it.
     const auto covers = [&](const Copy& other) {
+      // A server that a renewal has just repaired votes against that renewal. So until the renewal has reached `node`
+      // too, the lease still depends on the vote of `node`.
+      const bool is_being_repaired = other.is_new && other.true_expiry() > own.true_expiry() + 2ms;
+      if (is_being_repaired) return false;
       return other.node != &node && !other.lost && other.token == own.token &&
              other.true_expiry() >= own.true_expiry() - 2ms;
     };

@@ -39,6 +39,7 @@ class Ledger {
     std::string token;
     Duration expiry;  // by the server's monotonic clock, which has its drift but not its steps
     bool lost{false};
+    bool is_new{false};  // the server did not have this lease before its latest write
   };
   void add_holders(const Node&, const Entry&);
 
