@@ -92,9 +92,7 @@ TEST_P(Overload, FiveTimesTheCapacityGetsMostOfIt) {
   arrivals.run(5 * capacity, 2s);
   arrivals.outcomes.clear();
   EXPECT_GE(arrivals.run(5 * capacity, 3s), 0.9 * at_capacity);
-  // Each server of a quorum admits requests by itself, so some attempts reach too few of them in time.
-  const int percent = GetParam() == sim::Topology::quorum ? 5 : 2;
-  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], arrivals.outcomes[AcquireOutcome::acquired] * percent / 100);
+  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], arrivals.outcomes[AcquireOutcome::acquired] * 2 / 100);
   EXPECT_EQ(arrivals.last_refusal.code, Errc::overloaded);
   EXPECT_TRUE(contains(arrivals.last_refusal.detail, "overloaded")) << arrivals.last_refusal.detail;
 }

@@ -16,7 +16,11 @@ namespace redlease::inline v0::detail {
 
 // When a request was made, and by when its caller needs the reply.
 struct RequestTime {
+  // Returns for how long the request may have to wait behind other requests at the server.
+  LeaseClock::duration max_queueing_delay() const noexcept { return time_left(deadline, begun) / queueing_divisor; }
+
   Deadline begun, deadline;
+  int queueing_divisor{4};  // by default, a quarter of the request's time may be spent in the server's queue
 };
 
 // Predicts how long a reply will take, from the replies so far.
@@ -69,7 +73,7 @@ class LatencyModel {
   }
 
   // Returns whether a request should be sent now. Its predicted wait behind other requests, the queueing delay, may be
-  // at most a quarter of its timeout, so that a release sent after it is still answered in time. In addition, the time
+  // at most a part of its timeout, so that a release sent after it is still answered in time. In addition, the time
   // until its deadline must be enough for a round trip and twice that delay.
   bool admits(const RequestTime& request, Deadline now, std::size_t in_flight,
               LeaseClock::duration silence) const noexcept {
@@ -78,7 +82,7 @@ class LatencyModel {
     const LeaseClock::duration predicted =
         trusts_optimistic(in_flight, left) ? optimistic_latency(in_flight) : cautious_latency(in_flight);
     const LeaseClock::duration delay = std::max({predicted, silence, round_trip}) - round_trip;
-    if (in_flight >= min_window && delay > time_left(request.deadline, request.begun) / 4) return false;
+    if (in_flight >= min_window && delay > request.max_queueing_delay()) return false;
     return round_trip + 2 * delay < left;
   }
 

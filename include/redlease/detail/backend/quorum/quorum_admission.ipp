@@ -46,8 +46,13 @@ void QuorumServers::wake_next() const noexcept {
 Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation) {
   // Slow servers tend to choose different fences, and a second round trip is then needed to make them equal. So the
   // first request must fit into half of the call's time.
-  const RequestTime time{loop.cached_now(),
-                         loop.cached_now() + time_left(cancellation.deadline, loop.cached_now()) / 2};
+  //
+  // The queue at the servers must also be kept shorter than usual. Each acquire that is admitted now will send such a
+  // second request, which the prediction does not count. With the usual limit, acquires were admitted in bursts whose
+  // second requests timed out, and up to a tenth of the calls that were sent ended with an unknown outcome.
+  const Deadline now = loop.cached_now();
+  const RequestTime time{
+      .begun = now, .deadline = now + time_left(cancellation.deadline, now) / 2, .queueing_divisor = 8};
   co_await connect(cancellation);
   if (waiting_.empty() && overloaded_link(time, /*may_probe=*/true) == nullptr) co_return std::nullopt;
 
