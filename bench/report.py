@@ -128,7 +128,7 @@ draw("performance.svg", "What a lease costs: times (shorter is better) and rates
     panel("Leases a second, 256 callers, 1 ms delay", rate, delayed),
     panel("Time of a cycle, Unix socket, one core", duration, {
         "redlease": cycle["redlease"], "redlease, no fence": cycle["no fence"], "plain lock": cycle["plain lock"]}),
-    panel("Time of a cycle at a quorum of 5", duration, quorum[0]),
+    panel("Time of a cycle with a quorum of 5 servers", duration, quorum[0]),
     panel("Hand-overs a second, 32 processes", rate, hand_over),
     panel("CPU time per renewal, 100,000 leases", duration, renewal),
 ])
