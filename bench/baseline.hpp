@@ -89,9 +89,9 @@ using Cycle = std::vector<std::string>;
 
 // A refused cycle is cheaper than a real one, and would be no baseline.
 inline void require_released(const Reply& reply) {
-  // The library's scripts reply with the request's ID alone for 1, and with "ID:integer" for any other number.
-  const bool released =
-      reply->str != nullptr ? std::string_view(reply->str).find(':') == std::string_view::npos : reply->integer == 1;
+  // The library's scripts reply with an array that begins with a word. The plain lock replies with the result of DEL.
+  const bool is_array = reply->type == REDIS_REPLY_ARRAY;
+  const bool released = is_array ? std::string_view(reply->element[0]->str) == "released" : reply->integer == 1;
   require(released, "a baseline's cycle was refused");
 }
 
