@@ -84,7 +84,7 @@ const std::vector<Bad>& bad_deployments() {
        "keys since the server started",
        {},
        2},
-      {"AlmostFull", {"maxmemory 3mb"}, filled("used_memory"), {}, "memory.room", "warn", "of 3.0 MiB used"},
+      {"AlmostFull", {"maxmemory 3mb"}, filled("used_memory"), {}, "memory.free", "warn", "of 3.0 MiB used"},
       {"NoPersistence", {}, nothing(), {}, "durability.persistence", "fail", "none"},
       {"EverySecond",
        {"appendonly yes", "appendfsync everysec"},

@@ -23,7 +23,7 @@ TEST_P(DoctorWithoutConfig, FindingsComeFromInfoAndAdviceNamesTheProvider) {
   expect_found(examined, "memory.evictions", "warn", "--accept memory.evictions");
   expect_found(examined, "durability.persistence", "warn", "automatic failover, and use --acks 1");
   expect_found(examined, "durability.persistence", "warn", "On your own server, set \"appendonly yes\"");
-  expect_found(examined, "memory.room", "warn", "on a managed service, choose a larger node or plan");
+  expect_found(examined, "memory.free", "warn", "on a managed service, choose a larger node or plan");
   const std::string all = examined.json.dump();
   for (const char* command : {"CONFIG SET", "CONFIG REWRITE", "CONFIG RESETSTAT"}) {
     EXPECT_EQ(all.find(command), all.npos) << all;

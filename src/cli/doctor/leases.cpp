@@ -31,7 +31,7 @@ LeaseOptions scratch_options(const Probe& probe) {
 std::string_view checks_to_see(const std::error_code& code) {
   if (code == Errc::denied) return "see the checks acl.*";
   if (code == Errc::unsupported) return "see the checks topology.* and acl.lease";
-  return "see the checks topology.*, durability.disk, memory.room and replication.replicas";
+  return "see the checks topology.*, durability.disk, memory.free and replication.replicas";
 }
 
 Verdict failed(std::string_view what, const Error& error) {

@@ -62,7 +62,7 @@ std::span<const Check> memory_checks() {
   static constexpr std::array<Check, 3> checks{
       {{"memory.policy", policy, "a server that evicts keys can evict a held lease and grant it again"},
        {"memory.evictions", evictions},
-       {"memory.room", free_memory}}};
+       {"memory.free", free_memory}}};
   return checks;
 }
 
