@@ -108,10 +108,10 @@ proctype Client(byte number) {
      :: atomic { granted[2] > 0 && AGREED(known[2]) -> acquired(known[2]); break }
      :: break                     /* it gives up */
      od;
-     round++                      /* what it holds is given back, or expires: see Expiry */
+     round++                      /* what it holds is released, or expires: see Expiry */
   od }
 
-/* Whatever the clocks do, and whether its holder gave it back or not: a lease may be gone at any moment. */
+/* Whatever the clocks do, and whether its holder released it or not: a lease may be gone at any moment. */
 proctype Expiry() {
 end:
   do

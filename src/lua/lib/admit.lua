@@ -46,7 +46,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     local waiter, gave_up = first_waiter(is_waiting)
     result.head = waiter
     if not waiter then
-      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.
       if gave_up and has_granted then wake_first_waiters() end
       result.is_open = not gave_up
       break

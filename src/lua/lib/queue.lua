@@ -84,10 +84,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.

@@ -13,6 +13,7 @@
 -- include lib/busy.lua
 
 local TOLERANCE_US = 10000  -- by how much the proposed time may differ from this server's clock
+local LAG_US = 1000000  -- how far the fence stays behind this server's clock if the proposed time is of no use
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms, proposed_us, request_id = unpack(ARGV)
 ttl_ms, retention_ms, proposed_us = tonumber(ttl_ms), tonumber(retention_ms), tonumber(proposed_us)
@@ -37,7 +38,7 @@ end
 -- fence stays behind this server's clock, and the client raises it to fence_time_us afterwards.
 local fence_time_us = now_us
 if math.abs(proposed_us - now_us) <= TOLERANCE_US then fence_time_us = proposed_us end
-if proposed_us == 0 or proposed_us > now_us + TOLERANCE_US then proposed_us = now_us - 1000000 end
+if proposed_us == 0 or proposed_us > now_us + TOLERANCE_US then proposed_us = now_us - LAG_US end
 local fence = next_fence(meta.fence, tonumber(fence_floor), proposed_us)
 if not fence then return {'no_fence_left', request_id} end
 

@@ -1,5 +1,5 @@
 -- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
--- with a single key can run. The first waiter finds the room with its next request.
+-- with a single key can run. The first waiter finds the free permits with its next request.
 
 -- include lib/lease.lua
 -- include lib/shares.lua

@@ -27,7 +27,7 @@ local function release()
 
   local now_us = server_time_us()
   local was_held = open_totals(lease, token, now_us) or is_owner
-  -- Even if the token held nothing, a sweep may have made room, or it was a waiter that held up others.
+  -- Even if the token held nothing, a sweep may have freed permits, or it was a waiter that held up others.
   local outcome = pass_on(lease, token, retention_ms, now_us)
   if was_held then return outcome end
   if lease.totals.holders == 0 or is_share_token(token) then return 'gone' end

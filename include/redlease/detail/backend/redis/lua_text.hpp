@@ -338,10 +338,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
@@ -788,7 +788,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     local waiter, gave_up = first_waiter(is_waiting)
     result.head = waiter
     if not waiter then
-      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.
       if gave_up and has_granted then wake_first_waiters() end
       result.is_open = not gave_up
       break
@@ -874,7 +874,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "6445e97714b62bafcb767b3200e4266abe7e3c10";
+inline constexpr std::string_view common_break_sha = "2d94297b1ca6dd9abcd7833ce80eace5a07ccdfe";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1733,10 +1733,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
@@ -1922,7 +1922,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "bffad59a25aa64cc3eadd6e6b75d65522e91c68c";
+inline constexpr std::string_view queue_acquire_sha = "cd9bec36ea64d5af092681bbc12b1825482d7241";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -2194,10 +2194,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
@@ -2331,7 +2331,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "3a410963e16a699f4c3fd025641aec42c6fe6d8b";
+inline constexpr std::string_view queue_release_sha = "f22f434114fa210f373e059759a272267496d061";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -2499,6 +2499,7 @@ end
 
 
 local TOLERANCE_US = 10000  -- by how much the proposed time may differ from this server's clock
+local LAG_US = 1000000  -- how far the fence stays behind this server's clock if the proposed time is of no use
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms, proposed_us, request_id = unpack(ARGV)
 ttl_ms, retention_ms, proposed_us = tonumber(ttl_ms), tonumber(retention_ms), tonumber(proposed_us)
@@ -2523,7 +2524,7 @@ end
 -- fence stays behind this server's clock, and the client raises it to fence_time_us afterwards.
 local fence_time_us = now_us
 if math.abs(proposed_us - now_us) <= TOLERANCE_US then fence_time_us = proposed_us end
-if proposed_us == 0 or proposed_us > now_us + TOLERANCE_US then proposed_us = now_us - 1000000 end
+if proposed_us == 0 or proposed_us > now_us + TOLERANCE_US then proposed_us = now_us - LAG_US end
 local fence = next_fence(meta.fence, tonumber(fence_floor), proposed_us)
 if not fence then return {'no_fence_left', request_id} end
 
@@ -2533,7 +2534,7 @@ if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) t
 end
 return {'granted', fence, now_us, fence_time_us, request_id}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "8a74a4700f46d51f8833ee5fba328a1eba2fb780";
+inline constexpr std::string_view quorum_acquire_sha = "28e1d3c224efa14b835f70a9c66e3397b00a1fc5";
 
 inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
@@ -3568,10 +3569,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
@@ -4067,7 +4068,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     local waiter, gave_up = first_waiter(is_waiting)
     result.head = waiter
     if not waiter then
-      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.
       if gave_up and has_granted then wake_first_waiters() end
       result.is_open = not gave_up
       break
@@ -4166,7 +4167,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "0967878c62e79530eab6ec64f770cdf4cd65e092";
+inline constexpr std::string_view shares_acquire_sha = "a03fbff4b306bb819cc8e83e427bac912b2722f3";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -4616,7 +4617,7 @@ return {'granted', fence, now_us, slot, request_id}
 inline constexpr std::string_view shares_acquire_uncontended_sha = "bc5a42947731bcf33b977e6c95e1beb63681d982";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
--- with a single key can run. The first waiter finds the room with its next request.
+-- with a single key can run. The first waiter finds the free permits with its next request.
 
 -- The keys of a lease, the server's clock, and the functions that most scripts need.
 
@@ -4904,7 +4905,7 @@ local was_held = open_totals(lease, token, server_time_us())
 if lease.totals.holders == 0 then redis.call('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_free_sha = "e5b24d64d8796d8ec65ed35d8e6f73ed3a6b86db";
+inline constexpr std::string_view shares_free_sha = "6f505e08c3b2bd1c320e93d0f2de5a7800bcaa58";
 
 inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
 -- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
@@ -5171,10 +5172,10 @@ local function first_waiter(is_waiting)
   return found, gave_up
 end
 
--- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
--- Client's waiter has a lifetime of more than 15 s.
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
 local function queue_ttl_ms(lifetime_ms, retention_ms)
-  return digits(math.max(retention_ms, lifetime_ms, 15000))
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
 end
 
 -- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
@@ -5621,7 +5622,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     local waiter, gave_up = first_waiter(is_waiting)
     result.head = waiter
     if not waiter then
-      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.
       if gave_up and has_granted then wake_first_waiters() end
       result.is_open = not gave_up
       break
@@ -5675,7 +5676,7 @@ local function release()
 
   local now_us = server_time_us()
   local was_held = open_totals(lease, token, now_us) or is_owner
-  -- Even if the token held nothing, a sweep may have made room, or it was a waiter that held up others.
+  -- Even if the token held nothing, a sweep may have freed permits, or it was a waiter that held up others.
   local outcome = pass_on(lease, token, retention_ms, now_us)
   if was_held then return outcome end
   if lease.totals.holders == 0 or is_share_token(token) then return 'gone' end
@@ -5689,7 +5690,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "c2a1adefde0f6b5a427c8f4ed756734c4e5e280b";
+inline constexpr std::string_view shares_release_sha = "fee65b25d185611c91f8997fce5d95e4cfb7ca19";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
