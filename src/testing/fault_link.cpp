@@ -63,7 +63,7 @@ void FaultLink::cut() {
 
 TestTime FaultLink::prepare(std::vector<pollfd>& sockets) const {
   if (cut_) {
-    wait_for(sockets, server_, true, false);
+    wait_for(sockets, server_, /*readable=*/true, /*writable=*/false);
     return TestTime::max();
   }
   wait_for(sockets, client_, !up_.has_ended(), down_.blocked());

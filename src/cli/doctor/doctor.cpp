@@ -43,9 +43,11 @@ struct OptionalChecks {
 
 std::vector<Check> checks_of_server(OptionalChecks with) {
   constexpr std::span<const Check> none;
-  return joined({topology_checks(), memory_checks(), durability_checks(), replica_checks(),
-                 with.sentinels ? sentinel_checks() : none, with.nodes ? node_checks() : none, permission_checks(),
-                 with.cluster ? cluster_permission_checks() : none, lease_checks(), key_checks(), clock_checks()});
+  const std::span<const Check> sentinels = with.sentinels ? sentinel_checks() : none;
+  const std::span<const Check> nodes = with.nodes ? node_checks() : none;
+  const std::span<const Check> cluster_permissions = with.cluster ? cluster_permission_checks() : none;
+  return joined({topology_checks(), memory_checks(), durability_checks(), replica_checks(), sentinels, nodes,
+                 permission_checks(), cluster_permissions, lease_checks(), key_checks(), clock_checks()});
 }
 
 // Whether a value of --accept names this check, either by its id ("memory.policy") or by its group ("memory").

@@ -79,10 +79,12 @@ Verdict disk(Probe& probe) {
       return fail("the last snapshot failed, and stop-writes-on-bgsave-error is yes",
                   "the server refuses all writes (MISCONF): no lease is granted or renewed", fix);
     }
-    return warn(fmt::format("the last snapshot failed{}", goes_on ? ", but writes are still accepted" : ""),
-                goes_on ? "a restart loses everything since the last good snapshot"
-                        : "unless stop-writes-on-bgsave-error is no, the server refuses all writes (MISCONF)",
-                fix);
+    if (goes_on) {
+      return warn("the last snapshot failed, but writes are still accepted",
+                  "a restart loses everything since the last good snapshot", fix);
+    }
+    return warn("the last snapshot failed",
+                "unless stop-writes-on-bgsave-error is no, the server refuses all writes (MISCONF)", fix);
   }
   if (!snapshot) return probe.unknown();
   return ok("no disk errors");

@@ -40,7 +40,8 @@ Verdict replicas(Probe& probe) {
   if (*role != "master") return unknown("not a primary");
   const auto wanted = to_integer(probe.config("min-replicas-to-write"));
   const auto good = probe.number("min_slaves_good_slaves");  // INFO has this only if writes require replicas
-  const bool missing = good && (wanted ? *good < *wanted : *good == 0);
+  // Without CONFIG the required number is unknown, but it is at least one.
+  const bool missing = good && *good < wanted.value_or(1);
   if (*count == 0 && !missing) return ok("no replicas, so no failover");
   const auto obeyed = scripts_obey(probe, missing);
   if (!obeyed) return probe.unknown();

@@ -184,12 +184,12 @@ Verdict hosts(Probe& probe) {
   }
   const auto [host, colocated] = largest_host_group(all);
   if (colocated.size() == 1) return ok("every sentinel has its own address");
-  return warn(fmt::format("{} of {} are on {}{}", colocated.size(), all.size(), host,
-                          colocated.size() < all.size() ? ": " + listed(colocated) : ""),
-              2 * (all.size() - colocated.size()) > all.size()
-                  ? "if that host fails, several sentinels fail with it"
-                  : "if that host fails, no majority is left, and no failover is possible",
-              "run each sentinel on a separate host");
+  std::string found = fmt::format("{} of {} are on {}", colocated.size(), all.size(), host);
+  if (colocated.size() < all.size()) found += ": " + listed(colocated);
+  const bool majority_remains = 2 * (all.size() - colocated.size()) > all.size();
+  const char* const risk = majority_remains ? "if that host fails, several sentinels fail with it"
+                                            : "if that host fails, no majority is left, and no failover is possible";
+  return warn(found, risk, "run each sentinel on a separate host");
 }
 
 // Says why a replica in a sentinel's list cannot be promoted. Returns an empty string if it can.
@@ -211,14 +211,14 @@ Verdict known_replicas(Probe& probe) {
     const std::string why = why_not_promotable(fields);
     if (!why.empty()) unfit.push_back(fmt::format("{} ({})", fields["name"], why));
   }
+  const char* const risk =
+      unfit.size() == all ? "if the primary fails, nothing takes its place, and no lease is granted until it is back"
+                          : "if the primary fails, fewer replicas can take its place";
+  if (all == 0) return warn("none", risk, "start a replica of the primary; a sentinel sees it within ten seconds");
   const std::string found = counted(static_cast<std::int64_t>(all), "replica");
-  if (all > 0 && unfit.empty()) return ok(found + ", connected");
-  return warn(all == 0 ? "none" : fmt::format("{}; cannot take over: {}", found, listed(unfit)),
-              unfit.size() == all
-                  ? "if the primary fails, nothing takes its place, and no lease is granted until it is back"
-                  : "if the primary fails, fewer replicas can take its place",
-              all == 0 ? "start a replica of the primary; a sentinel sees it within ten seconds"
-                       : "bring these replicas back, or change their replica-priority");
+  if (unfit.empty()) return ok(found + ", connected");
+  return warn(fmt::format("{}; cannot take over: {}", found, listed(unfit)), risk,
+              "bring these replicas back, or change their replica-priority");
 }
 
 }  // namespace

@@ -90,6 +90,10 @@ class Preparation {
   std::vector<char*> argv_pointers_, environment_pointers_, script_pointers_;
 };
 
+// The exit statuses that a shell gives if it cannot start a command.
+constexpr int status_not_executable = 126;
+constexpr int status_not_found = 127;
+
 Failure not_run(const std::string& name, int error) {
   const bool absent = error == ENOENT || error == ENOTDIR;
   const std::vector<std::string> paths = candidate_paths(name);
@@ -103,8 +107,9 @@ Failure not_run(const std::string& name, int error) {
     why = "it is not in PATH";
   }
   if (absent && name.find(' ') != name.npos) why += " (to run a shell command line, use sh -c '…')";
-  return {absent ? 127 : 126, absent ? "not_found" : "not_executable",
-          fmt::format("'{}' cannot be run: {}", printable(name), why)};
+  const std::string message = fmt::format("'{}' cannot be run: {}", printable(name), why);
+  if (absent) return {status_not_found, "not_found", message};
+  return {status_not_executable, "not_executable", message};
 }
 
 std::system_error failed(const char* call) { return {errno, std::generic_category(), call}; }
@@ -125,7 +130,7 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
   if (leader_ == 0) {
     const int error = prepared.become_the_command(in_foreground ? terminal.descriptor() : -1);
     (void)!::write(failure[1], &error, sizeof error);
-    ::_exit(127);
+    ::_exit(status_not_found);
   }
   const int fork_error = errno;
   ::close(failure[1]);

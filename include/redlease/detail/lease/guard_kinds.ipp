@@ -45,10 +45,11 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
 
   // An adopted lease is not held until it has been renewed, so renew it now. Do so too if less than stop_before is
   // left, since the Renewer would otherwise ask the work to stop before its first renewal.
-  if (!lease.held() || (options.renew.value_or(true) && lease.remaining() <= options.stop_before)) {
+  const bool ends_soon = options.renew.value_or(true) && lease.remaining() <= options.stop_before;
+  if (!lease.held() || ends_soon) {
     const RenewOutcome renewed = lease.renew();
-    if (renewed == RenewOutcome::lost || (renewed != RenewOutcome::renewed && !lease.held()))
-      throw LeaseLost({Errc::lost, lease.last_error().detail});
+    const bool has_expired = renewed != RenewOutcome::renewed && !lease.held();
+    if (renewed == RenewOutcome::lost || has_expired) throw LeaseLost({Errc::lost, lease.last_error().detail});
     // renew() has called the observers, and a slow observer may have used up the new ttl.
     if (!lease.held()) throw LeaseLost(state->not_held_error());
   }

@@ -92,9 +92,9 @@ bool OnceRun::State::not_started(const Error& error) {
   core_->report({.kind = unknown ? Event::Kind::unknown : Event::Kind::unavailable,
                  .key = name_under(core_->prefix, key_),
                  .error = &error});
-  return conclude(unknown ? OnceOutcome::unknown : OnceOutcome::unavailable,
-                  fmt::format("not started{}: {}", unknown ? ", but it may count as interrupted" : "", error.detail),
-                  error.code);
+  if (unknown)
+    return conclude(OnceOutcome::unknown, "not started, but it may count as interrupted: " + error.detail, error.code);
+  return conclude(OnceOutcome::unavailable, "not started: " + error.detail, error.code);
 }
 
 bool OnceRun::State::skip(OnceOutcome reason) {

@@ -119,14 +119,18 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
     begin_step("the server did not reply. Does it hang, is it overloaded, or is the timeout too short?");
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
     // retry a closed connection with one command at a time. That tells such a proxy from a failing server.
-    Handshake handshake(endpoint, minimal, attempt == 2 ? Handshake::Pace::one_by_one : Handshake::Pace::together);
-    const bool checks_eviction = !minimal && endpoint.checks_eviction && endpoint.display != checked_server_ &&
-                                 loop_.wants_report(Event::Kind::eviction_risk);
+    const bool is_first_retry = attempt == 2;
+    Handshake handshake(endpoint, minimal, is_first_retry ? Handshake::Pace::one_by_one : Handshake::Pace::together);
+
+    // The eviction policy is read once for each server, and only if an observer wants to hear of the risk.
+    const bool is_unchecked = endpoint.checks_eviction && endpoint.display != checked_server_;
+    const bool checks_eviction = !minimal && is_unchecked && loop_.wants_report(Event::Kind::eviction_risk);
     if (checks_eviction) handshake.ask_for_eviction_policy();
     std::optional<Error> error = co_await shake_hands(connection, handshake, cancellation);
     if (checks_eviction && (!error || handshake.closed_on_optional())) checked_server_ = endpoint.display;
     if (const std::optional<Error>& risk = handshake.eviction_risk())
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});
+
     if (!error && !connection.is_open()) co_return connection.error();
     if (!error) co_return std::move(opened);
     if (handshake.closed_on_optional()) {

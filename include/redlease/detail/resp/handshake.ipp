@@ -139,10 +139,11 @@ Error Handshake::on_closed(Error error) {
   const bool closed_on_step = closed && has_replied_ && pace_ == Pace::one_by_one;
   closed_on_optional_ = closed_on_step && is_optional(step);
   if (closed_on_step && !closed_on_optional_) {
-    const bool select = step == Step::select;
+    const std::string_view command = step == Step::select ? "SELECT" : "AUTH";
+    const std::string_view url_part = step == Step::select ? "database" : "user";
     return {Errc::unsupported, fmt::format("{} closes the connection on {}; nothing was executed. Proxies do so with "
                                            "what they do not know: leave the {} out of the URL",
-                                           to_.display, select ? "SELECT" : "AUTH", select ? "database" : "user")};
+                                           to_.display, command, url_part)};
   }
   error.detail += "; nothing was executed";
   if (!reply_text_.empty()) {

@@ -182,8 +182,8 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
   };
   VoteCount votes(servers_);
   co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, cancellation);
-  if (votes.ballot().has_majority()) co_return Fenced{true, fence};
-  if (votes.ballot().refused()) co_return Fenced{false, highest};
+  if (votes.ballot().has_majority()) co_return Fenced{.accepted = true, .highest_seen = fence};
+  if (votes.ballot().refused()) co_return Fenced{.accepted = false, .highest_seen = highest};
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
 }
 

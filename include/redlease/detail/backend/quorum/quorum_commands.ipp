@@ -42,11 +42,12 @@ void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& req
 
 void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& release) {
   const HelperNames names(release.key);
-  const bool may_overtake = out.connection.opened_at > release.ordered_since;
-  const Decimal min_hold(release.min_hold.value_or(Millis(0)));
+  const std::string_view order = out.connection.opened_at > release.ordered_since ? "may_overtake" : "in_order";
+  const std::string_view notification = release.notifies ? "announce" : "silent";
+  const Decimal min_hold_ms(release.min_hold.value_or(Millis(0)));
+  const std::string_view min_hold = release.min_hold ? std::string_view(min_hold_ms) : "none";
   out.script(Scripts::quorum_release, /*keys=*/2,
-             {release.key, names.meta(), release.token, Decimal(retention), may_overtake ? "may_overtake" : "in_order",
-              release.notifies ? "announce" : "silent", release.min_hold ? std::string_view(min_hold) : "none"});
+             {release.key, names.meta(), release.token, Decimal(retention), order, notification, min_hold});
 }
 
 void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -27,6 +28,7 @@ class NodeErrors {
   Error all(const Ballot&, std::string_view what_yes_means) const;
 
  private:
+  std::optional<Error> failure_of(const Ballot&, std::size_t node) const;
   bool is_slow(const Ballot&, std::size_t node) const noexcept;
   bool slow_servers_matter(const Ballot&) const noexcept;
 

@@ -27,6 +27,16 @@ bool NodeErrors::slow_servers_matter(const Ballot& ballot) const noexcept {
   return ballot.nodes() - failed >= ballot.majority();
 }
 
+// Returns why a server has voted neither yes nor no. The result is empty if it has voted, or if no reason is known.
+std::optional<Error> NodeErrors::failure_of(const Ballot& ballot, std::size_t node) const {
+  const Ballot::Vote vote = ballot.vote(node);
+  if (vote == Ballot::Vote::yes || vote == Ballot::Vote::no) return std::nullopt;
+  if (vote == Ballot::Vote::open)
+    return Error{Errc::timed_out, fmt::format("{} did not reply in time", nodes_.server(node))};
+  if (errors_[node].detail.empty()) return std::nullopt;
+  return errors_[node];
+}
+
 Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
   const bool slow_ones_matter = slow_servers_matter(ballot);
   std::optional<std::error_code> common;  // the code that all failures share, or a zero code if they differ
@@ -34,14 +44,14 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
   std::size_t final_errors = 0;
   std::string reasons;
   for (std::size_t i = 0; i < ballot.nodes(); ++i) {
-    const Ballot::Vote vote = ballot.vote(i);
-    if (vote == Ballot::Vote::yes || vote == Ballot::Vote::no) continue;
-    const bool silent = vote == Ballot::Vote::open;
     if (is_slow(ballot, i) && !slow_ones_matter) continue;
-    if (!silent && errors_[i].detail.empty()) continue;
-    const std::string reason = silent ? fmt::format("{} did not reply in time", nodes_.server(i)) : errors_[i].detail;
-    if (reasons.find(reason) == std::string::npos) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', reason);
-    const std::error_code code = silent ? make_error_code(Errc::timed_out) : errors_[i].code;
+    const std::optional<Error> failure = failure_of(ballot, i);
+    if (!failure) continue;
+
+    const bool is_new_reason = reasons.find(failure->detail) == std::string::npos;
+    if (is_new_reason) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', failure->detail);
+
+    const std::error_code code = failure->code;
     if (!common) common = code;
     if (*common != code) common = std::error_code();
     if (is_final(code)) {
