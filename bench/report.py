@@ -115,7 +115,7 @@ failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name 
 
 costs = f"""\
 - **A fence has its price at the server.** One core of the server handles {number(median(per_core["redlease"]))} leases a second with a fence, and {number(median(per_core["redlease, no fence"]))} without.
-- Renewing 100,000 leases takes {median(renewal["redlease"]) * 100_000 / 10:.1%} of a core in the client.
+- Renewing 100,000 leases takes about {median(renewal["redlease"]) * 100_000 / 10:.0%} of a core in the client.
 - A released name occupies {memory["bytes_per_name"]:.0f} bytes on the server for {memory["retention"] / 60:,.0f} minutes."""
 
 for page in "performance.md", "../README.md":
