@@ -36,7 +36,7 @@ namespace detail {
 // The three outcomes of an acquire that give no lease.
 struct AcquireFailure {
   AcquireOutcome outcome{AcquireOutcome::unavailable};
-  Unavailable reason{};  // holds the error, also if the outcome is busy or unknown
+  Unavailable reason{};  // holds the error, also if the outcome is `busy` or `unknown`
   Busy busy{};
 };
 
@@ -95,7 +95,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   }
   /// The outcome of a temporary result. The compiler warns, because its lease is released at the end of the statement.
   REDLEASE_NEEDS_A_VARIABLE AcquireOutcome outcome() const&& noexcept { return outcome(); }
-  /// Whether the outcome is acquired.
+  /// Whether the lease was acquired.
   explicit operator bool() const& noexcept { return failure() == nullptr; }
   explicit operator bool() const&& = delete;  // a temporary releases its lease before the work begins
 
@@ -151,7 +151,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
     return std::forward<OnUnavailable>(on_unavailable)(std::move(refused->reason));
   }
 
-  /// Who holds the lease if the outcome is busy, else null. The pointer lives as long as this result.
+  /// Who holds the lease if the outcome is `busy`, else null. The pointer lives as long as this result.
   const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr; }
   /// Who holds the lease if a temporary result is busy, else null. The compiler warns, because the result and its lease
   /// end with the statement.

@@ -42,8 +42,10 @@ class REDLEASE_EXPORT AsyncClient {
   AsyncClient& operator=(const AsyncClient&) = default;
 
   /// Acquires as Client::try_acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The
-  /// handler may be move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one
-  /// was decided before.
+  /// handler may be move-only.
+  ///
+  /// A stop request on the stop token ends the wait. The outcome is then `unavailable` with Errc::cancelled, or
+  /// `unknown` if the server has not replied. If the acquire had already finished, its result is delivered as usual.
   ///
   /// Throws std::invalid_argument as Client::try_acquire does, and std::system_error if no thread can be started. Then
   /// nothing has started, and the handler is not called.

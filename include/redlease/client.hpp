@@ -98,9 +98,10 @@ class REDLEASE_EXPORT Client {
   /// missing. It returns at once if Error::is_final(). The first attempt always gets a whole op_timeout. Waiters are
   /// served in the order in which they came, except at a quorum.
   ///
-  /// At the end of the wait, the outcome is unknown if the last request may have been executed, busy if the last reply
-  /// was busy, and unavailable otherwise. A stop ends the wait within 50 ms, or 60 ms if the server does not reply. The
-  /// outcome is then unavailable with Errc::cancelled if nothing is left on the server, and otherwise unknown.
+  /// At the end of the wait, the outcome is `unknown` if the last request may have been executed, `busy` if the last
+  /// reply was busy, and `unavailable` otherwise. A stop request ends the wait within 50 ms, or 60 ms if the server
+  /// does not reply. The outcome is then `unavailable` with Errc::cancelled if nothing is left on the server, and
+  /// otherwise `unknown`.
   ///
   /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if they ask a Lease for what
   /// only a guard does, or if prefix and name together are no valid LeaseKey. For a guard, it throws std::system_error

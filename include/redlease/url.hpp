@@ -126,6 +126,7 @@ struct Url {
 
   // Percent-encodes all but letters, digits and the characters in `keep`.
   static std::string encoded(std::string_view text, std::string_view keep = "-._~") {
+    // RFC 3986 asks for upper case, which to_chars does not write, and public headers do not include fmt.
     constexpr std::string_view digits = "0123456789ABCDEF";
     std::string out;
     for (const char c : text) {

@@ -155,9 +155,9 @@ std::optional<int> OnceSteps::acquire(Millis wait, const OnceRun::Request& reque
     return request_error;
   };
   if (call_->acquire(wait, noted_request, signals.token())) return std::nullopt;
-  // --busy-exit is meant for a lease that is busy because another machine is running this period. If no such run is
-  // recorded, it would hide that nobody runs the job. The holder may be just about to record its start, so wait a
-  // little longer before failing.
+  // The option --busy-exit lets a busy lease count as a success. That is right only if another machine is running the
+  // job for this period. If no such run is recorded, nobody may be running the job, and the tool must fail to show
+  // that. But the holder may be just about to record its start, so wait a little longer first.
   const auto is_skipped = [&] { return hides_busy && result.outcome == OnceOutcome::busy && !has_started(); };
   if (is_skipped()) {
     const bool acquired = call_->acquire(time_to_record_start, noted_request, signals.token());

@@ -50,8 +50,8 @@ NodeView ask(const ServerConfig& at, const Cancellation& cancellation) {
 
 }  // namespace
 
-// Each line has the form "id host:port@bus,name flags primary ping pong epoch link slot slot-slot [slot->-id]". What
-// follows the port depends on the server's version, so it is ignored.
+// Each line has the form "id host:port@bus,name flags primary ping pong epoch link slot slot-slot [slot->-id]". The
+// part "@bus,name" depends on the server's version, so it is ignored.
 std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
   std::vector<KnownNode> nodes;
   std::istringstream lines{std::string(cluster_nodes)};

@@ -91,7 +91,8 @@ bool Descendants::any() const {
 
 void Descendants::signal(int number, pid_t group) const {
   std::vector<pid_t> done;
-  // If a process ends during the search, its children become ours and may be missed. The search is then repeated.
+  // The tool is a subreaper: when a descendant ends, the kernel makes the tool the parent of its children. If that
+  // happens during the search, those children may be missed, so the search is then repeated.
   bool changed = true;
   for (int look = 0; changed && look < 10; ++look) {
     changed = false;

@@ -43,9 +43,9 @@ bool drop_column(Layout& layout) {
   return true;
 }
 
-// Fits a table into `width`. If it is too wide, the least important column is dropped before any text is cut. More
-// columns are dropped until the names in the first column either fit or get 55% of the width. On a terminal of 80
-// columns, that is enough for a short prefix and a UUID.
+// Fits a table into `width`. A table that is too wide always loses its least important column. After that, texts are
+// cut, and further columns are dropped only until the names in the first column either fit or get 55% of the width. On
+// a terminal of 80 columns, that is enough for a name such as "order:" followed by a UUID.
 Layout fitted_layout(Layout layout, std::size_t width) {
   if (total(layout) > width) drop_column(layout);
   layout.front().min_width = width * 55 / 100;

@@ -1,5 +1,8 @@
-// Defines AsioClient. Programs include <redlease/asio.hpp> or <redlease/boost_asio.hpp> instead. Each of those includes
-// this file in a namespace for its kind of Asio, which is why the file has no include guard.
+// AsioClient offers a Client's acquires and releases as Asio operations. They run on the thread `redlease-async`, and
+// their completion handlers are posted to the program's executor.
+//
+// Programs include <redlease/asio.hpp> or <redlease/boost_asio.hpp> instead of this file. Each of those includes it in
+// a namespace for its kind of Asio, which is why the file has no include guard.
 #include <concepts>
 #include <memory>
 #include <type_traits>
@@ -94,8 +97,8 @@ class AsioClient {
   /// cancellation: its current and later `co_await`s throw.
   ///
   /// `work` takes the guard by const reference, or nothing, and returns an `awaitable<T>`. It is copied or moved, and
-  /// runs on a strand of the handler's executor. As with co_spawn, the signature is `void(std::exception_ptr, T)`, or
-  /// without T for void. The exception is:
+  /// runs on a strand of the handler's executor. As with co_spawn, the completion handler has the signature
+  /// `void(std::exception_ptr, T)`, or `void(std::exception_ptr)` if T is void. The exception is:
   /// - AcquireError if the lease was not acquired, so the work did not run;
   /// - LeaseLost if it was lost or stop_before was reached, even if the work returned. What the work threw is nested;
   /// - otherwise what the work threw.
@@ -114,14 +117,17 @@ class AsioClient {
     return run();
   }
 
-  /// Acquires as Client::try_acquire does. The signature is `void(AsyncResult)`. After a terminal or partial
-  /// cancellation the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided before.
+  /// Acquires the lease as Client::try_acquire does, and calls the completion handler `void(AsyncResult)`.
+  ///
+  /// A terminal or partial cancellation ends the wait. The outcome is then `unavailable` with Errc::cancelled, or
+  /// `unknown` if the server has not replied. If the acquire had already finished, its result is delivered as usual.
   template <class Key = LeaseKey, class Token>
   auto async_try_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 
-  /// Releases as Guard::release does. The signature is `void(ReleaseOutcome)`. It cannot be cancelled.
+  /// Releases the lease as Guard::release does, and calls the completion handler `void(ReleaseOutcome)`. A release
+  /// cannot be cancelled.
   template <class Token>
   auto async_release(Guard guard, Token&& token) const {
     return initiate<Token, void(ReleaseOutcome)>(token, std::move(guard));

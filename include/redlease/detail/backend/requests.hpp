@@ -66,7 +66,7 @@ struct Renewal {
   std::optional<LossCause> cause{};     // if the lease is lost, whether its key is gone or taken
   std::optional<FencingToken> fence{};  // the lease's fence, if RenewRequest::adopt asked for it
   Deadline counted_from{};              // if the lease was renewed, the time from which its new ttl counts
-  Error error{};                        // the reason, if the outcome is unknown or unavailable
+  Error error{};                        // the reason, if the outcome is `unknown` or `unavailable`
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
 };
 
@@ -125,7 +125,7 @@ struct ReleaseRequest {
 struct Released {
   ReleaseOutcome outcome{ReleaseOutcome::unavailable};
   std::optional<LossCause> cause{};  // if the outcome is not_held, whether the key is gone or taken
-  Error error{};                     // the reason, if the outcome is unknown or unavailable
+  Error error{};                     // the reason, if the outcome is `unknown` or `unavailable`
   bool notify_failed{false};         // the lease is released, but the next waiter could not be told
   std::uint64_t connection{0};       // if the request is in doubt, its connection, which a withdrawal should use
 };

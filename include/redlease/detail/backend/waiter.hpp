@@ -1,7 +1,6 @@
 #pragma once
 // A Waiter is the state that one acquire shares with its Backend, and its Mailbox is how the backend tells it that its
-// turn has come. `Wait` in the layer `lease` creates the Waiter. All of this is used under the lock of the event loop
-// that runs the program's calls.
+// turn has come. `Wait` in the layer `lease` creates the Waiter. All of this is used under the lock of the call loop.
 #include <cstdint>
 #include <memory>
 #include <optional>

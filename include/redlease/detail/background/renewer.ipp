@@ -100,7 +100,7 @@ const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
   try {
     if (!counted && needs_loss_callback(entry)) expect_loss_callback();
   } catch (const std::system_error&) {
-    // No thread could be reserved. The Notifier will try again to start one when there is a loss to report.
+    // The Notifier could not start a thread in advance for reporting a loss. It tries again when a lease is lost.
   }
   return entry.loss_callback->stop_source();
 }

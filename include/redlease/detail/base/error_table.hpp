@@ -1,6 +1,6 @@
 #pragma once
-// Tells code that retries whether another try can help after an error. The answers come from the constant table of
-// error codes in error.ipp, so any thread may ask.
+// Tells whether another try can help after an error. WithdrawalQueue and the quorum's count of votes ask before they
+// decide on a retry. The answers come from the constant table of error codes in error.ipp, so any thread may ask.
 #include <system_error>
 
 namespace redlease::inline v0::detail {

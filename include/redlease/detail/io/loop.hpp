@@ -110,7 +110,7 @@ struct Caller : ListHook<> {
 };
 
 // Only one thread at a time drives the loop, that is, polls its sockets and timers. If nobody is doing so, a thread
-// that calls run() does it itself, because handing the call to another thread would make it a third slower on loopback.
+// that calls run() does it itself, because handing the call to another thread and back would add two context switches.
 //
 // The loop also has a thread of its own, which starts on demand and ends when it is idle. That thread drives for
 // background tasks, and when several callers are waiting. It also takes over from a caller that has driven for too long

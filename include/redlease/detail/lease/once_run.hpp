@@ -1,6 +1,7 @@
 #pragma once
 // OnceRun is one call of a once-per-period job, divided into steps. run_once() calls them in order. So does the tool's
-// `once` command, which acquires the lease and runs the work in its own way.
+// `once` command, which acquires the lease and runs the work in its own way. The steps block the calling
+// thread.
 #include <functional>
 #include <memory>
 #include <stop_token>

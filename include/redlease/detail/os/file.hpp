@@ -1,6 +1,6 @@
 #pragma once
 // Reads a file's modification time from a struct stat, where macOS has a different name for it. resp/tls_context.ipp
-// uses it to notice that TLS files have changed.
+// uses it to notice that TLS files have changed. Any thread may call it.
 #include <sys/stat.h>
 
 #include <ctime>

@@ -1,6 +1,7 @@
 #pragma once
 // Some requests are sent in the background for many callers at once, such as those to sentinels or for a cluster's slot
-// map. They have no single caller whose timeout they could use, so they use a BackgroundTimeout.
+// map. They have no single caller whose timeout they could use, so they use a BackgroundTimeout. Sentinels and
+// SlotRefresher each have one. Any thread may use it.
 #include <algorithm>
 #include <atomic>
 #include <chrono>

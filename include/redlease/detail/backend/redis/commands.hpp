@@ -1,7 +1,7 @@
 #pragma once
-// These functions write the request for each script in src/lua, with its keys and arguments. replies.hpp reads the
-// replies. The backends and the tool call them when a connection is ready to send, under its loop's lock. A parameter
-// named `retention` is always ClientOptions::fence_retention.
+// These functions write the request for each script in src/lua, with its keys and arguments. The backends and the tool
+// call them when a connection is ready to send, while the lock of that connection's event loop is held. The functions
+// that read the replies are in replies.hpp. A parameter named `retention` is always ClientOptions::fence_retention.
 #include <cstdint>
 #include <optional>
 #include <string_view>

@@ -1,6 +1,7 @@
 #pragma once
 // The helper key `meta` stores a name's last fence, and must outlive a held lease by ClientOptions::fence_retention.
-// This file decides for encode_renew() which renewals also extend that key. It keeps no state.
+// This file decides for encode_renew() which renewals also extend that key. It keeps no state, so any thread may
+// use it.
 #include "redlease/detail/backend/requests.hpp"
 
 namespace redlease::inline v0::detail {

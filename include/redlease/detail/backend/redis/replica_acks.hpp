@@ -1,6 +1,7 @@
 #pragma once
 // WAIT and WAITAOF ask a server whether its replicas or its disk have what it has executed. This file writes those
-// commands and interprets their replies for AckGroup. Its functions do no I/O and keep no state.
+// commands and interprets their replies for AckGroup. Its functions do no I/O and keep no state, so any thread may call
+// them.
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,5 +1,6 @@
 #pragma once
-// These functions tell RedisBackend which script to send for an acquire or a release. They keep no state.
+// These functions tell RedisBackend which script to send for an acquire or a release. They keep no state, so any
+// thread may call them.
 //
 // Both operations have several scripts, and the more cases a script can deal with, the more it costs the server. A call
 // starts with the cheapest script that may be enough. If that finds a case which is not its job, it leaves the lease

@@ -1,6 +1,7 @@
 #pragma once
-// These constants name the scripts that run on the server, for the code that encodes requests. Each has a unique
-// number, which selects its bit in a connection's SHA cache. The sources in src/lua say what each takes and returns.
+// These constants name the scripts that run on the server, for the code that encodes requests on any thread. Each has a
+// unique number, which selects its bit in a connection's SHA cache. The sources in src/lua say what each takes and
+// returns.
 #include "redlease/detail/backend/redis/lua_text.hpp"
 #include "redlease/detail/resp/script.hpp"
 

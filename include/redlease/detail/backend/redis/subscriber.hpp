@@ -1,7 +1,7 @@
 #pragma once
 // A server tells a waiter about its turn by publishing on that waiter's own channel. A Subscription is one waiter's use
 // of a channel, and the Subscriber is the connection that all of them share. Each Node has a Subscriber, which
-// RedisBackend uses under the lock of the event loop that runs the program's calls.
+// RedisBackend uses under the lock of the call loop.
 #include <cstdint>
 #include <deque>
 #include <map>
