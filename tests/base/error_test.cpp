@@ -68,7 +68,7 @@ TEST(Result, ResultReturnsValueOrThrowsError) {
     FAIL() << "no exception";
   } catch (const std::system_error& e) {
     EXPECT_EQ(e.code(), Errc::not_a_lease);
-    EXPECT_STREQ(e.what(), "key \"k\" holds a list: the key holds something that is not a lease");
+    EXPECT_STREQ(e.what(), "key \"k\" holds a list");
   }
 }
 

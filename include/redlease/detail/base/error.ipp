@@ -95,7 +95,18 @@ bool Error::is_final() const noexcept { return detail::is_final(code); }
 
 const Error& detail::no_error() noexcept { return immortal<Error>(); }
 
-void detail::throw_system_error(const Error& error) { throw std::system_error(error.code, error.detail); }
+void detail::throw_system_error(const Error& error) {
+  // A plain std::system_error would append the code's general description to the detail, which is already complete.
+  class ResultError : public std::system_error {
+   public:
+    explicit ResultError(const Error& cause) : std::system_error(cause.code), detail_(cause.detail) {}
+    const char* what() const noexcept override { return detail_.what(); }
+
+   private:
+    std::runtime_error detail_;  // unlike a std::string, it can be copied without throwing
+  };
+  throw ResultError(error);
+}
 
 void detail::throw_acquire_error(AcquireOutcome outcome, const Error& error) { throw AcquireError(outcome, error); }
 
