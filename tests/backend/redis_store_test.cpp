@@ -46,6 +46,7 @@ TEST(FencedGet, ForeignDataIsNoFencedValue) {
     const Error error = fenced_get(client, key).error();
     EXPECT_EQ(error.code, Errc::not_a_lease) << error.detail;
     EXPECT_TRUE(error.detail.starts_with("fenced_get \"" + key + "\"")) << error.detail;
+    EXPECT_NE(error.detail.find("something that fenced_set did not write"), std::string::npos) << error.detail;
   }
 }
 

@@ -16,6 +16,13 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+// Returns whether the key holds something that fenced_set did not write. The scripts say so for a foreign hash. For a
+// key of any other type, their HGET fails with WRONGTYPE.
+bool is_no_fenced_value(const Response& response) noexcept {
+  const bool has_wrong_type = response.was_received() && response.error.code == Errc::not_a_lease;
+  return has_wrong_type || matches(response.reply, "not_a_fenced_value");
+}
+
 Error no_fenced_value(std::string_view server) {
   return {Errc::not_a_lease,
           fmt::format("the key at {} holds something that fenced_set did not write; it was left alone", server)};
@@ -286,7 +293,7 @@ Result<Fenced> decode_fenced_set(Response& response) {
   const bool is_written = matches(response.reply, "written", highest);
   if (is_written || matches(response.reply, "stale", highest))
     return Fenced{is_written, static_cast<FencingToken>(to_number(highest))};
-  if (matches(response.reply, "not_a_fenced_value")) return no_fenced_value(response.server);
+  if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
   return failure_of(response);
 }
@@ -294,7 +301,7 @@ Result<Fenced> decode_fenced_set(Response& response) {
 Result<std::optional<std::string>> decode_fenced_get(Response& response) {
   if (std::string_view value; matches(response.reply, "found", value)) return std::optional<std::string>(value);
   if (matches(response.reply, "missing")) return std::optional<std::string>();
-  if (matches(response.reply, "not_a_fenced_value")) return no_fenced_value(response.server);
+  if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
   return response.error;  // a read changes nothing, so its outcome is never reported as unknown
 }
