@@ -285,7 +285,10 @@ TEST_F(OnceAtServer, RecordThatCannotBeComparedStartsNothing) {
   EXPECT_EQ(call(client).error, Errc::not_a_lease);
   EXPECT_TRUE(reset_last_run(client, "job").value());
   EXPECT_EQ(call(client).outcome, succeeded);
-  EXPECT_EQ(call(client, {.period = 1h}).error, Errc::not_a_lease);
+  const OnceResult other_kind = call(client, {.period = 1h});
+  EXPECT_EQ(other_kind.error, Errc::not_a_lease);
+  EXPECT_NE(other_kind.message.find("was started with OnceOptions::period_id"), std::string::npos)
+      << other_kind.message;
   EXPECT_EQ(starts, 1);
 }
 

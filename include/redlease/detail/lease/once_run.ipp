@@ -142,10 +142,12 @@ bool OnceRun::State::on_record(RecordReply reply) {
   }
   if (const auto& run = record->last_run; run && run->period_start.has_value() != period_.start.has_value()) {
     result_.last_run = run;
+    const std::string_view earlier_option = run->period_start ? "OnceOptions::period" : "OnceOptions::period_id";
     return not_started(
-        {Errc::not_a_lease, fmt::format("period {} cannot be compared with the last run's, {}. To change between "
-                                        "OnceOptions::period and OnceOptions::period_id, reset the record at {}",
-                                        period_.name, run->period, core_->server)});
+        {Errc::not_a_lease, fmt::format("the last run, for period {}, was started with {}, and periods of the two "
+                                        "kinds cannot be compared. Use that option again. If the job is to change "
+                                        "to the other kind, first reset its record at {}",
+                                        run->period, earlier_option, core_->server)});
   }
   if (!has_started() || !has_forgotten(*record, *last_, period_)) {
     last_ = std::move(record->last_run);
@@ -209,7 +211,8 @@ bool OnceRun::State::acquire(Millis wait, const Request& request, const std::sto
   // If the lease was acquired, begin() reads the record again and decides whether the job runs.
   if (!error.code) return true;
   if (!may_start) return false;
-  // These errors come from a server that replies, so it can also say what has become of the period meanwhile.
+  // After these errors the server is still reachable. So read the job's record once more, because another process may
+  // have run the job for this period in the meantime.
   const bool server_replies = error.code == Errc::busy || error.code == Errc::not_ready;
   if (server_replies && !reread_record(stop)) return false;
   return not_acquired(error);
