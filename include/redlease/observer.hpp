@@ -52,7 +52,7 @@ struct Event {
   std::optional<FencingToken> fence{};  ///< the fencing token, if this process holds or has held the lease
   std::string_view holder{};            ///< "host:pid": this process, and for `busy` the other holder, if it is known
   std::string_view label{};             ///< the LeaseOptions::label of that holder
-  std::chrono::nanoseconds elapsed{};   ///< how long the call, the wait or the run took
+  std::chrono::nanoseconds elapsed{};   ///< how long the request, the wait or the run took
   /// For released, release_failed, lost and abandoned: how long the lease was held; 0 if it never was.
   std::chrono::nanoseconds held{};
   /// For renewed: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.

@@ -311,8 +311,8 @@ Verdict failover(Cluster& cluster) {
   // Nodes suspect that a primary has failed after cluster-node-timeout, and need up to half of that time again to tell
   // each other.
   const Millis ttl = cluster.options.ttl, lasts = longest * 3 / 2 + election_time;
-  // Only about 62 % of the ttl may be left when the primary fails: guards renew after a third of the ttl, and up to a
-  // tenth of that later, and the margin for clock drift takes 1 %.
+  // In the worst case, the primary fails just before a renewal. A guard renews after 33 % of the ttl, jitter adds up to
+  // 3 %, and the margin for clock drift takes 1 %. So only about 62 % of the ttl is left for the failover.
   const Millis needed = lasts * 100 / 62 + 1ms;
   const std::string found =
       fmt::format("can take {} (cluster-node-timeout {}); the ttl is {}", show(lasts), show(longest), show(ttl));

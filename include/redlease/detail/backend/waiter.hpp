@@ -49,8 +49,10 @@ struct Waiter {
   AcquireRequest request;
   OwnerToken& token;  // a backend without a queue replaces the token for each request
   InDoubtRequests& in_doubt_requests;
-  Signal wakeup;                             // is set when the mailbox may have a notification
-  std::optional<Sleepers::Sleeper> sleeper;  // lets a test's ManualClock wait for this waiter; otherwise empty
+  Signal wakeup;  // is set when the mailbox may have a notification
+  // Set only in tests with a ManualClock. ManualClock::advance() uses it to block until this waiter has reacted to the
+  // new time.
+  std::optional<Sleepers::Sleeper> sleeper;
 
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock

@@ -110,7 +110,8 @@ struct Renewer::InFlight : ListHook<> {
   // sent_at is measured by the Client's Clock, which a test may replace. overdue_at is measured by the loop's clock.
   const Deadline sent_at;
   const Deadline overdue_at;
-  // The value of window_began_ when the renewal was sent. It counts in window_used_ only while that value is unchanged.
+  // When the count of renewals in flight (window_used_) was last restarted, as of the sending of this renewal. After
+  // another restart, this renewal is no longer part of the count, so its end must not lower it.
   const Deadline window;
 };
 

@@ -181,8 +181,9 @@ void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
 }
 
 // Returns the pause after a request has timed out. Quick retries by all waiters would keep a slow server slow. So a
-// waiter that expects to be woken waits for its next regular request (the heartbeat) or the end of the holder's ttl, as
-// it would have anyway. Other waiters back off from max_interval up to a heartbeat interval.
+// waiter with a subscription waits for its next regular request (the heartbeat) or the end of the holder's ttl, as it
+// would have anyway. Other waiters start with the longest normal pause, max_interval, and double it after each timeout
+// until it reaches the interval between heartbeats.
 LeaseClock::duration WaitPlan::after_timeout(Deadline now) noexcept {
   const LeaseClock::duration heartbeat = heartbeat_;
   const LeaseClock::duration backoff = std::exchange(timeout_backoff_, std::min(2 * timeout_backoff_, heartbeat));

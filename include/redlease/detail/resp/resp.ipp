@@ -121,9 +121,9 @@ struct ReplyBuilder {
 
   static void free(void*) noexcept {}  // all replies belong to the ReplyReader
 
-  // Returns the table of callbacks for hiredis. From version 1.0 on, it also has callbacks for RESP3 types. They must
-  // be set, and refuse the reply: without a callback, hiredis stores a small number as the object, which we would use
-  // as a pointer.
+  // Returns the table of callbacks for hiredis. From version 1.0 on, it also has callbacks for RESP3 types. We do not
+  // use RESP3, so ours only report an error. They must be set all the same: without a callback, hiredis stores a small
+  // number as the parsed object, which we would use as a pointer.
   template <class Functions>
   static constexpr Functions table() noexcept {
     Functions f{};

@@ -59,8 +59,8 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
       ++final_errors;
     }
   }
-  // If the operation ended early, the servers whose reply is outstanding may have voted yes. So the message counts them
-  // too, and says "at most".
+  // If the slow servers did not matter, the operation has not waited for their replies, and they may have voted yes. So
+  // the error's text counts them among the yes votes, and says "at most".
   const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);
   std::error_code code = Errc::no_quorum;
   if (ballot.nodes() - final_errors < ballot.majority()) {

@@ -154,8 +154,9 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
   if (const std::string_view text = error_text_of(reply); !text.empty()) {
     Error error{script_refusal_in(reply) ? classify_refusal(text) : classify(text).code,
                 fmt::format("{} answered {}", server, text)};
-    // MOVED and ASK mean that the lease's slot has moved since the grant. NOSCRIPT means that an earlier request in the
-    // pipeline, which carried the script's text, was redirected in that way. All three errors are temporary.
+    // MOVED and ASK mean that the lease's slot has moved since the grant. NOSCRIPT has the same cause: the earlier
+    // request that carried the script's text got MOVED or ASK, so the server never cached the script. All three errors
+    // are temporary.
     const std::string_view word = reply.first_word();
     if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT") {
       member.finish(Error{Errc::not_ready, error.detail});
