@@ -1,4 +1,5 @@
-# The tests use these targets too. find_package's own GLOBAL would be an error before CMake 3.24.
+# The tests also use the targets that these packages import, so make them global. A variable does that, because the
+# option GLOBAL of find_package is an error before CMake 3.24.
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 find_package(CLI11 2.1 QUIET)
 find_package(nlohmann_json 3.10 QUIET)
@@ -12,7 +13,7 @@ if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
   message(FATAL_ERROR "The redlease tool cannot be built: " ${needs} " REDLEASE_BUILD_TOOL=OFF leaves it out.")
 endif()
 
-# All but main(), for tests too.
+# This library has all of the tool except main(), so that tests can link it too.
 add_library(redlease_tool_parts OBJECT
   commands/acquire.cpp
   commands/bench.cpp
@@ -105,7 +106,8 @@ if(REDLEASE_INSTALL)
   find_program(REDLEASE_LOWDOWN lowdown)
   if(REDLEASE_LOWDOWN)
     set(man_page ${CMAKE_CURRENT_BINARY_DIR}/redlease.1)
-    string(TIMESTAMP date "%Y-%m-%d" UTC)  # SOURCE_DATE_EPOCH, if it is set
+    # If SOURCE_DATE_EPOCH is set, this gives that date instead of today's.
+    string(TIMESTAMP date "%Y-%m-%d" UTC)
     add_custom_command(OUTPUT ${man_page}
       COMMAND ${CMAKE_COMMAND} -DLOWDOWN=${REDLEASE_LOWDOWN} -DINPUT=${PROJECT_SOURCE_DIR}/docs/tool.md -DOUTPUT=${man_page}
         -DVERSION=${PROJECT_VERSION} -DDATE=${date} -P ${PROJECT_SOURCE_DIR}/cmake/man_page.cmake

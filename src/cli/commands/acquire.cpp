@@ -68,7 +68,8 @@ int acquire(const Context& context, const Request& request, const LeaseOptions& 
   try {
     print_owner_token(context, *lease, signals);
   } catch (const Failure&) {
-    // The calling script may not have received the owner token, so it cannot be left to release the lease.
+    // The calling script may not have received the owner token, without which it cannot release the lease. So release
+    // it here.
     const Deadline give_up = std::min(lease->deadline(), deadline_in(ReleaseRetries::max_time));
     (void)retries->release([&] { return lease->release(); }, give_up);
     throw;
@@ -121,8 +122,9 @@ int release(const Context& context, HeldLeaseArguments held) {
   const auto retries = std::make_shared<ReleaseRetries>(context);
   Client client = context.client({.observer = retries});
   Lease lease = adopted(client, held, context.op_timeout());
-  // Renew the adopted lease before releasing it. Without that, the release would fail in a cluster while the key's slot
-  // is being migrated, and in a quorum it would not wake the waiters.
+  // The lease is adopted, which means that this process has only its owner token. Renew it before releasing it. Without
+  // that renewal, the release would fail in a cluster while the key's slot is being migrated, and in a quorum it would
+  // not wake the waiters.
   if (context.on_cluster() || context.on_quorum()) (void)lease.renew();
   // The Client retries a failed release for at most the lease's ttl, so it is useless to wait any longer.
   const Deadline give_up = deadline_in(std::min(held.ttl, ReleaseRetries::max_time));

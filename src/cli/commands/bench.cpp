@@ -32,10 +32,11 @@ using namespace std::chrono_literals;
 
 constexpr Millis scratch_ttl{10'000};
 // Before each measured hand-over, the holder waits until the other thread appears in the server's queue. It gives up
-// after this time, or after this many round trips if they take longer.
+// after `enqueue_timeout`, or after `enqueue_round_trips` round trips if those take longer.
 constexpr Millis enqueue_timeout{200};
 constexpr int enqueue_round_trips = 20;
-// If the queue does not show the other thread, the holder assumes that it is waiting after this time.
+// If the other thread does not appear in a queue, the holder sleeps for this long, and then assumes that the other
+// thread is waiting for the lease.
 constexpr Millis time_to_begin_waiting{20};
 
 struct Figures {

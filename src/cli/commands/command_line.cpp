@@ -108,7 +108,8 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   add_bench(app, context);
   add_help(app, context);
   if (argc <= 1) {
-    // The exit code is that of a usage error, so that a script with an empty variable does not seem to succeed.
+    // Without arguments, print the help, but exit as for a usage error. Otherwise a script that calls `redlease $ARGS`
+    // with an empty variable would seem to succeed.
     context.action = [&app] {
       print(help_text(app));
       return number(Exit::usage);

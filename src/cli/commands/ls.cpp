@@ -39,7 +39,8 @@ SortBy parse_order(const std::string& word) {
   throw CLI::ValidationError("--sort", fmt::format("'{}' is not an order: write name, waiters or age", word));
 }
 
-// Free names are listed only with --all. So are the keys of other programs, unless one of our clients waits for them.
+// Without --all, only held leases are listed, and a key that another program has written is listed only if a redlease
+// client is waiting for it.
 bool is_listed(const LeaseInfo& info, bool all) {
   if (all) return info.held || info.waiters > 0 || info.fence > FencingToken{};
   return info.held && (!info.foreign || info.waiters > 0);

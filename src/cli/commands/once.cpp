@@ -141,8 +141,8 @@ std::optional<int> OnceSteps::acquire(Millis wait, const OnceRun::Request& reque
   }
   const OnceResult& result = call_->result();
   const auto has_started = [&] { return result.last_run && result.last_run->period == result.period; };
-  // If the run of an earlier period hangs, that is normally reported when our wait times out. With --wait forever it
-  // never times out, so warn now.
+  // If the run of an earlier period hangs, the tool normally reports that when its wait for the lease times out. With
+  // --wait forever there is no timeout, so print a warning now.
   const bool earlier_period_is_running =
       result.last_run && result.last_run->state == RunState::running && !has_started();
   if (wait == forever && earlier_period_is_running) {
@@ -195,8 +195,9 @@ int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
   if (stop_signal != 0) {
     call_->interrupt();
   } else {
-    // Recording the result is retried while the server is unreachable, and a signal should end those retries. No thread
-    // listens for signals at this point, so check for one before each retry.
+    // While the server is unreachable, the library keeps trying to record the result. A signal should end those
+    // retries, but no thread listens for signals at this point. So `on_retry` checks for a pending signal before each
+    // retry.
     std::stop_source give_up;
     bool has_said_so = false;
     const auto on_retry = [&](std::string_view what) {

@@ -155,7 +155,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   }
   // If SIGINT or SIGQUIT killed the command, send the same signal to this process, so that a calling shell script stops
   // too. If the command had the terminal, the rest of our process group missed the signal, so send it to the whole
-  // group (pid 0). Here the signal stays blocked until die_if_interrupted() in main.cpp lets it through.
+  // group (pid 0). In this process, the signal stays blocked until die_if_interrupted() in main.cpp lets it through.
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
     (void)::kill(supervisor.had_terminal() ? 0 : ::getpid(), signal);
   }
@@ -180,8 +180,8 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   LeaseOptions options = given.options;
   // Tell the library when the command would get SIGTERM, so that it renews the lease before then.
   options.stop_before = limits.stop;
-  // Wake the Supervisor when the lease is lost. The guard's stop token cannot do that, because it fires only once, and
-  // may already have fired as the early warning of stop_before.
+  // Wake the Supervisor when the lease is lost. The guard's stop token is not enough for that, because it fires only
+  // once. It already fires `stop_before` ahead of the lease's deadline, and could not report a loss after that.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
   OnceSteps once(context, client, request.keys.front(), given.once, options, reports_busy(given.busy_exit));
   auto wait_left = std::chrono::ceil<Millis>(options.wait);

@@ -146,7 +146,8 @@ std::optional<std::string> max_age_violation(const std::optional<RunRecord>& run
     return "has no record: it has not run with --once-per or --period-id, or its record has expired or was lost";
   const std::optional<JobStatus::Success> success = job_status(*run).last_success;
   if (!success) return "has no recorded success";
-  // A success that is dated in the future can keep the job from running until then, so it must not count as recent.
+  // If a success is dated in the future, the job may not run again until that date. So such a success must not count as
+  // recent.
   if (success->age < Millis(0))
     return fmt::format("last succeeded {}: the server's clock is or was wrong", age_text(*success));
   if (success->age > max_age)

@@ -84,8 +84,8 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
       for (const Look& look : follower.round(signals.token())) {
         if (signals.signal() != 0) break;
         seen.insert(look.key);
-        // A reply that arrives after the end of the trace is drawn at that end. Its margin of error grows by the
-        // difference.
+        // A reply that arrives after the end of the trace is drawn as if it had arrived at the end. That makes its time
+        // less accurate, so its delay beyond the end is added to its margin of error.
         const auto margin = look.margin + (look.at - std::min(look.at, end));
         builder.see(look.key, time(look.at), look.info.value_or(LeaseInfo{}), std::chrono::ceil<Millis>(margin));
       }

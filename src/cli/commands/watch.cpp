@@ -59,7 +59,8 @@ class WatchedLeases {
 
  private:
   std::map<std::string, LeaseInfo> leases_;
-  std::map<std::string, Deadline> at_;  // the earliest time at which the server can have read each of leases_
+  // For each key in leases_, the earliest time at which the server can have read the state that is stored there.
+  std::map<std::string, Deadline> at_;
   bool first_{true};
 };
 

@@ -36,7 +36,7 @@ _redlease() {
   for ((i = 1; i < COMP_CWORD; ++i)); do
     word=${COMP_WORDS[i]}
     if [[ -n $command && $word == "--" ]]; then
-      # What run is to run.
+      # The words after "--" are the user's command, so complete them as a command line.
       if ((i + 1 == COMP_CWORD)); then
         COMPREPLY=($(compgen -c -- "$current"))
       else

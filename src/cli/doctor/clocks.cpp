@@ -20,8 +20,8 @@ constexpr double drift = 0.01;  // the default of ClientOptions::drift
 constexpr std::string_view managed_rate =
     "check this host's clock. If that is right, raise ClientOptions::drift and report the difference to your provider";
 
-// Returns for how long to measure the clock's rate. The measurement may be off by one round trip, so 400 round trips
-// keep the error to a quarter of the allowed drift. Doctor never waits more than 5 s for that.
+// Returns for how long to measure the clock's rate. The measurement may be off by one round trip. Over the time of 400
+// round trips, that is an error of 0.25 %, or a quarter of the allowed drift. The result is kept between 1 s and 5 s.
 LeaseClock::duration window(LeaseClock::duration round_trip) {
   return std::clamp<LeaseClock::duration>(round_trip * 400, 1s, 5s);
 }

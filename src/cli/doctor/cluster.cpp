@@ -24,7 +24,8 @@ constexpr std::string_view managed_repair =
     "wait for any scaling, failover or maintenance to end, and report it to your provider if this lasts";
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
-  // Primaries are compared by node ID where there is one, because two clusters may list the same reused address.
+  // Compare primaries by their node IDs if those are known. An address may have been reused, so two different clusters
+  // can both list it.
   return std::ranges::any_of(one.slots, [&](const SlotRange& range) {
     return std::ranges::any_of(other.slots, [&](const SlotRange& known) {
       return range.primary_id.empty() ? range.primary == known.primary : range.primary_id == known.primary_id;
@@ -286,7 +287,7 @@ Verdict no_setting(Cluster& cluster) {
   const Probe* const probe = first_probe(cluster);
   if (probe == nullptr) return unknown("no primary can be reached");
   Verdict verdict = probe->unknown();
-  // The report omits the fix of a verdict that has an ACL rule set, and this fix must be printed.
+  // If Verdict::rule is set, the report omits the verdict's own fix. This fix must be printed, so clear the rule.
   verdict.rule.clear();
   return verdict;
 }

@@ -13,8 +13,9 @@ namespace redlease::cli::doctor {
 
 /// A Group whose members are the primaries of a cluster.
 struct Cluster : Group {
-  std::vector<NodeView> seeds{};      ///< what each node in the URL says about the cluster
-  const NodeView* map{nullptr};       ///< the seed whose slot map is used to find the primaries
+  std::vector<NodeView> seeds{};  ///< what each node in the URL says about the cluster
+  /// The entry of `seeds` whose slot map, which says which primary serves which slots, is used to find the primaries.
+  const NodeView* map{nullptr};
   std::vector<NodeView> primaries{};  ///< what each primary says about the cluster, in the order of `members`
 };
 

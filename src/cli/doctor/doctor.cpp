@@ -34,7 +34,7 @@ std::vector<Check> joined(std::initializer_list<std::span<const Check>> groups) 
   return all;
 }
 
-// Says which of the checks that apply only to some deployments are wanted.
+// Some checks apply only with --node, with sentinels or on a cluster. This says which of them to include.
 struct OptionalChecks {
   bool nodes;
   bool sentinels;
@@ -58,7 +58,7 @@ bool names_check(std::string_view id, std::string_view accepted) {
 // Throws a usage error if a value of --accept names no check.
 void validate_accepted(const std::vector<std::string>& accepted) {
   std::vector<std::string_view> ids;
-  // The check for --node has the same id as one of the quorum's checks, and must not be listed twice.
+  // Leave out the check for --node. It has the same id as one of the quorum's checks, so that id would be listed twice.
   const std::vector<Check> of_server = checks_of_server({.nodes = false, .sentinels = true, .cluster = true});
   for (const Check& check : joined({of_server, host_checks()})) ids.push_back(check.id);
   for (const auto& check : quorum_checks()) ids.push_back(check.id);
@@ -79,8 +79,9 @@ Finding finding_of(std::string_view id, std::string_view risk_if_unknown, Verdic
   return {id, std::move(verdict), !risk_if_unknown.empty(), accepted};
 }
 
-// These checks are skipped for the servers of a quorum. A quorum has no queue. It also tolerates a server that loses
-// its leases in a restart, by ignoring that server for a while (the quarantine), which quorum.persistence checks.
+// These checks are skipped for the servers of a quorum. A quorum has no queue. A quorum also tolerates a server that
+// loses its leases in a restart, because it ignores that server for a while (the quarantine). The check
+// quorum.persistence covers that case instead.
 constexpr std::array<std::string_view, 4> not_at_quorums{"acl.queue", "durability.persistence", "durability.restart",
                                                          "lease.handover"};
 

@@ -16,7 +16,8 @@ std::map<std::string, std::string> info_fields(std::string_view text) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     if (line.ends_with('\r')) line.remove_suffix(1);
-    // Every module has a line such as "module:name=crdt,ver=…". To keep them apart, "module:name=crdt" is the field.
+    // Each loaded module has a line such as "module:name=crdt,ver=…". Split at the colon, all these lines would have
+    // the field name "module". So split them at the comma, which gives the field name "module:name=crdt".
     const auto colon = line.starts_with("module:") ? line.find(',') : line.find(':');
     if (colon != line.npos && !line.starts_with('#')) fields.emplace(line.substr(0, colon), line.substr(colon + 1));
   }
@@ -47,7 +48,7 @@ std::optional<std::string> Probe::info(const std::string& field) {
 }
 
 std::optional<std::string> Probe::fact(const std::string& field, const std::string& setting) {
-  // INFO reports no append-only file while the server loads one.
+  // While the server is loading its append-only file, INFO wrongly says that it has none. So read the setting instead.
   if (field == "aof_enabled" && info("loading") == "1") return config(setting);
   if (auto reported = info(field)) return reported;
   if (auto set = config(setting)) return set;
@@ -107,7 +108,8 @@ std::optional<std::string> Probe::config(const std::string& name) {
 }
 
 std::string Probe::advise(std::string_view own, std::string_view managed) {
-  config("appendonly");  // may_be_managed() needs the answer, and perhaps no check has asked yet
+  // may_be_managed() relies on the result of CONFIG GET, so send that command now unless a check has already done so.
+  config("appendonly");
   if (!may_be_managed()) return std::string(own);
   return fmt::format("on a managed service, {}. On your own server, {}", managed, own);
 }

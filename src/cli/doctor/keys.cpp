@@ -1,5 +1,6 @@
 // The checks keys.*, which scan the keys under the user's prefix. They look for leases that never expire, and for
-// fencing tokens that are ahead of the server's clock, from which new tokens are computed.
+// fencing tokens that are ahead of the server's clock. The clock matters because new fencing tokens are computed from
+// it.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -71,8 +72,8 @@ std::string some_of(const std::vector<std::string>& keys) {
 
 constexpr std::string_view cut_short = "none in the keys checked; there are too many to check them all";
 
-// Says how to remove a key that never expires. If redlease has not written the key, that takes `break --force` and
-// might destroy data, so the advice then includes a warning.
+// Says how to remove a key that never expires. If redlease has not written the key, removing it needs `break --force`
+// and might destroy data, so the advice then includes a warning.
 std::string removal_advice(const Context& context, const std::string& key, bool was_leased) {
   const std::string name = key.substr(context.prefix().size());
   const std::string show = context.command_line({"show"}, name);

@@ -72,7 +72,8 @@ constexpr std::array<Rule, 3> fenced_rules{{
     {"+hset", "HSET K a b c", Kind::error},
     {"+exists", "EXISTS K", Kind::integer},
 }};
-// ASKING affects the command that follows it. It comes first so that it cannot affect a later check.
+// ASKING affects the next command on the connection. It comes first here, so that the next command is CLUSTER SLOTS
+// rather than one of a later check.
 constexpr std::array<Rule, 2> cluster_rules{{
     {"+asking", "ASKING", Kind::status},
     {"+cluster|slots", "CLUSTER SLOTS", Kind::array},
@@ -237,7 +238,7 @@ Verdict wake(Probe& probe) {
   }
   // NOPERM may be about the command or about the channel. If PUBLISH or SUBSCRIBE passes, the channel is allowed, so we
   // suggest an ACL rule for the channel only if both commands are refused. Redis 6.0 has no rules for channels, and
-  // would reject that fix.
+  // would reject such a rule.
   const auto version = probe.info("redis_version");
   const bool has_channels = !version.value_or("").starts_with("6.0.");
   const bool channel = has_channels && contains(asked.refused, "+publish") && contains(asked.refused, "+subscribe");

@@ -123,8 +123,9 @@ class Probe {
   /// Returns `own`, which is advice for whoever runs the server. If the server may be managed, it is preceded by
   /// `managed`, which says what the customer of a service can do instead.
   std::string advise(std::string_view own, std::string_view managed);
-  /// Advice to change settings, each given as "name value". It names CONFIG SET only if CONFIG GET reports the first
-  /// setting: managed services remove or deny that command, and have their own place for settings.
+  /// Advice to change settings, each given as "name value". The advice suggests CONFIG SET only if CONFIG GET reports
+  /// the first setting. Otherwise the server may belong to a managed service. Such services remove or deny CONFIG, and
+  /// have their own place for settings.
   std::string advise_settings(const Names& settings);
   /// Advice to change settings that managed services do not let their customers change. If the server may be managed,
   /// the advice begins with `managed`, which says what a customer can do instead.
@@ -149,8 +150,8 @@ class Probe {
   /// Returns how many commands the server's ACL has denied. The report mentions them, since they show up in ACL LOG.
   std::size_t refusals() const { return refusals_; }
 
-  // These functions clean up the key of doctor's test lease (the scratch key) and the helper keys that the scripts
-  // store beside it (scratch.cpp).
+  // The following functions are defined in scratch.cpp. They clean up the key of doctor's test lease (the scratch key),
+  // and the helper keys that the scripts store beside that key.
 
   /// Makes the helper keys expire in a minute, in case doctor is killed before it removes them. Call it after every
   /// attempt to acquire the test lease.
@@ -164,8 +165,8 @@ class Probe {
 
   // Checks store results in these fields for the checks that run after them.
 
-  /// If a check finds that this kind of server cannot grant leases, such as a replica, it puts its own id here. The
-  /// remaining checks of the server are then skipped.
+  /// If a check finds that the server is of a kind that cannot grant leases, such as a replica, the check's id is
+  /// stored here. The remaining checks of the server are then skipped.
   std::string_view wrong_server;
   bool keys_refused{false};                    ///< whether the ACL denies all access to the test lease's keys
   bool scripts_silent{false};                  ///< whether scripts get no usable reply

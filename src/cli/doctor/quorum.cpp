@@ -130,7 +130,7 @@ Verdict persistence(Quorum& quorum) {
     if (forgetful == nullptr) {
       why.found =
           fmt::format("unknown whether a restart loses leases at {}: {}", which_servers(silent, quorum), why.found);
-      // The report omits the fix of a verdict that has an ACL rule set, and this fix must be printed.
+      // If Verdict::rule is set, the report omits the verdict's own fix. This fix must be printed, so clear the rule.
       why.rule.clear();
       return why;
     }

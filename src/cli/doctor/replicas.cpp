@@ -18,9 +18,10 @@ constexpr std::string_view acks =
 constexpr std::string_view upgrade =
     "upgrade to Redis 7.0 or newer or to Valkey, which apply min-replicas-to-write to scripts as well";
 
-// Whether the server applies min-replicas-to-write to scripts, and so to leases. While replicas are missing, a harmless
-// write in a script shows that directly. Otherwise we look for redis.acl_check_cmd, which came with the release of
-// Redis that began to apply the setting to scripts. Returns nothing if there is no reply.
+// Whether the server applies min-replicas-to-write to scripts, and so to leases. While the server has too few replicas,
+// we test that directly, with a script that attempts a harmless write. Otherwise we check whether the Lua function
+// redis.acl_check_cmd exists, because it was added in the same version of Redis that began to apply the setting to
+// scripts. Returns nothing if there is no reply.
 std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
   const std::string key = probe.scratch_key();
   const auto reply = replicas_are_missing ? probe.ask({"EVAL",
@@ -29,7 +30,8 @@ std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
                                                        "1", key})
                                           : probe.ask({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"});
   if (!reply) return std::nullopt;
-  // A refused script causes no warning here, because the check acl.lease reports it.
+  // If the server has refused the script, return true, which causes no warning here. The check acl.lease reports that
+  // refusal.
   return reply->kind != Reply::Kind::integer || reply->integer == 1;
 }
 

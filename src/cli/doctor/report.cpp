@@ -53,7 +53,8 @@ std::string described(const Finding& finding, const Screen& screen) {
   // The risk of a harmless finding appears only in the JSON.
   if (status == Status::ok || (status == Status::unknown && !finding.essential)) return out;
   out += line("risk", risk);
-  if (rule.empty()) out += line("fix", fix);  // missing_rules() lists the missing ACL rules together
+  // If the fix is to add an ACL rule, it is left out here, because missing_rules() suggests one command for all rules.
+  if (rule.empty()) out += line("fix", fix);
   return status == Status::unknown ? out : "\n" + out;
 }
 
@@ -154,8 +155,8 @@ std::string how_to_reach(const Shown& shown, const Probes& probes) {
   return wrapped_at(0, text);
 }
 
-// A part of the report on a quorum or cluster. It has the problems that the same set of servers share, so that each is
-// printed once.
+// A part of the report on a quorum or cluster. It holds all problems that were found on exactly the same set of
+// servers, so that each problem is printed once rather than for every server.
 struct Section {
   std::vector<std::size_t> at;  // the servers, as indexes into Group::members
   Shown shown;

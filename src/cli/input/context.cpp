@@ -120,8 +120,8 @@ std::string Context::url_with_password() const {
 }
 
 // Returns the URL to use when the library gets the password from password_provider(). That password is for the data
-// servers only. If the URL names a sentinel user without a password, the library would ask the provider for that one
-// too, so an empty sentinel password is added to prevent it.
+// servers only. But if the URL names a sentinel user without a password, the library would ask the provider for the
+// sentinels' password too. To prevent that, an empty sentinel password is added to the URL.
 std::string Context::url_for_password_file() const {
   const std::string url = url_from_environment().value_or(url_);
   const bool user_only = has_only_sentinel_user(url) && from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
@@ -131,8 +131,9 @@ std::string Context::url_for_password_file() const {
 // Returns REDLEASE_URL if it is the URL in use, or if --url differs from it only by lacking the passwords. The second
 // case exists because the command lines that the tool suggests contain no password, and must still work when pasted.
 //
-// That case does not apply if the user gives a separate password and REDLEASE_URL already has one for every server. The
-// separate password is then used, rather than being refused as a duplicate.
+// The second case does not apply if REDLEASE_URL has a password for every server, and the user also gives one in a file
+// or in REDLEASE_PASSWORD. The tool then uses that separate password, rather than complaining that a password is given
+// twice.
 std::optional<std::string> Context::url_from_environment() const {
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) return std::nullopt;
@@ -162,7 +163,7 @@ const Context::Access& Context::access() const {
   if (const auto password = from_environment("REDLEASE_SENTINEL_PASSWORD"); !password.empty()) {
     access.url = with_sentinel_password(access.url, password);
   }
-  // A pipe can be read only once, so TLS files that are pipes are copied into memory. The copies are kept by path,
+  // A pipe can be read only once, so TLS files that are pipes are copied into memory. Each path is copied only once,
   // because the certificate and its key may come from the same pipe.
   std::map<std::string, std::string> copies;
   for (std::string* file : {&access.tls.ca_file, &access.tls.cert_file, &access.tls.key_file}) {

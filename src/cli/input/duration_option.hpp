@@ -21,7 +21,7 @@ CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::nano
 CLI::Option* add_duration(CLI::App&, const std::string& names, std::optional<Millis>& into, const std::string& help);
 
 /// A validator for CLI::Option::check(). Returns an error message, or an empty text if the value consists of digits.
-/// Without it, CLI11 would read an empty value as 0.
+/// Without this validator, CLI11 would read an empty value as 0.
 std::string whole_number(const std::string& text);
 
 }  // namespace redlease::cli

@@ -48,8 +48,8 @@ int opened(const std::string& path) {
 
 std::string system_message() { return std::generic_category().message(errno); }
 
-// Asks for a password if the descriptor is a terminal, and turns echo off while it lives. If a signal ends this process
-// meanwhile, the shell restores the terminal.
+// If the descriptor is a terminal, this class asks for a password, and keeps echo turned off until it is destroyed. If
+// a signal ends this process meanwhile, the shell restores the terminal.
 class PasswordPrompt {
  public:
   explicit PasswordPrompt(int descriptor) : descriptor_(descriptor), asked_(::tcgetattr(descriptor, &before_) == 0) {

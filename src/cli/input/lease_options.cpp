@@ -76,8 +76,9 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   std::string text = busy_text(key_, *busy, error);
   const char* outer_key = std::getenv("REDLEASE_KEY");
   if (outer_key != nullptr && key_ == outer_key) text += "; this process runs inside a redlease run for the same key";
-  // --busy-exit must not hide a mistake, such as using one name both for readers and as a semaphore. If the name is the
-  // key of some data, a cron job would otherwise never run, and never say so.
+  // --busy-exit must not hide a mistake that keeps the name busy. One such mistake is to use a name both for readers
+  // and as a semaphore. Another is to use the key of some data as a name: a cron job would then never run, and never
+  // report that.
   const bool is_other_kind = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
   const bool is_mistake = is_other_kind || busy->may_be_data;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);

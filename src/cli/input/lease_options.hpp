@@ -22,7 +22,7 @@ void add_lease_options(CLI::App&, LeaseOptions&);
 void add_busy_exit(CLI::App&, int& into);
 
 /// Whether to print messages about waiting and about a busy lease. With --busy-exit 0 the user expects a busy lease,
-/// and cron would mail every message, so they are then printed only if stderr is a terminal.
+/// and cron would mail every message. So in that case the messages are printed only if stderr is a terminal.
 bool reports_busy(int busy_exit);
 
 /// Acquires a lease and keeps the user informed. During a long wait it shows who holds the lease, and after a failure
@@ -52,7 +52,8 @@ class AcquireReport final : public Observer {
     bool needs_trial = false;
     if (takes_without_script(options)) needs_trial = !try_renewal(options);
     BasicAcquireResult<Holder> result = client.try_acquire(target, options, stop);
-    // If the server was unavailable for the trial renewal above, repeat the trial now that the server has replied.
+    // try_renewal() tests whether the server allows the renewal script. If the server was unavailable for that test,
+    // repeat it now that the server has replied.
     if (result && needs_trial) (void)try_renewal(options);
     return result;
   }

@@ -16,14 +16,15 @@ inline bool is_shared(const LeaseInfo& info) noexcept {
   return !info.holders.empty() && is_shared(info.holders.front().share);
 }
 
-/// Returns the oldest holder, or the last one if the lease was released and its min_hold still keeps it busy. If there
-/// is neither, the result is empty except for the name's last fence.
+/// Returns the oldest holder. If the lease was released but its min_hold still keeps it busy, this returns the holder
+/// that released it. If there is no such holder either, the result is empty except for the name's last fence.
 LeaseInfo::Holder first_holder(const LeaseInfo&);
 /// Returns the current holders, oldest first. There are none if the lease is free, or if it was released and only its
 /// min_hold keeps it busy.
 std::vector<LeaseInfo::Holder> holders_of(const LeaseInfo&);
 
-/// Returns the fence that this holder was granted, or 0 if the holder does not use this library.
+/// Returns the fence that this holder was granted, or 0 if it has none. That is the case for another library's lock,
+/// and for a lease that was acquired without a fence.
 FencingToken own_fence(const LeaseInfo::Holder&) noexcept;
 /// Whether the list has a holder with the same fence as this one. Holders without a fence cannot be told apart.
 bool has_grant(const std::vector<LeaseInfo::Holder>&, const LeaseInfo::Holder&);

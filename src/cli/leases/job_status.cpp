@@ -7,8 +7,8 @@
 namespace redlease::cli {
 namespace {
 
-// After a failover or a small correction of the clock, a job's successful run that has just ended may seem to lie in
-// the future.
+// After a failover or a small correction of the server's clock, a run that has just succeeded may seem to have ended in
+// the future. If it is ahead by at most this much, its age counts as 0.
 constexpr Millis harmless_clock_step = std::chrono::minutes(1);
 
 JobStatus::Success success_at(const std::string& period, std::chrono::sys_time<Millis> end,
@@ -31,7 +31,7 @@ std::optional<Millis> period_length_of(const RunRecord& run) {
 
 std::int64_t whole_periods_since(const JobStatus::Success& success, const RunRecord& run, Millis length) {
   // If a job names its periods by dates, their time zone and thus their start are unknown. We then assume that a period
-  // began when the last successful run ended, which never counts too many missed periods.
+  // began when the last successful run ended, so the count of missed periods may be too low, but never too high.
   const auto boundary = run.period_start.value_or(success.ended_at);
   Millis into_period = (success.ended_at - boundary) % length;
   if (into_period < Millis(0)) into_period += length;

@@ -199,18 +199,18 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
 
 void scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
                  const std::stop_token& stop, const Page& found) {
-  // The names that the Client has inspected, so that none is inspected twice. A name is added only after that has
-  // succeeded: if it fails during one server's scan, another server's scan must try it again.
+  // The names that the Client has inspected, so that none is inspected twice. A name is added only after its inspection
+  // has succeeded. If the inspection fails during one server's scan, another server's scan must try it again.
   std::unordered_set<std::string> answered;
   const Page page = [&](std::vector<Look> looks) {
     std::vector<Look> known;
     std::vector<std::string> to_ask;
     for (Look& look : looks) {
-      // On a cluster, a lease and the keys stored beside it must share a slot. If a name makes that impossible, its key
-      // belongs to another program, and inspecting it would fail.
+      // On a cluster, a lease and the keys stored beside it must share a slot. A name for which that is impossible
+      // cannot be a lease there. So its key belongs to another program, and inspecting it would fail.
       if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
-      // Only the scan knows that this name belongs to a once-per-period job, so report that now. The state of its lease
-      // follows from look_at() below, which never sets is_job.
+      // If the scan has found a once-per-period job but could not inspect its lease, look_at() below does the
+      // inspection. But look_at() never sets is_job, so report the job separately here.
       if (look.is_job && !look.info) known.push_back(look);
       const bool is_idle = look.info && !look.info->held && look.info->waiters == 0;
       if (is_idle && !look.is_job && wanted != KeyFilter::all) continue;

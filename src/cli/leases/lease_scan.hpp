@@ -42,7 +42,7 @@ std::vector<Look> look_at(Client&, const std::vector<std::string>& names, const 
 void scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
                  const std::function<void(std::vector<Look>)>& page);
 
-/// Whether the lease's holder uses this library. Only such a holder records when it acquired the lease.
+/// Whether the lease's holder uses this library and has a fence. Only such a holder records when it acquired the lease.
 inline bool is_ours(const LeaseInfo& info) {
   return !info.holders.empty() && info.holders.front().held_for.has_value();
 }

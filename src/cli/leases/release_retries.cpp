@@ -13,8 +13,9 @@
 namespace redlease::cli {
 namespace {
 
-// wait_for_retries() polls, because it has to notice signals too. A thread that listens for signals might fail to
-// start, and the tool must still exit with its command's status then.
+// wait_for_retries() checks this often whether the release has succeeded or a signal has arrived. It does not use a
+// thread to listen for signals, because starting one can fail, and the tool must exit with its command's status even
+// then.
 constexpr Millis poll_interval{20};
 
 }  // namespace

@@ -11,20 +11,23 @@
 
 namespace redlease::cli {
 
-/// Releases leases for a command that is about to exit, and keeps the process alive if the server is away just then.
+/// Releases leases for a command that is about to exit, and keeps the process alive if the server is unreachable at
+/// that moment.
 ///
-/// A Client repeats a failed release in the background, but only for as long as it lives. If the tool exited at once, a
-/// short restart of the server would leave the name busy for the rest of its ttl. So this class sends no retries of its
-/// own, and only waits for those of the Client. It must be an observer of that Client to learn when they succeed.
+/// A Client repeats a failed release in the background, but only until the Client is destroyed. If the tool exited at
+/// once, a short restart of the server would leave the name busy for the rest of its ttl. So this class sends no
+/// retries of its own, and only waits for those of the Client. It must be an observer of that Client to learn when they
+/// succeed.
 class ReleaseRetries final : public Observer {
  public:
-  /// How long the tool waits for a server that is away when the work is over.
+  /// For how long the tool waits for a release to succeed if the server is unreachable when the work is over.
   static constexpr Millis max_time{30'000};
 
-  /// What has become of a release.
+  /// The result of a release and its retries.
   struct Report {
     ReleaseOutcome first_try;  ///< what the library's release has returned
-    bool may_be_held;          ///< true if the first try and all retries have remained unconfirmed
+    /// Whether the lease may still be held, because the server has confirmed neither the first try nor a retry.
+    bool may_be_held;
   };
 
   explicit ReleaseRetries(const Context& context) : context_(context) {}

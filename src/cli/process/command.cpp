@@ -27,7 +27,8 @@ std::vector<char*> pointers(std::vector<std::string>& words) {
   return out;
 }
 
-// The paths that execvp would try. execvp is not async-signal-safe, so the child gets this list from before the fork.
+// Returns the paths that execvp would try. The child cannot call execvp, which is not async-signal-safe. So this list
+// is built before the fork, and the child tries each path with execve.
 std::vector<std::string> candidate_paths(const std::string& name) {
   if (name.empty() || name.find('/') != name.npos) return {name};
   const char* variable = std::getenv("PATH");
@@ -42,7 +43,8 @@ std::vector<std::string> candidate_paths(const std::string& name) {
   }
 }
 
-// Everything the child needs, prepared before the fork: another thread may hold any lock at that moment, even malloc's.
+// Holds everything that the child needs, and is built before the fork. At the moment of the fork, another thread may
+// hold any lock, even malloc's. That lock is never released in the child, so the child must not allocate memory.
 class Preparation {
  public:
   Preparation(std::vector<std::string> argv, std::vector<std::string> environment, const Inherited& inherited,
@@ -120,12 +122,14 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
                  const Watchdog& watchdog, Terminal& terminal, bool in_foreground)
     : name_(argv.front()) {
   Preparation prepared(argv, std::move(environment), inherited, watchdog);
-  // Orphaned processes of the group become our children instead of init's. So we see them end, and their group number
-  // cannot be reused while one of them is left.
+  // Make the tool a subreaper: when a process of the command loses its parent, it becomes a child of the tool instead
+  // of init. So the tool sees each such process end, and the ID of the command's process group cannot be reused until
+  // the tool has reaped them all.
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
   int failure[2];
   if (::pipe2(failure, O_CLOEXEC | O_NONBLOCK) != 0) throw failed("pipe2");
-  // Not posix_spawn: the child has to tell the watchdog its group before it runs the command.
+  // posix_spawn cannot be used, because the child must send its process group's ID to the watchdog before it runs the
+  // command.
   leader_ = ::fork();
   if (leader_ == 0) {
     const int error = prepared.become_the_command(in_foreground ? terminal.descriptor() : -1);
@@ -141,8 +145,9 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
     throw failed("fork");
   }
   ::setpgid(leader_, leader_);  // the child does this too, since either process may run first
-  // Only record that the child takes the terminal. Giving it the terminal from here could come too late, after the
-  // command has passed it on to another group, as an interactive shell does.
+  // The child puts itself in the terminal's foreground, so the parent only records that. If the parent set the
+  // foreground too, it might do so late, and take the terminal from another group to which the command has already
+  // passed it, as an interactive shell does.
   if (in_foreground) terminal.was_taken();
 }
 

@@ -101,7 +101,8 @@ void Descendants::signal(int number, pid_t group) const {
       for (const Process& process : all) {
         if (process.parent != parent || !counts(process)) continue;
         const ProcessHandle held(process.id);
-        // The ID of the process or of its parent may have been reused before we opened the handle, so check again.
+        // Since we read /proc, this process or its parent may have ended, and another process may have got its ID. Now
+        // that `held` refers to one fixed process, check again that it is the child that we expect.
         const auto now = process_of(process.id);
         if (!now || now->parent != parent || !counts(*now) || !held_parent.exists()) {
           changed = true;

@@ -15,14 +15,16 @@ struct Process {
 
 /// The descendants of this process that are in its session and were started after this object was created.
 ///
-/// Members of process groups that existed earlier do not count. If a shell has replaced itself with the tool (exec),
-/// they may be that shell's jobs. A process whose parent has ended is found only if this process is a subreaper
-/// (PR_SET_CHILD_SUBREAPER). Use the object only on the thread that reaps children.
+/// Members of process groups that existed earlier do not count. They may be the background jobs of a shell that has
+/// replaced itself with the tool (exec), and so have nothing to do with the user's command. A process whose parent has
+/// ended is found only if this process is a subreaper (PR_SET_CHILD_SUBREAPER). Use the object only on the thread that
+/// reaps children.
 class Descendants {
  public:
   Descendants();
 
-  /// Whether any descendant is a direct child of this process, as each becomes when its own parent ends.
+  /// Whether any descendant is left. Only direct children of this process are looked for, because a descendant becomes
+  /// such a child when its own parent ends.
   bool any() const;
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.

@@ -5,9 +5,9 @@
 
 namespace redlease::cli {
 
-/// Waits for signals, a deadline and wake() calls in one place, for a process that runs a command. While it lives, it
-/// receives all signals except those that report a fault in this process. Create it while no other thread takes
-/// signals, and only one at a time.
+/// Waits for signals, a deadline and wake() calls in one place, for a process that runs a command. While it exists, it
+/// receives all signals except SIGPIPE, those of profiling timers, and those that report a fault or an exceeded
+/// resource limit. Create it when no other thread is receiving signals. Only one may exist at a time.
 class Events {
  public:
   Events();

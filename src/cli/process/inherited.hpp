@@ -7,13 +7,14 @@
 namespace redlease::cli {
 
 /// Process state that the tool inherits and changes for itself. A command that it runs gets the original state back,
-/// except that no signal is blocked: a program that blocks signals and starts another rarely means to make it ignore
-/// SIGTERM. Ignored signals stay ignored, as nohup(1) requires.
+/// except that no signal is blocked. If the tool's parent had blocked a signal such as SIGTERM, it probably did not
+/// mean to keep that signal from the command. Ignored signals stay ignored, as nohup(1) requires.
 class Inherited {
  public:
   /// Must come first in main(), and takes its arguments. Ignores SIGPIPE, since a tool killed by it could not release
-  /// its lease. Resets SIGCHLD, since we would miss the end of a child if it were ignored. Opens those of the
-  /// descriptors 0 to 2 that are closed, so that none of our sockets becomes stdout of another process.
+  /// its lease. Resets SIGCHLD, since we would miss the end of a child if that signal were ignored. If any of the
+  /// descriptors 0 to 2 is closed, it opens /dev/null there. Otherwise one of our sockets could get that number, and be
+  /// mistaken for a standard stream.
   Inherited(int argc, char** argv);
 
   /// Restores the state for the command. Called in a child between fork and exec, so it uses only async-signal-safe

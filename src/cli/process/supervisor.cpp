@@ -23,11 +23,12 @@ using namespace std::chrono_literals;
 
 // How long after SIGKILL to report a process that has not ended.
 constexpr Millis kill_timeout = 1'000ms;
-// If we notice this much too late that SIGTERM is due, we conclude that this process was paused.
+// If we wake up later than this after SIGTERM was due to be sent, we conclude that this process was paused.
 constexpr Millis pause_threshold = 100ms;
 // How long processes may outlive the command before we report them.
 constexpr Millis leftover_report_delay = 2'000ms;
-// Messages are cut to this many bytes, which a pipe that poll() reports as writable takes without blocking.
+// Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
+// without blocking.
 constexpr std::size_t longest_note = 4'000;
 // How long note() waits for its message to be printed, so that messages keep their order.
 constexpr Millis longest_wait = 50ms;
@@ -91,7 +92,8 @@ Supervisor::Supervisor(const Context& context, Events& events, Terminal& termina
       limits_(limits),
       in_foreground_(in_foreground) {
   renewals_.set_events(&events_);  // each renewal wakes run(), which tells the watchdog the new deadline
-  events_.wake();                  // in case the lease was lost before the line above
+  // If the lease was lost before the call above, the loss has woken nobody. So make run() check the lease at once.
+  events_.wake();
 }
 
 Supervisor::~Supervisor() { renewals_.set_events(nullptr); }
@@ -116,8 +118,8 @@ int Supervisor::run() {
 // Returns when the command is killed: at the lease's deadline, which each renewal moves, or at the end of --max-hold.
 Deadline Supervisor::kill_time() const { return std::min(guard_.deadline(), limits_.cap); }
 
-// Returns when the command gets SIGTERM. That may be put off for an overdue renewal, but not if --max-hold is the
-// reason, since no renewal extends that.
+// Returns when the command gets SIGTERM. After this process was paused, SIGTERM may be put off to give an overdue
+// renewal time to succeed. The SIGTERM for --max-hold is never put off, since no renewal extends that limit.
 Deadline Supervisor::stop_time() const {
   const Deadline for_lease = std::max(deadline_in(-limits_.stop, guard_.deadline()), term_deferred_until_);
   const Deadline for_max_hold = deadline_in(-limits_.stop, limits_.cap);
@@ -126,7 +128,8 @@ Deadline Supervisor::stop_time() const {
 
 // Returns when run() must wake up if no signal or renewal wakes it earlier.
 Deadline Supervisor::next_wakeup() const {
-  // We get no signal when a process leaves the session (setsid), so look regularly.
+  // After the command's first process has ended, we wait for its other processes to end or to leave the session
+  // (setsid). We get no signal when one leaves, so wake up regularly to check.
   const Deadline look = leader_ended_ ? deadline_in(leftover_backoff_) : Deadline::max();
   if (killed_at_) return std::min(look, deadline_in(kill_timeout, *killed_at_));
   return std::min({look, kill_leftovers_at_, cut_short_ ? kill_time() : stop_time()});
@@ -180,7 +183,8 @@ void Supervisor::terminate() {
 }
 
 // Handles a signal sent to this process. Signals that end or stop a job are forwarded to all processes of the command.
-// Most others go only to its first process, because that one's children may not expect them and would die.
+// Most others go only to its first process, because the other processes may not expect such a signal, and would be
+// killed by it.
 void Supervisor::handle_signal(int signal) {
   switch (signal) {
     case SIGCHLD:  // run() calls reap() in each round
@@ -193,7 +197,8 @@ void Supervisor::handle_signal(int signal) {
     case SIGQUIT: forward_stop_signal(signal); return;
     case SIGTSTP:
       command_.signal_all(signal);
-      // We normally stop when the command's first process does. If that has ended, nothing would tell us to.
+      // Normally the tool suspends itself when it sees that the command's first process has been suspended. If that
+      // process has already ended, this will not happen, so suspend the tool now.
       if (command_.status()) on_command_stopped(signal);
       return;
     case SIGWINCH: command_.signal_group(signal); return;
@@ -216,12 +221,14 @@ void Supervisor::forward_stop_signal(int signal) {
   kill_leftovers_at_ = std::min(kill_leftovers_at_, deadline_in(limits_.grace));
 }
 
-// The command was stopped. If the terminal stopped it, we stop too, with our whole group, so that the shell sees a
-// stopped job. If someone sent SIGSTOP to a command in the background, it stays stopped and we go on renewing.
+// Is called when the signal `stop` has suspended the command. If the signal came from the terminal, the tool suspends
+// its own process group too, so that the shell sees a stopped job. If someone sent SIGSTOP to a command in the
+// background, the command stays suspended and the tool keeps renewing the lease.
 void Supervisor::on_command_stopped(int stop) {
   if (!terminal_.exists() || killed_at_) return;
   if (stop == SIGSTOP) {
-    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. The shell must get the terminal back.
+    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. If the command has the terminal, treat SIGSTOP like
+    // Ctrl-Z, so that the shell gets the terminal back.
     if (!terminal_.belongs_to(command_.group())) return;
     stop = SIGTSTP;
   }
@@ -233,7 +240,8 @@ void Supervisor::on_command_stopped(int stop) {
   // Nobody renews the lease while we are stopped, so the command's other process groups must stop as well.
   command_.signal_others(stop);
   ::kill(0, stop);
-  Events::let_through(stop);  // this process stops here until SIGCONT, which then remains pending for run()
+  // This call suspends the tool until it gets SIGCONT. That signal then remains pending, and run() handles it.
+  Events::let_through(stop);
   // The kernel does not stop an orphaned process group, since no shell could continue it. In that case no SIGCONT has
   // come, and the command must not stay stopped either.
   if (!is_pending(SIGCONT)) resume();
@@ -279,7 +287,7 @@ std::string Supervisor::why_lost(const Guard::Grant& grant) const {
 
 // Prints a message on stderr without ever blocking for long, since that could keep us from killing the command in time.
 // The message is dropped if stderr is a full pipe. A separate thread writes it, because a file on an unreachable NFS
-// server seems ready and then blocks.
+// server is reported as writable by poll(), but then blocks the write.
 void Supervisor::note(std::string_view text) const {
   pollfd err{STDERR_FILENO, POLLOUT, 0};
   if (::poll(&err, 1, 0) != 1 || (err.revents & POLLOUT) == 0) return;

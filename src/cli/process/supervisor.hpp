@@ -61,7 +61,7 @@ class Supervisor {
 
   /// Blocks until all processes of the command have ended, and returns its exit code.
   int run();
-  /// Whether the command was stopped or killed because of the lease.
+  /// Whether the command was sent SIGTERM or SIGKILL because of an ending or lost lease, or because of --max-hold.
   bool cut_short() const { return cut_short_; }
   /// The first signal to this process that told the command to end, or 0.
   int stop_signal() const { return stop_signal_; }
@@ -95,9 +95,10 @@ class Supervisor {
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
   int stop_signal_{0};
-  bool passed_on_{false};           // whether this process got SIGINT or SIGQUIT and forwarded it
-  bool was_paused_{false};          // whether this process woke up well after SIGTERM was due
-  Deadline term_deferred_until_{};  // after such a pause, SIGTERM waits until then for a renewal
+  bool passed_on_{false};   // whether this process got SIGINT or SIGQUIT and forwarded it
+  bool was_paused_{false};  // whether this process woke up well after SIGTERM was due
+  // After such a pause, SIGTERM is put off until this time, so that the overdue renewal has a chance to succeed.
+  Deadline term_deferred_until_{};
   std::optional<Deadline> killed_at_;
   // These members deal with leftovers, which are processes that still run after the command's first process has ended.
   Millis leftover_backoff_{5};                     // the time until we check again whether they have ended

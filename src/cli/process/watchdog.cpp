@@ -29,11 +29,11 @@ struct WatchdogMessage {
 };
 static_assert(std::is_trivially_copyable_v<WatchdogMessage>);
 
-// The following functions run in the watchdog. It is forked from a process with threads, and any of them may hold a
-// lock. So only async-signal-safe functions may be called.
+// The following functions run in the watchdog. It is forked from a process with several threads, and a lock that one of
+// them held at that moment is never released in the watchdog. So only async-signal-safe functions may be called.
 
-// Closes all inherited descriptors. A copied connection would stay open after the tool has died, and a copied pipe
-// would keep its reader waiting.
+// Closes all descriptors from `first` upwards, which the watchdog has inherited from the tool. Otherwise the watchdog's
+// copies would keep the tool's connections open after the tool has died, and keep the readers of its pipes waiting.
 void close_from(unsigned first) noexcept {
 #ifdef SYS_close_range
   if (::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
@@ -50,7 +50,8 @@ void sleep_signal_safe(Deadline time) noexcept {
   ::clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &at, nullptr);
 }
 
-// Joins the group if it has other members. While this process is a member, the group's number cannot be reused.
+// Moves the watchdog into the command's process group, and returns false if that group has no other members left. While
+// the watchdog is a member, the group's ID cannot be reused, so signals to it cannot reach unrelated processes.
 bool try_join_group(pid_t group) noexcept {
   ::setpgid(0, 0);
   const bool has_others = ::kill(-group, 0) == 0 || errno == EPERM;
@@ -72,8 +73,9 @@ bool is_stopped(pid_t process) noexcept {
   return state == " T" || state == " t";
 }
 
-// Waits for the next message from the tool. Returns false if the watchdog has to take over. That is so when the tool
-// has closed the pipe, or when the deadline has passed while the tool is stopped and the command still runs.
+// Waits for the next message from the tool. Returns false if the watchdog has to end the command itself. That is so
+// when the tool has closed the pipe, or when the deadline has passed while the tool is stopped and the command still
+// runs.
 bool next_message(pid_t tool, pid_t group, Deadline deadline, WatchdogMessage& message) noexcept {
   for (;;) {
     const Deadline now = LeaseClock::now();
@@ -157,8 +159,8 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
 Watchdog::~Watchdog() {
   ::close(pipe_);
   siginfo_t info{};
-  // If somebody killed the watchdog, Command::reap() may have reaped it. Its ID may be reused then, so do not signal
-  // it.
+  // If somebody killed the watchdog, Command::reap() may have reaped it. Another process may then have the same ID, so
+  // send no signal in that case.
   if (::waitid(P_PID, static_cast<id_t>(process_), &info, WEXITED | WNOHANG | WNOWAIT) != 0) return;
   ::kill(process_, SIGKILL);
   while (::waitpid(process_, nullptr, 0) < 0 && errno == EINTR) {

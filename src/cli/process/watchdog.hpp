@@ -30,7 +30,9 @@ class Watchdog {
 
  private:
   Deadline last_sent_;
-  int pipe_{-1};  // the write end of the pipe to the watchdog, which takes over when this is closed
+  // The write end of the pipe to the watchdog. When it is closed, as by the death of this process, the watchdog ends
+  // the command.
+  int pipe_{-1};
   pid_t process_{-1};
 };
 

@@ -9,7 +9,7 @@
 namespace redlease::cli {
 
 /// Writes to stdout. Throws Failure with the code "no_reader" if the pipe was closed, and "no_output" for other write
-/// errors. That lets `acquire` release a lease whose owner token nobody has received.
+/// errors. Thanks to this exception, `acquire` can release its lease if it could not print the owner token.
 void print(std::string_view);
 
 /// Writes the whole text to a descriptor, and waits if the reader is slow. Returns 0 on success, or else errno. If a

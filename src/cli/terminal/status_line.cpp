@@ -12,7 +12,7 @@ StatusLine::~StatusLine() {
 }
 
 // The cursor is left at the start of the line, so that the next call can overwrite it. If the terminal was resized in
-// between, it may have wrapped the old line into several rows, so everything below the cursor is cleared. Otherwise
+// between, the old line may have been wrapped into several rows, so everything below the cursor is cleared. Otherwise
 // only one row is cleared, because some terminals copy a cleared screen into their scrollback.
 void StatusLine::draw(std::string_view line) {
   if (!works()) return;

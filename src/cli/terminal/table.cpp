@@ -44,8 +44,9 @@ bool drop_column(Layout& layout) {
 }
 
 // Fits a table into `width`. A table that is too wide always loses its least important column. After that, texts are
-// cut, and further columns are dropped only until the names in the first column either fit or get 55% of the width. On
-// a terminal of 80 columns, that is enough for a name such as "order:" followed by a UUID.
+// shortened. Further columns are dropped only as long as the names in the first column would otherwise have to be
+// shortened to less than 55% of the width. On a terminal of 80 columns, that is enough for a name such as "order:"
+// followed by a UUID.
 Layout fitted_layout(Layout layout, std::size_t width) {
   if (total(layout) > width) drop_column(layout);
   layout.front().min_width = width * 55 / 100;

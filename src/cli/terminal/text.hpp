@@ -8,9 +8,9 @@
 
 namespace redlease::cli {
 
-/// Makes text from a server, another process or the command line safe to show on a terminal. Escapes (\x1b, \u202e)
-/// control characters, invisible characters, characters that change the writing direction, and bytes that are not
-/// UTF-8.
+/// Makes text from a server, another process or the command line safe to show on a terminal. It replaces control
+/// characters, invisible characters, characters that change the writing direction, and bytes that are not UTF-8 by
+/// escapes such as \x1b and \u202e.
 std::string printable(std::string_view);
 
 /// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not

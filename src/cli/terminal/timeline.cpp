@@ -17,8 +17,8 @@ std::string who_holds(const LeaseInfo::Holder& holder) {
   return holder.label.empty() ? holder.holder : holder.holder + " " + holder.label;
 }
 
-// When a holder has disappeared, the start of the next grant helps to estimate when it left. This returns how long ago
-// that next grant was made, if it is known. `last_fence` is the key's fence at the previous poll.
+// When a holder has disappeared, the start of the next grant helps to estimate when the old holder left. This returns
+// how long ago that next grant was made, if it is known. `last_fence` is the key's fence at the previous poll.
 std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fence) {
   if (!is_shared(now)) return first_holder(now).held_for;
   const auto next =
