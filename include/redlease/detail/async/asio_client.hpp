@@ -76,7 +76,7 @@ concept MayBeMiscompiled =
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire or
-/// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
+/// async_release as `unknown`. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
 /// Destroying the execution context cancels all of them. A grant that a stopped context has not taken within one ttl is
 /// released. Completions are posted from other threads, so do not turn off the context's locking with a concurrency
 /// hint.

@@ -108,8 +108,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     handler_.reset();
     work_.reset();
     lock.unlock();
-    // The I/O executor must not run out of work before the handler has returned, since the handler may start the next
-    // operation.
+    // The AsioClient's executor must not run out of work before the handler has returned, since the handler may start
+    // the next operation. So detach(), which resets io_work_, runs only after the handler.
     struct Finally {
       ~Finally() { pending.detach(); }
       PendingHandler& pending;
@@ -136,8 +136,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     for (Service* const service : services_) {
       if (service != nullptr) service->remove(shared_from_this());
     }
-    // Unlock before the handler is destroyed. It may own the AsioClient, whose destructor waits for post(), which needs
-    // the mutex.
+    // Unlock before the handler is destroyed. The handler may own the AsioClient, whose destructor waits for post(),
+    // which needs the mutex.
     lock.unlock();
   }
 

@@ -49,7 +49,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
       receiver_ = pending;
     });
     // When the context shuts down, the caller's handler must be destroyed after the work, which may refer to the
-    // caller's variables. So ~Run abandons that handler, and the Service must not.
+    // caller's variables. So the handler is taken off the Service's list, and ~Run abandons it after destroying the
+    // work.
     service_of(strand_)->remove(caller_);
     auto next = [self = this->shared_from_this()](BasicAcquireResult<Kind> result) {
       self->on_acquire(std::move(result));
@@ -80,7 +81,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   }
 
   // Cancels the work when this token stops. The caller's token and the guard's each cause a cancellation of their own,
-  // because work that is cleaning up after the first must still learn of a loss.
+  // because work that is cleaning up after the caller's cancellation must still learn of a loss.
   void cancel_work_on(const std::stop_token& token) {
     auto cancel_work = [weak = this->weak_from_this()] {
       if (const auto self = weak.lock()) self->cancellation_.emit(net::cancellation_type::terminal);

@@ -61,8 +61,8 @@ class CallbackReceiver final : public Receiver<Result> {
     }
   }
 
-  // The handler is moved out so that it is destroyed here, on the program's loop. A thread of the library may be the
-  // one that destroys this object.
+  // The handler is moved out so that it is destroyed here, on the program's loop. If it stayed in this object, it might
+  // be destroyed on a thread of the library, which may drop the last reference to this object.
   void complete(Result&& result) override {
     Handler handler = *std::move(handler_);
     handler_.reset();
@@ -93,8 +93,8 @@ class [[nodiscard]] Awaitable {
     // Move the function out first: another thread may resume the coroutine, and so destroy this object, before start()
     // returns.
     Start start = *std::move(start_);
-    // The moved-from function still has a copy of the AsyncClient. If that stayed, destroying the program's last copy
-    // would not cancel the operation.
+    // The moved-from function still has a copy of the AsyncClient. If that copy remained, destroying the program's last
+    // copy would not cancel the operation.
     start_.reset();
     start(state_, state_->stop);
   }

@@ -45,9 +45,9 @@ class Backend {
   virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) = 0;
   virtual Task<Renewal> renew(const RenewRequest&, const Cancellation&) = 0;
   virtual Task<Released> release(const ReleaseRequest&, const Cancellation&) = 0;
-  // Returns whether a release at the key's server has just failed slowly, and the server has not replied since. A
-  // lease's destructor then leaves its release to the background. Otherwise a program with many leases would wait for
-  // one timeout after another when it ends.
+  // Returns whether a release at the key's server has recently kept its caller waiting and then failed, and the server
+  // has not replied since. A lease's destructor then leaves its release to the background. Otherwise a program with
+  // many leases would wait for one timeout after another when it ends.
   bool is_silent(std::string_view key);
   // Records for is_silent() that a release has failed. The release began at `begun`, and was allowed `timeout`.
   void on_release_failed(std::string_view key, Deadline begun, Millis timeout);
@@ -75,7 +75,7 @@ class Backend {
                                           const Cancellation&) = 0;
   virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) = 0;
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
-  // Reads or replaces the record of a job's last run. It fails with unknown_outcome if the record may have changed.
+  // Reads or replaces the record of a job's last run. It fails with `unknown_outcome` if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
 
   // These return why the backend cannot grant this kind of lease (exclusive, semaphore or reader), or cannot store the

@@ -41,9 +41,9 @@ bool Backend::is_silent(std::string_view key) {
 void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
   if (loop_.now() < begun + std::min(timeout, slow_failure)) return;
   const Deadline until = loop_.cached_now() + timeout;
-  // Extend the time for which the other servers count as silent, during which destructors do not wait for them. If two
-  // nodes of a cluster are down, the entry of one would otherwise expire while a destructor waits for the other, and
-  // destructors would wait for both in turns.
+  // Destructors do not wait for a server that counts as silent. The entries of the other silent servers are extended
+  // too. If two nodes of a cluster are down, the entry of one would otherwise expire while a destructor waits for the
+  // other, and destructors would wait for both in turns.
   for (auto& [server, silence] : silent_servers_) {
     if (silence.until > begun) silence.until = std::max(silence.until, until);
   }

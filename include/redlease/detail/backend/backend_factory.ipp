@@ -90,8 +90,8 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
     server.checks_eviction = true;
     server.credential_cache = credentials;
     for (ServerConfig& sentinel : server.sentinels) {
-      // Sentinels have their own users, and most need no login at all, so they would refuse the primary's. A sentinel
-      // therefore uses the credentials provider only if the URL gives it a user but no password.
+      // Sentinels have their own users, and most need no login at all, so they would refuse the primary's credentials.
+      // A sentinel therefore uses the credentials provider only if the URL gives it a user but no password.
       if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;
     }
   }

@@ -41,7 +41,7 @@ class REDLEASE_EXPORT BlockingConnection {
 };
 
 // Resolves the server's host name, and returns a ServerConfig for each of its addresses, at least one. It can fail with
-// resolve_failed, timed_out or cancelled.
+// `resolve_failed`, `timed_out` or `cancelled`.
 REDLEASE_EXPORT Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig&, const Cancellation&);
 
 // Returns the nodes of the cluster that own slots. It fails if the cluster lists no address for one of them.

@@ -29,8 +29,9 @@ struct AcquireRequest {
 struct Granted {
   FencingToken fence{};     // can be 0 if the request asked for no fencing token
   Deadline counted_from{};  // the holder counts its ttl from this time, which was read before the request left
-  bool partial{false};      // some servers of a quorum lack the key; an early renewal may create it there
-  std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
+  // Whether some servers of a quorum lack the lease's key. An early renewal may create the key at those servers.
+  bool partial{false};
+  std::uint32_t slot{0};  // the index of the permit, if this is a single permit of a semaphore
 };
 
 // Describes the acquire requests of one owner token that were sent but got no reply. The server may have executed them
@@ -43,8 +44,9 @@ struct InDoubtRequests {
   Deadline refused_after{Deadline::min()};
   // The ID of the connection that carried the latest request in doubt, or 0 if there is none.
   std::uint64_t connection{0};
-  // Like refused_after, but only for the requests that went over earlier connections. A reply on `connection` proves
-  // nothing about those.
+  // Like refused_after, but only for the requests that were sent on connections before `connection`. A reply on
+  // `connection` shows that the earlier requests on it are finished, but requests on other connections may still
+  // arrive.
   Deadline unordered_until{Deadline::min()};
   // The waiter's entry in the server's queue, if it has one. A withdrawal removes this entry too.
   std::string queue_entry{};
@@ -80,7 +82,8 @@ struct RenewRequest {
   // Once the request has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
   // If this callback is set, a quorum calls it as soon as a majority has renewed the lease, and then waits for the
-  // slower servers. The callback runs a second time if those servers bring the first news that one lacks the lease.
+  // slower servers. The callback runs a second time, with `partial` set, if one of the slower servers lacks the lease
+  // and the first call did not have `partial` set.
   FunctionRef<void(const Renewal&)> on_majority{};
   // The age of the lease now, and its age at the latest confirmed renewal. RedisBackend decides from these when to
   // extend the helper key `meta`, which stores the fence. Both stay 0 for a lease without a fence.
@@ -124,7 +127,7 @@ struct ReleaseRequest {
 
 struct Released {
   ReleaseOutcome outcome{ReleaseOutcome::unavailable};
-  std::optional<LossCause> cause{};  // if the outcome is not_held, whether the key is gone or taken
+  std::optional<LossCause> cause{};  // if the outcome is `not_held`, whether the key is gone or taken
   Error error{};                     // the reason, if the outcome is `unknown` or `unavailable`
   bool notify_failed{false};         // the lease is released, but the next waiter could not be told
   std::uint64_t connection{0};       // if the request is in doubt, its connection, which a withdrawal should use

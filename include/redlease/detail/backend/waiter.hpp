@@ -17,7 +17,7 @@ namespace redlease::inline v0::detail {
 struct Notification {
   enum class Kind : std::uint8_t {
     grant,              // the backend has granted the lease to this waiter
-    hint,               // the lease may be free or reserved for this waiter, which should send a request
+    hint,               // the waiter should send a request, because the lease may be available to it
     subscription_lost,  // no further notification will come
   };
   Kind kind{};
@@ -57,12 +57,15 @@ struct Waiter {
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
-  // connection may be dead. To tell, this keeps the value that InDoubtRequests::connection had at the latest request.
+  // connection may be dead. This member keeps the value that InDoubtRequests::connection had at the latest request. If
+  // the two are still equal, the waiter has already had its one try on that connection.
   std::uint64_t followed{0};
   bool has_requested{false};  // a server may have executed a request of this waiter
-  bool in_doubt{false};       // a request has got no reply, and no later reply has shown what became of it
+  // Whether a request has got no reply, and no later reply has shown whether the server executed it.
+  bool in_doubt{false};
   bool in_queue{false};
-  bool has_turn{false};       // a message has announced the waiter's turn, so its next request fetches the grant
+  // Whether the server has notified the waiter that its turn has come. Its next request then fetches the grant.
+  bool has_turn{false};
   bool queue_refused{false};  // the server does not let this user join the queue, or the queue's key has a wrong type
   bool among_shares{false};   // this waiter, another waiter or a holder uses the name as a semaphore or as a reader
   std::unique_ptr<Mailbox> mailbox;

@@ -14,8 +14,8 @@ void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
     return;
   }
   // A withdrawal that must use the same connection as its token's unanswered acquires is sent at once, regardless of
-  // max_in_flight. There cannot be too many of these, because the connection has limited the number of requests in
-  // flight.
+  // max_in_flight. There cannot be too many such withdrawals: each follows an acquire, and the connection has already
+  // limited the number of acquires in flight.
   const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
   const auto added = waiting_.emplace(not_before, Entry{std::move(withdrawal)});
   if (follows_requests) {
@@ -93,8 +93,8 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
     }
     if (!is_unbounded) node.key() = refused_after;
   } else if (hurried_ && is_final(released.error.code)) {
-    // This error, such as a refused login, lasts until an operator fixes its cause. That may yet happen, so the
-    // withdrawal is given up only if the Client is being destroyed.
+    // This error, such as a refused login, lasts until an operator fixes its cause. The operator may still do that, so
+    // the withdrawal is given up only if the Client is being destroyed.
     handler_.on_end(withdrawal, released.error);
     co_return;
   } else if (!next_retry_ || sent >= *next_retry_) {

@@ -54,7 +54,7 @@ class Dispatcher {
   // Makes an acquire wait for earlier releases of its key. `submitted` is what submitted_count() returned when the
   // acquire began. The task waits until that many operations have started, since any of them may be such a release, and
   // then for the key's releases that are in progress. It ignores releases that start later, because on a busy semaphore
-  // there may always be one.
+  // some release may always be in progress, and the wait would not end.
   Task<void> await_release(std::string_view key, std::uint64_t submitted, const Cancellation&);
   // Whether await_release() may have anything to wait for.
   bool may_have_releases(std::uint64_t submitted) const noexcept {

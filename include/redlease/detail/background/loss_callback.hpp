@@ -1,6 +1,7 @@
 #pragma once
 // A LossCallback holds the two ways in which the program learns that a lease is lost: the guard's stop token and the
-// on_lost function. The Renewer queues it when the time has come, and a thread of the Notifier then calls it.
+// on_lost function. The Renewer queues it when the work must stop or the lease is lost, and a thread of the Notifier
+// then calls it.
 #include <atomic>
 #include <cstddef>
 #include <functional>

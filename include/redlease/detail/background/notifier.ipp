@@ -96,7 +96,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     --free;
     const auto self = std::find_if(threads.begin(), threads.end(),
                                    [](const auto& t) { return t.get_id() == std::this_thread::get_id(); });
-    // If this thread is no longer in the list, close() has taken its handle and is responsible for joining it.
+    // If this thread is no longer in the list, close() has taken its std::jthread and is responsible for joining it.
     if (self == threads.end()) return;
     // Each thread joins the one that ended before it, without the mutex: a thread's end destroys the program's
     // thread_local objects, which may take long.
@@ -106,8 +106,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     join(before);
   }
 
-  // Runs the next queued call on this thread. At least one must be queued. close() may call this although all queued
-  // calls are held back by max_threads, and then that limit is ignored.
+  // Runs the next queued call on this thread. At least one must be queued. If max_threads holds back all queued calls,
+  // only close() calls this function, and the limit is then ignored.
   void call_next(std::unique_lock<std::mutex>& lock) noexcept {
     if (!stops.empty() && (stopping < max_threads || !ready())) {
       call(lock, stopping, [loss_callback = stops.pop()]() mutable {
@@ -128,8 +128,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
 
   void call(std::unique_lock<std::mutex>& lock, std::size_t& running, auto function) noexcept {
     ++running;
-    // This call may block for long, so another thread is found for the next one first. Since each thread does this,
-    // post() never has to start more than one thread.
+    // This call may block for long, so first make sure that another thread is free for the next call. Since each thread
+    // does this, post() never has to start more than one thread.
     (void)ensure_worker();
     lock.unlock();
     function();

@@ -87,8 +87,8 @@ struct RenewalEntry {
   std::shared_ptr<LossCallback> loss_callback;
   // True once the Renewer has decided to stop the guard's stop token, even if no such token exists yet.
   bool stopped{false};
-  // True if the next renewal should use the connection of the program's calls, because the last one found the server
-  // unavailable on the renewals' own connection.
+  // True if the next renewal should use the connection of the program's calls, because the previous renewal had the
+  // outcome `unavailable` on the renewals' own connection.
   bool use_call_loop{false};
   // False while the observers have yet to be told of the grant. The event for a loss is held back until
   // Renewer::announce() sets this flag.

@@ -64,13 +64,13 @@ class Renewer {
   void unregister(RenewalEntry&) noexcept;
 
   // Returns the source of the guard's stop token, which is stopped when the lease is lost or about to be lost. Only the
-  // first call for a lease takes the loop's lock. Otherwise a thread of low priority that keeps asking for the token
-  // could hold up renewals.
+  // first call for a lease takes the loop's lock. If every call did, a thread of low priority that keeps asking for the
+  // token could hold up renewals.
   const std::stop_source& stop_source(RenewalEntry&) noexcept;
 
   // Waits until the Renewer has finished with any reply that it is handling at this moment. A guard that sees its
-  // deadline pass calls this and then reads the deadline again. If that has still passed, no renewal can extend it any
-  // more, so a lease that was once seen as lost never appears held again.
+  // deadline pass calls this and then reads the deadline again. If the deadline is still in the past, no renewal can
+  // extend it any more, so a lease that was once seen as lost never appears held again.
   void wait_for_current_reply() noexcept { const std::scoped_lock lock(loop_); }
 
   // Whether no timer is due, no renewal is in flight, and all callbacks and events have been passed to the Notifier. If
@@ -174,7 +174,8 @@ class Renewer {
   // Once one lease is being renewed, others that would be due within this time are renewed with it, so that the
   // requests share a pipeline. It is zero between such batches.
   LeaseClock::duration batch_ahead_{};
-  // The number of renewals that were sent since window_began_ and are still in flight.
+  // The number of renewals in flight is limited per window, which is a short span of time (see window_size in
+  // renewer_requests.ipp). This counts those that were sent since the current window began and are still in flight.
   std::size_t window_used_{0};
   Deadline window_began_{};
 

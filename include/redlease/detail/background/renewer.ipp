@@ -54,7 +54,8 @@ void Renewer::keep(RenewalEntry& entry) {
 }
 
 // Counts one more lease whose holder must be told of a loss. The Notifier reserves a thread for that now, because it
-// may be impossible to start one when the loss happens. Throws std::system_error, but has counted the lease even then.
+// may be impossible to start one when the loss happens. Throws std::system_error if the thread cannot be started now;
+// the lease is counted even then.
 void Renewer::expect_loss_callback() {
   ++pending_loss_callbacks_;
   if (!has_reserved_thread_) notifier_.reserve_thread();
@@ -162,8 +163,8 @@ void Renewer::start() {
 }
 
 // The Renewer's main task. It sleeps until something is due, calls step(), and passes the resulting callbacks and
-// events to the Notifier. The program's threads must wake it with Signal::post(). After Signal::set() they would run
-// this task themselves when they unlock the loop.
+// events to the Notifier. The program's threads must wake it with Signal::post(). If such a thread used Signal::set(),
+// it would run this task itself when it unlocks the loop.
 Task<void> Renewer::run() {
   Signal wakeup(loop_);
   wakeup_ = &wakeup;

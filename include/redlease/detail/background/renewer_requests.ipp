@@ -20,14 +20,16 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // At most window_size renewals are in flight at a time. The others wait in Renewer::due_, where an urgent one can still
-// overtake the rest. The count starts again from zero after window_time, so that unanswered renewals at one hung server
-// do not hold up those for other servers.
+// overtake the rest. The count starts again from zero after window_time, and the time between two such restarts is
+// called a window. The restart ensures that unanswered renewals at one hung server do not hold up those for other
+// servers.
 constexpr std::size_t window_size = 128;
 constexpr Millis window_time{2};
 // The Renewer gives up on a renewal this long after the request's own timeout. That lets the backend report the timeout
 // first, with a more informative error.
 constexpr Millis timeout_grace{1};
-// A reply that arrives this close to the lease's deadline is judged by a fresh reading of the clock.
+// If a reply arrives this close to the lease's deadline, on_renewal() reads the clock instead of using the loop's
+// cached time.
 constexpr Millis near_the_end{50};
 
 // Sends one renewal over the connection of the program's calls. It copies the key and the owner token, because the
@@ -133,8 +135,8 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
   if (window_has_capacity()) {
     slot.waits_for = WaitsFor::reply;
     entry.renewals.spawn(renew(entry, now));
-    // A renewal that ends at once, as with the in-memory backend, does not fill the window. It counts as work instead,
-    // so that the length of the step is still bounded.
+    // A renewal that ends at once, as with the in-memory backend, is no longer in flight, so window_size does not limit
+    // such renewals. They count towards max_work_per_step instead, so that step() still returns soon.
     if (slot.waits_for != WaitsFor::reply) ++work_done_;
     return;
   }
@@ -159,8 +161,8 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
   const Renewal& renewal = co_await renewing.in_place();
-  // A server that accepts no new connections still replies on existing ones. So if the server was unavailable, the next
-  // renewal tries the connection of the program's calls.
+  // A server that accepts no new connections still replies on existing ones. So after the outcome `unavailable`, the
+  // next renewal tries the connection of the program's calls.
   if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
   on_result(renewal);
 }
@@ -208,8 +210,8 @@ void Renewer::on_failure(RenewalEntry& entry, const Error& error, Deadline sent_
 
 // Keeps the error as the reason that a later loss of the lease will give.
 void Renewer::remember_failure(RenewalEntry& entry, const Error& error, Deadline now) {
-  // The last renewal before a loss often has only a moment left, and then fails for lack of time. The failure before
-  // it says what is really wrong, so that one remains the reason.
+  // The last renewal before a loss often has only a moment left, and then fails for lack of time. The earlier failure
+  // says what is really wrong, so it is kept as the reason.
   const bool was_cut_short = now >= entry.plan.deadline();
   if (was_cut_short && entry.failure) return;
 
@@ -265,9 +267,9 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   co_return *std::move(renewal);
 }
 
-// Removes the key of a lease that was lost by its deadline, since a renewal in doubt may have extended it. The task
-// first waits for the clock drift margin, after which the key would normally have expired, to give the holder's work
-// time to stop. If the holder releases the lease meanwhile, the task is cancelled.
+// Removes the key of a lease that was lost by its deadline, since a renewal in doubt may have extended it. To give the
+// holder's work time to stop, the task first sleeps for the clock drift margin. By then the key would have
+// expired without that renewal. If the holder releases the lease meanwhile, the task is cancelled.
 Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
   const Deadline lost_at = loop_.cached_now();
   co_await loop_.sleep_until(deadline_after(lost_at, entry.plan.margin()));

@@ -10,8 +10,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// One step() handles at most this many stop requests, losses and renewals that end at once. It holds the loop's lock,
-// so without a limit, guards on other threads would be blocked for long when very many leases are due together.
+// One step() handles at most this many pieces of work: stop requests, losses, and renewals that have their result
+// immediately. step() holds the loop's lock, so without a limit, guards on other threads would be blocked for long when
+// very many leases are due together.
 constexpr std::size_t max_work_per_step = 256;
 
 }  // namespace
@@ -70,8 +71,9 @@ void Renewer::fire_timers(Deadline now) {
       on_failure(*entry, unanswered().error, sent_at, now);
     }
     schedule(*entry);
-    // If the timer was taken ahead of its time and the lease could not join the batch, the batch ends here. The timer
-    // may be back at the top of the queue, and this loop would otherwise take it again forever.
+    // This timer was not due yet, and its lease could not be renewed early with the others, so the batch ends here.
+    // schedule() may have put the timer back at the top of the queue, and this loop would otherwise take it again
+    // forever.
     if (timer.at > now) break;
   }
   // The batch of renewals is complete, unless it was cut short because too many are in flight. In that case it

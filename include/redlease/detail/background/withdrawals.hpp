@@ -11,9 +11,9 @@
 
 namespace redlease::inline v0::detail {
 
-// Withdrawals run on the call loop, whose lock guards this class. There a withdrawal can be sent on the same connection
-// as the request that it undoes, and never delays a renewal. Each server has a queue of its own, so a server that hangs
-// does not hold up the others.
+// Withdrawals run on the call loop, whose lock guards this class. On that loop, a withdrawal can be sent on the same
+// connection as the request that it undoes, and never delays a renewal. Each server has a queue of its own, so a server
+// that hangs does not hold up the others.
 class Withdrawals final : private WithdrawalQueue::Handler {
  public:
   // `notifier` is null if the Client has no observer. `prefix` is the Client's key prefix, which is removed from the

@@ -22,8 +22,9 @@ void Withdrawals::add(PendingWithdrawal withdrawal) {
 
 void Withdrawals::add_locked(PendingWithdrawal withdrawal) {
   max_op_timeout_ = std::max(max_op_timeout_, withdrawal.op_timeout);
-  // The call may already have sent a withdrawal of its own, without getting a reply. Clearing the flag makes the
-  // backend treat this one as the first, and send it behind the requests in doubt on their connection.
+  // The failed acquire may already have sent a withdrawal itself, without getting a reply. Clearing the flag makes the
+  // backend treat the queued withdrawal as the first one. It is then sent on the same connection as the requests in
+  // doubt, so that it arrives after them.
   withdrawal.in_doubt_requests.withdrawn = false;
   WithdrawalQueue::Handler& handler = *this;
   WithdrawalQueue& queue =

@@ -199,7 +199,8 @@ void read_sentinels(const Url& url, ServerConfig& endpoint) {
   }
   read_db_and_query(url, path.substr(slash), endpoint);
   endpoint.primary = name;
-  // The display name is made before the primary's name is decoded, so that an escaped line end cannot get into a log.
+  // The display name is made before the primary's name is decoded. Otherwise a %0A in that name would put a line break
+  // into logs.
   endpoint.display = display_of(endpoint);
   endpoint.primary = decode_part(name, "name of the primary");
 }
@@ -221,7 +222,7 @@ void read_unix(const Url& url, ServerConfig& endpoint) {
   }
   read_db_and_query(url, "", endpoint);
   endpoint.path = url.path;
-  // The display name is made before the path is decoded, so that an escaped line end cannot get into a log.
+  // The display name is made before the path is decoded. Otherwise a %0A in the path would put a line break into logs.
   endpoint.display = display_of(endpoint);
   endpoint.path = decode_part(url.path, "path");
   if (endpoint.path == "/") refuse("the path of the socket is missing, as in unix:///run/redis.sock");

@@ -1,6 +1,7 @@
 #pragma once
-// Tells whether another try can help after an error. WithdrawalQueue and the quorum's count of votes ask before they
-// decide on a retry. The answers come from the constant table of error codes in error.ipp, so any thread may ask.
+// Tells whether another try can help after an error. WithdrawalQueue and the code that counts a quorum's votes call
+// these functions to decide on a retry. They only read the constant table of error codes in error.ipp, so any thread
+// may call them.
 #include <system_error>
 
 namespace redlease::inline v0::detail {

@@ -37,7 +37,8 @@ class EventQueue {
 
  private:
   struct Item {
-    Event event;  // its string views keep their sizes, but dangle until restore() is called
+    // The string views in this event dangle until restore() is called, but their sizes remain correct.
+    Event event;
     std::optional<Error> error;
   };
   // Makes a stored event valid again, by pointing it at the copies of its error and its strings. The strings are taken

@@ -1,7 +1,8 @@
 #pragma once
 // Beside the key of a lease, the server has helper keys for the lease's last grant, for its waiters, and for the last
-// run of the job that it protects. This file has the suffixes of those keys, with which no lease's name may end, and
-// functions for putting names into messages. The library and the tool use them on any thread.
+// run of the job that it protects. This file has the suffixes of those keys. A lease's name must not end with one of
+// them. The file also has functions for putting names into messages. The library and the tool use all this on any
+// thread.
 #include <fmt/format.h>
 
 #include <string>

@@ -91,8 +91,8 @@ bool is_failed_request(const Event& event) noexcept {
 std::atomic<bool> process_is_exiting{false};
 
 // Registers an exit handler that sets process_is_exiting. exit() runs handlers and destructors in the reverse order of
-// their registration. So this is called after the log's sink has written a line: the handler then runs before the
-// destructors of any static objects that the sink created on first use.
+// their registration. The sink may create static objects when it is first used. So this function is called only after
+// the sink has written a line, which makes the handler run before those objects are destroyed.
 void watch_for_exit() noexcept {
   static std::atomic<bool> is_registered{false};
   if (is_registered.exchange(true)) return;

@@ -168,8 +168,8 @@ class LeaseTally {
   void add_renewal(const Event& event) noexcept {
     renewed_.add();
     if (event.slack == 0ns) {
-      // `slack` is the time that was left until the lease's deadline. It is missing only in the first renewal of a
-      // lease that was adopted by its owner token, and such a lease counts as held from that renewal on.
+      // `slack` is the time that was left until the lease's deadline. It is 0 only in the first renewal of a lease from
+      // Client::adopt, and such a lease counts as held from that renewal on.
       held_.up();
     } else {
       renew_slack_.add(event.slack);
@@ -192,9 +192,9 @@ class LeaseTally {
     outcome.add();
     // For these two causes, a `lost` event has already counted the loss and the end of the hold.
     if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold) return;
-    // A lease that was adopted by its owner token counts as held only from its first renewal. If it is released before
-    // that, `held` is 0 and there is no hold to end. We check `elapsed` too, because under a test clock that stands
-    // still, all durations of an ordinary lease are 0 as well.
+    // A lease from Client::adopt counts as held only from its first renewal. If it is released before that, `held` is 0
+    // and there is no hold to end. We check `elapsed` too, because under a test clock that stands still, all durations
+    // of an ordinary lease are 0 as well.
     if (event.held == 0ns && event.elapsed != 0ns) return;
     if (event.loss) add_loss(*event.loss);  // nobody noticed the loss before the release
     end_hold(event);

@@ -8,7 +8,8 @@ namespace redlease::inline v0 {
 
 using namespace std::chrono_literals;
 
-// Durations are divided, never multiplied, since the caller may pass any value and a product could overflow.
+// The checks compare with ttl / 3 instead of multiplying the other duration by 3, for example, because the caller may
+// pass any value and a product could overflow.
 std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   if (o.ttl < 10ms || o.ttl > 24h) return "ttl must be between 10 ms and 24 h";
   if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {

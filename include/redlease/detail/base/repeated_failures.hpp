@@ -39,9 +39,9 @@ class RepeatedFailures {
   // caller should log it. The event must have an error.
   bool count_if_repeated(const Event&, Deadline now);
 
-  // Call this when a connection to the server has succeeded. If connecting had failed before, the outage is over. This
-  // then returns true, and the next take_due() returns all counts. The first failure of the next outage is logged in
-  // full again.
+  // Call this when a connection to the server has succeeded. If connecting had failed before, the outage is over. In
+  // that case the function returns true, and the next take_due() returns the summaries of all failures at once. The
+  // first failure of the next outage is logged in full again.
   bool end_outage(std::string_view server);
 
   // Returns the summaries of the intervals that have ended by `now`. With Deadline::max(), it returns all of them.
@@ -50,8 +50,9 @@ class RepeatedFailures {
  private:
   struct Entry {
     Summary summary;
-    Deadline due;         // when the current interval ends
-    bool is_over{false};  // the server is back, so this failure to connect is forgotten after its summary
+    Deadline due;  // when the current interval ends
+    // True if this is a failure to connect, and the server is reachable again. The next take_due() removes the entry.
+    bool is_over{false};
   };
 
   Mutex mutex_;

@@ -19,8 +19,9 @@ struct TlsContext;
 
 // All that is needed to connect to a server: what its URL says, and what ClientOptions add.
 struct ServerConfig : Endpoint {
-  // The sentinels that watch Endpoint::primary, or some nodes of a cluster. If there are any, `host` and `port` are not
-  // used, and the other members are for the primary or for every node.
+  // `sentinels` lists the sentinels that watch Endpoint::primary, and `cluster` lists some nodes of a cluster. If
+  // either list is not empty, `host` and `port` are not used. The other members then apply to the primary, or to every
+  // node of the cluster.
   std::vector<ServerConfig> sentinels{}, cluster{};
 
   std::string client_name{};    // the name for CLIENT SETNAME, which is not sent if this is empty

@@ -1,7 +1,6 @@
 #pragma once
 // Future passes one result from another thread to a task of a Loop, which can wait for it without blocking the loop.
-// TlsLoader uses it to wait for a helper thread, and the Renewer to wait for a renewal that runs on the event loop for
-// the program's calls.
+// TlsLoader uses it to wait for a helper thread, and the Renewer to wait for a renewal that runs on the call loop.
 #include <atomic>
 #include <exception>
 #include <optional>

@@ -47,8 +47,8 @@ class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
   void watch(int descriptor, short events) noexcept;
   void unwatch() noexcept;
   // Asks the loop to call flush() after all ready tasks have run, so that their requests leave in one write. If another
-  // thread is polling the loop's sockets, the flush is normally left to that thread, which lets more requests collect.
-  // With `at_once`, the current thread does it when it unlocks the loop.
+  // thread is polling the loop's sockets, that thread normally calls flush() once it has woken up, so more requests can
+  // collect meanwhile. With `at_once`, the current thread calls flush() itself when it unlocks the loop.
   void schedule_flush(bool at_once) noexcept;
 
  private:
@@ -179,8 +179,8 @@ class Loop {
   }
   // Whether the loop has an observer, and report_once() would still accept an event of this kind.
   bool wants_report(Event::Kind kind) const noexcept { return observer_ && (reported_kinds_ & bit_of(kind)) == 0; }
-  // Moves the queued events to `into`. The Renewer collects them in this way, since events are otherwise delivered by
-  // threads inside run(), and its loop has none.
+  // Moves the queued events to `into`. Events are normally delivered by threads inside run(). No thread calls run() on
+  // the renewal loop, so the Renewer collects that loop's events with this function.
   void take_events(EventQueue& into) noexcept {
     if (!events_.empty()) into.take(events_);
   }
@@ -190,7 +190,8 @@ class Loop {
   friend class Pollable;
   friend class Signal;
 
-  // When the loop's own thread has to look for work: at once, or at its next periodic check, a few milliseconds later.
+  // Says how soon the loop's own thread must look for work: at once, or at its next periodic check, which is a few
+  // milliseconds later.
   enum class Urgency : std::uint8_t { now, next_check };
 
   static std::uint64_t bit_of(Event::Kind kind) noexcept { return std::uint64_t{1} << static_cast<unsigned>(kind); }
@@ -278,7 +279,8 @@ class Loop {
   bool driven_{false};
   bool stopping_{false};
   // Another call often follows soon after one has ended, and a call is fastest if its thread polls the sockets itself.
-  // So until this time, the loop's own thread leaves them to the next caller, even if background tasks are waiting.
+  // So until this time, the loop's own thread does not poll and leaves that to the next caller, even if background
+  // tasks are waiting.
   Deadline reserved_until_{};
   std::condition_variable thread_wakeup_;
   bool thread_running_{false};

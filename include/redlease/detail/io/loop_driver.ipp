@@ -146,8 +146,8 @@ void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
 }
 
 // Takes the polling of the sockets away from a thread of the program, without waiting for that thread, which may be
-// stalled. That thread keeps the Waker that interrupts its poll, and the loop will create a new one. With a shared
-// Waker, the next thread to poll could clear it before the old thread had woken up.
+// stalled. The replaced thread keeps the Waker that interrupts its poll, and the loop will create a new one. If both
+// used the same Waker, the next thread to poll could clear it before the replaced thread had woken up.
 void Loop::take_over() noexcept {
   Caller& caller = *std::exchange(driving_caller_, nullptr);
   const MutexLock lock(post_mutex_);
@@ -187,9 +187,9 @@ void Loop::find_driver() noexcept {
 
 void Loop::ensure_thread() {
   if (thread_running_ || stopping_) return;
-  // The previous thread may still be destroying thread_local objects that the program's Clock has created. To avoid
-  // waiting for that under the lock, the new thread takes the previous thread's handle, and joins that thread as its
-  // own last step.
+  // The loop's previous thread may still be ending: it destroys any thread_local objects that the program's Clock has
+  // created on it. Joining it here would mean waiting under the lock. So its std::jthread is moved to the new thread,
+  // which joins it as its own last step.
   thread_ = start_thread(thread_name_, [this, former = std::move(thread_)] { run_thread(); });
   thread_running_ = true;
 }

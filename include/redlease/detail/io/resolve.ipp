@@ -43,8 +43,8 @@ Found addresses_of(const std::string& host, int flags) {
   return found;
 }
 
-// Whether the name server has answered. "No such name" counts as an answer and so discards the known addresses, because
-// they may belong to another server by now.
+// Whether the name server has answered. "No such name" counts as an answer, and so it makes the Resolver discard the
+// name's known addresses. That is intended, because they may belong to another server by now.
 bool is_dns_answer(const Found& found) noexcept {
 #ifdef EAI_NODATA
   if (found.code == EAI_NODATA) return true;
@@ -98,11 +98,12 @@ class Resolver {
     std::uint64_t started{0}, finished{0}, answered{0};
     // The results of the newest lookup that got an answer, and of the last one that failed.
     Found answer{}, error{};
-    // Calls that had to fall back on the old addresses in `answer` get a stop token of this source. The source is
-    // stopped if the next answer lacks one of those addresses, which closes the connections that those calls made.
+    // A call that gets no fresh answer returns the old addresses in `answer`, together with a stop token of this
+    // source. If the name server's next answer lacks one of those addresses, the source is stopped, and that closes the
+    // connections which such calls have made.
     std::stop_source outdated{std::nostopstate};
     Deadline started_at{};
-    // Since when calls have been waiting for the name server. It is reset whenever a lookup of this name ends.
+    // The time at which calls began to wait for the name server. It is reset whenever a lookup of this name ends.
     std::optional<Deadline> silent_since{};
   };
 

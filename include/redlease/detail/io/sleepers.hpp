@@ -1,7 +1,7 @@
 #pragma once
 // Sleepers makes tests with a ManualClock deterministic. After a test has moved that clock, Core::catch_up() uses this
-// class on the test's thread to wake all waiting acquires. It then waits until each of them has either finished, or has
-// reacted to the new time and gone back to sleep.
+// class on the test's thread to wake all waiting acquires. catch_up() then waits until each acquire has either
+// finished, or has reacted to the new time and gone back to sleep.
 #include <atomic>
 #include <cstddef>
 #include <mutex>

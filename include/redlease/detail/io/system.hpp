@@ -43,7 +43,7 @@ class Stream {
 struct Resolved {
   std::vector<SocketAddress> addresses;
   // If the name server was slow or failed, `addresses` come from an earlier lookup. This stop token is then stopped if
-  // the next answer lacks one of them, so that a connection to the wrong server can be closed.
+  // the name server's next answer lacks one of these addresses, so that a connection to the wrong server can be closed.
   std::stop_token outdated{};
 };
 

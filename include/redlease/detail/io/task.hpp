@@ -58,8 +58,8 @@ class FramePool {
 struct PromiseBase {
   struct FinalAwaiter {
     const PromiseBase& promise;
-    // A task in a TaskGroup has no Task object that would destroy it. It does not suspend at its end, which frees its
-    // frame.
+    // A task in a TaskGroup has no Task object that would destroy it. So such a task does not suspend at its end, and a
+    // coroutine that runs past its end frees its own frame.
     bool await_ready() const noexcept { return promise.detached; }
     std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept {
       return promise.continuation ? promise.continuation : std::noop_coroutine();
@@ -133,7 +133,8 @@ class [[nodiscard]] Task {
 
   bool await_ready() const noexcept { return false; }
   // Starts the task by an ordinary call. If the task ends without waiting, that call returns and the parent simply
-  // continues. Symmetric transfer could overflow the stack in builds where the compiler makes no tail calls.
+  // continues. Starting it by symmetric transfer (returning its handle from this function) could overflow the stack in
+  // builds where the compiler makes no tail calls.
   template <class Parent>
   bool await_suspend(std::coroutine_handle<Parent> parent) const noexcept {
     handle_.promise().caller = parent.promise().caller;
@@ -147,7 +148,8 @@ class [[nodiscard]] Task {
   }
 
   // `co_await task.in_place()` returns a reference to the result inside the task, which saves a move. The reference is
-  // valid as long as the Task exists. Always await a named Task in this way, because g++ 11 would try to copy it.
+  // valid as long as the Task exists. Always use this for a Task that is stored in a variable, because with a plain
+  // `co_await task`, g++ 11 would try to copy the Task.
   struct InPlace {
     const Task& task;
     bool await_ready() const noexcept { return false; }

@@ -31,8 +31,8 @@ class Completion {
  public:
   explicit Completion(Continuation<Outcome> continuation) noexcept : continuation_(std::move(continuation)) {}
 
-  // The first call posts `deliver(receiver)` to the program's loop. A later call only waits until the first has
-  // finished, so the program's loop is never used after any call has returned.
+  // The first call posts `deliver(receiver)` to the program's loop. A later call posts nothing, but waits until the
+  // first has finished. So once any call has returned, this object no longer uses the program's loop.
   template <class Deliver>
   void post(Deliver deliver) noexcept {
     const std::scoped_lock lock(mutex_);

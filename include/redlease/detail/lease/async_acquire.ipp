@@ -39,8 +39,8 @@ class PostedResult {
   }
 
   void deliver(Receiver<GuardResult>& receiver) {
-    // The handle must be destroyed after the mutex is unlocked. If it is the last one, its destructor waits for the
-    // acquire operation, which may need the mutex.
+    // This handle (see Core) must be destroyed after the mutex is unlocked. If it is the Client's last handle, its
+    // destructor waits for the acquire operation to finish, and that operation may need the mutex.
     std::shared_ptr<Core> handle;
     {
       const std::scoped_lock lock(mutex_);
@@ -64,8 +64,8 @@ class PostedResult {
   }
 
  private:
-  // Gives the guard a handle, so that it keeps its Client alive like any other guard. If the Client is gone or the
-  // lease is lost by now, the result becomes an error instead.
+  // Replaces the guard's plain pointers to the Core by handles (see Core), so that the guard keeps its Client alive
+  // like any other guard. If the Client is gone or the lease is lost by now, the result becomes an error instead.
   void hand_to_program(const std::shared_ptr<Core>& handle) noexcept {
     if (!handle) {
       result_ = release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
@@ -113,8 +113,8 @@ class AcquireOperation final : public Dispatcher::Operation {
       co_await builder_->acquire_name(dispatcher.queueing_delay());
       co_await loop.on_caller(advance);
     }
-    // Give the program's loop one ttl to take the guard, and then let finish() release it. If that loop has stopped,
-    // the lease would otherwise be renewed for ever.
+    // Give the program's loop one ttl to take the guard, after which finish() releases a guard that was not taken.
+    // Without this limit, the lease would be renewed for ever if that loop has stopped.
     const Cancellation delivery{loop.cached_now() + request_.options.ttl, delivery_ended_.get_token()};
     if (!grant_.expired()) co_await loop.sleep_until(delivery.deadline, delivery);
   }
@@ -153,7 +153,8 @@ class AcquireOperation final : public Dispatcher::Operation {
   const std::shared_ptr<Core> core_;
   const AsyncRequest request_;
   std::stop_source stop_;
-  std::stop_source delivery_ended_;      // stopped when the result was delivered or dropped, or its client is destroyed
+  // This is stopped when the result has been delivered or dropped, or the AsyncClient or AsioClient is destroyed.
+  std::stop_source delivery_ended_;
   std::optional<GuardBuilder> builder_;  // empty once the result is posted
   std::weak_ptr<PostedResult> grant_;
   Completion<GuardResult> completion_;
@@ -212,8 +213,8 @@ AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& opt
   if (const auto what = validate(request.options))
     throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));
   check_request(*state_->core, view_of(request.target), request.options);
-  // Check the first name now too. Its Wait would do that only when the operation is awaited, but it is this call that
-  // must throw.
+  // check_request() leaves the first name to its Wait, which is not constructed until the operation starts. But an
+  // invalid name must throw from this call, so check it here.
   (void)state_->core->full_name(request.target.keys().front().str());
   return request;
 }

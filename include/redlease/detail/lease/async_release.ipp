@@ -75,8 +75,8 @@ void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<Relea
     if (group) group->add(ReleaseOutcome::not_held);
     return;
   }
-  // An operation must not own a handle (see Core), so the lease's handle moves into this variable. If it is the last
-  // one, its destructor waits for the release at the end of this function.
+  // An operation must not own a handle (see Core), so the lease gets a plain pointer, and its handle moves into this
+  // variable. If that is the Client's last handle, destroying it at the end of this function waits for the release.
   const std::shared_ptr<Core> core = std::exchange(name->lease.context.core, name->lease.core().shared_from_this());
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<ReleaseOperation>(std::move(name), *releasing, group);

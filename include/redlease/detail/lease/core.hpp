@@ -25,13 +25,15 @@ namespace redlease::inline v0::detail {
 //
 // - A *handle* is what the program owns, through a Client, a lease, a guard or an AsyncClient. Destroying the last
 //   handle waits for the asynchronous operations, so that the process does not exit before their releases are sent.
-// - Those operations therefore own a *plain pointer*, from shared_from_this(), which only keeps the Core alive.
+// - Those operations must not own a handle, or the program's last handle would not be the last one. Each owns a
+//   *plain pointer* instead: a shared_ptr from shared_from_this(), which only keeps the Core alive.
 struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   Core(BackendFactory, const ClientOptions&);
 
   // Creates a Core and its first handle. The caller must have validated the options.
   static Client make_client(BackendFactory, const ClientOptions&);
-  // Returns the Client's handle. Copy it for the length of a call, since an Observer may destroy the Client meanwhile.
+  // Returns the Client's handle. A call should keep a copy of the handle until it returns, since an Observer may
+  // destroy the Client during the call.
   static const std::shared_ptr<Core>& of(const Client& client) noexcept { return client.core_; }
 
   Backend& backend() { return *engine.get().calls; }
@@ -59,8 +61,8 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
            Millis(2);
   }
 
-  // Returns the current time, for the durations in an event. Without an observer, it saves reading the clock and
-  // returns zero.
+  // Returns the current time, for the durations in an event. If there is no observer, nobody needs the time, so this
+  // returns zero without reading the clock.
   Deadline reported_at() const noexcept { return observer ? clock.now() : Deadline(); }
   // Adds the server's name to the event, and passes it to the observer if there is one.
   void report(Event event) const noexcept {
@@ -85,7 +87,9 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const double drift;
   const bool on_disk;
   const Millis call_timeout;
-  std::weak_ptr<Core> handle;                 // lets an asynchronous acquire give its guard a handle
+  // An asynchronous acquire owns only a plain pointer. When its guard is delivered, the guard gets its handle from
+  // here.
+  std::weak_ptr<Core> handle;
   std::atomic<bool> is_shutting_down{false};  // set when the last handle is destroyed
   PerProcess<std::string> holder;             // how this process is shown as a lease's holder: "host:pid"
   PerProcess<Engine> engine;

@@ -1,4 +1,4 @@
-// Builds a Client's Core, and begins its shutdown when the last handle is destroyed.
+// Builds a Client's Core, and begins its shutdown when the last handle is destroyed. core.hpp explains handles.
 #include "redlease/detail/lease/core.hpp"
 
 #include <unistd.h>
@@ -82,7 +82,7 @@ Client Core::make_client(BackendFactory factory, const ClientOptions& options) {
   return Client(std::move(handle));
 }
 
-// Only tests with a ManualClock get here, so polling is good enough. It saves the background services from having to
+// Only tests with a ManualClock get here, so polling is good enough. With polling, the background services need not
 // signal that they are idle.
 void Core::catch_up() {
   const auto wait_until = [](const auto& is_done) {

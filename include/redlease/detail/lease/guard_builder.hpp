@@ -35,7 +35,7 @@ class GuardBuilder {
   // apply.
   ~GuardBuilder() { waive_min_hold(guard_); }
 
-  // Waits for the next name, and starts its renewals if it is granted. `grace` is passed on to Wait::run.
+  // Tries to acquire the next name, and starts its renewals if it is granted. `grace` is passed on to Wait::run.
   Task<Unit> acquire_name(const LeaseClock::duration& grace);
   // Handles the result of acquire_name(). Returns the result of the whole acquire, or nothing if acquire_name() must
   // run again.

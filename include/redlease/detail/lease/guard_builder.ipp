@@ -26,8 +26,8 @@ std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseO
 void check_request(Core& core, const TargetView& target, const LeaseOptions& options) {
   (void)checked(options);
   if (target.size == 0) throw std::invalid_argument("redlease: this Target has no name, since it was moved from");
-  // An invalid name must throw before anything is sent. The first name is skipped here, because its Wait checks it in
-  // time.
+  // An invalid name must throw before anything is sent. The first name is skipped here, because the constructor of its
+  // Wait checks it before the first request.
   for (std::size_t i = 1; i < target.size; ++i) (void)core.full_name(target.keys[i].str());
   if (target.share.kind == Share::Kind::exclusive) return;
   const std::string_view why = why_share_is_invalid(core, target.share.kind, options);
@@ -50,8 +50,9 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       options_(options),
       front_(front) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
-  // Create the background services now, because keep_granted_name() runs under the call loop's lock and could deadlock
-  // doing so: if two threads create them at once, one destroys its copy, which takes that lock.
+  // Create the background services now. Otherwise keep_granted_name() would create them under the call loop's lock,
+  // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that
+  // destructor takes the call loop's lock.
   (void)core_->services.get();
   loss_callback_ = make_loss_callback();
   wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
@@ -65,9 +66,10 @@ BasicAcquireResult<Guard> GuardBuilder::block() {
   }
 }
 
-// The renewals start here, in the turn of the loop that has read the grant. The thread that made the call would be too
-// late: it first passes events to the observers, and the thread of the asynchronous calls does so for all of them. An
-// observer that blocks for one ttl, such as a log on a full pipe, would cost the new guard its lease.
+// The renewals start here, as soon as the loop has read the grant. Starting them later, on the thread that made the
+// call, would be unsafe, because that thread first passes events to the observers. The Dispatcher's thread even does so
+// for all asynchronous calls. If an observer blocked for one ttl, for example by logging to a full pipe, the new lease
+// would expire before its first renewal.
 Task<Unit> GuardBuilder::acquire_name(const LeaseClock::duration& grace) {
   co_await wait_->run(grace);
   if (wait_->is_granted()) keep_granted_name();
@@ -150,7 +152,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
 
 // Adds the granted name to the guard, and starts its renewals. This runs under the call loop's lock, so it must neither
 // release a lease nor call the program's code. It takes the renewal loop's lock too. That cannot deadlock, because the
-// renewal loop never takes the call loop's.
+// renewal loop never takes the call loop's lock.
 void GuardBuilder::keep_granted_name() {
   // Unlike make_unique, `new` allocates before take_lease() runs. So if the allocation fails, the Wait still owns the
   // grant and withdraws it.

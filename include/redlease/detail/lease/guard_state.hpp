@@ -51,8 +51,8 @@ struct GuardState {
 };
 
 // Requests a stop on the stop tokens that the guard has handed out. Call it before the release, so that the work is
-// told before anybody else can have the lease. Returns false if a stop callback has released the guard, and may have
-// destroyed it.
+// told to stop before anybody else can have the lease. Returns false if a stop callback has released the guard, and may
+// have destroyed it.
 bool stop_work(const Guard&) noexcept;
 
 // Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
@@ -63,8 +63,8 @@ void waive_min_hold(const Guard&) noexcept;
 // outcome.
 ReleaseOutcome release_all(GuardState& first, ReleasedBy) noexcept;
 
-// Combines the outcomes of two releases. not_held outranks all others since it means a loss, and any failure outranks
-// released.
+// Combines the outcomes of two releases. `not_held` outranks all others since it means a loss, and any failure outranks
+// `released`.
 constexpr ReleaseOutcome worse(ReleaseOutcome a, ReleaseOutcome b) noexcept {
   return a == ReleaseOutcome::released || b == ReleaseOutcome::not_held ? b : a;
 }

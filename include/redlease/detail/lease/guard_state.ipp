@@ -64,7 +64,8 @@ LossCause GuardState::cause_at_deadline() const noexcept {
 
 bool GuardState::held() const noexcept {
   if (released || in_forked_child()) return false;
-  // in_time() takes no lock and almost always decides. loss() also waits for a renewal that is just being handled.
+  // in_time() takes no lock, and is almost always true. If it is false, loss() decides, because it first waits for any
+  // renewal reply that the Renewer is handling at this moment.
   return in_time() || !loss();
 }
 

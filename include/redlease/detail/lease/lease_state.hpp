@@ -17,9 +17,10 @@ namespace redlease::inline v0::detail {
 // leases.
 using ShortMillis = std::chrono::duration<std::int32_t, std::milli>;
 
-// Who releases a lease. If the server hangs, an explicit call waits for it. A destructor saves time instead: it leaves
-// the release to the background if that server has just failed to answer another one (Backend::is_silent), and it
-// shares its timeout with the Client's shutdown (LeaseContext::drop_handle).
+// Says whether a lease is released by an explicit call or by a destructor. They differ if the server hangs. An explicit
+// call always waits for the server, for up to one op_timeout. A destructor does not wait if that server has just failed
+// to answer another release (Backend::is_silent), and leaves its release to the background. If a destructor does wait,
+// the Client's shutdown has to fit into the same timeout (LeaseContext::drop_handle).
 enum class ReleasedBy : std::uint8_t { call, destructor };
 
 // The part of a lease that is known before its grant.
@@ -30,12 +31,13 @@ struct LeaseContext {
 
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
   bool in_forked_child() const noexcept { return generation != static_cast<std::uint32_t>(fork_generation()); }
-  // Has the background remove the lease or queue entry that this token may have on the server. With a `release_hold`,
-  // the key remains until that long after its grant.
+  // Queues a withdrawal, which removes in the background any lease or queue entry that this token may have on the
+  // server. If `release_hold` is given, the key remains until that much time has passed since the grant.
   void withdraw_later(const OwnerToken&, const InDoubtRequests&, std::optional<Millis> release_hold = {}) const;
-  // A destructor calls this after its release has failed. It replaces the lease's handle by a plain pointer (see Core).
-  // If the Client shuts down as a result, the shutdown retries withdrawals only until `shutdown_deadline`. Otherwise a
-  // lease that has outlived its Client object would block for two op_timeouts: one for the release, one for the retry.
+  // A destructor calls this after its release has failed. It replaces the lease's handle by a plain pointer (Core
+  // explains both). If that was the last handle, the Client shuts down, and the shutdown retries withdrawals only until
+  // `shutdown_deadline`. Otherwise a lease that has outlived its Client object would block for two op_timeouts: one for
+  // the release, one for the retry.
   void drop_handle(Deadline shutdown_deadline) noexcept;
 
   std::shared_ptr<Core> core;
@@ -66,11 +68,14 @@ struct LeaseState {
 
     ReleaseRequest request;
     Deadline begun;
-    bool was_held;                // false for an adopted lease that was never renewed
-    bool too_late;                // the lease's deadline had passed before the release began
-    bool may_overtake;            // the release may reach the server before an acquire of this token that is in doubt
-    bool may_defer;               // the release is left to the background if the server is known not to reply
-    Cancellation cancellation{};  // has no deadline until send_release() passes the request to the backend
+    bool was_held;  // false for an adopted lease that was never renewed
+    bool too_late;  // the lease's deadline had passed before the release began
+    // True if an acquire of this token is in doubt, so that the server may execute it after the release.
+    bool may_overtake;
+    // True if the release may be left to the background when the server is known not to reply.
+    bool may_defer;
+    // This gets its deadline only when send_release() passes the request to the backend.
+    Cancellation cancellation{};
     Released result{};
   };
 
@@ -86,8 +91,8 @@ struct LeaseState {
   Deadline now() const noexcept { return core().clock.now(); }
   bool held() const noexcept { return phase == Phase::held && !context.in_forked_child() && now() < deadline; }
   std::optional<LossCause> loss() const noexcept;
-  // Returns the fence that the program may see. A lease with `fenced = false` gets a fence too if a script has granted
-  // it, but that one is hidden.
+  // Returns the fence that the program may see. Even with `fenced = false`, a lease has a fence if a script has granted
+  // it, but the program is not shown that fence.
   std::optional<FencingToken> public_fence() const noexcept {
     return fenced && fence != FencingToken{0} ? std::optional(fence) : std::nullopt;
   }
@@ -95,7 +100,7 @@ struct LeaseState {
   // Returns an error that tells the user why the lease is no longer held.
   Error not_held_error() const;
   Extras& need_extras();
-  // Adds the members that describe this lease to the event, and reports it.
+  // Fills in the event's key, fence, holder and label, and passes the event to the observer.
   void report(Event) const noexcept;
 
   RenewOutcome renew() noexcept;
@@ -117,8 +122,8 @@ struct LeaseState {
   bool contended : 1 {false};  // we waited for the lease, so others may be waiting too
   bool partial : 1 {false};    // some servers of a quorum lack the lease, so a guard renews it early
   bool fenced : 1 {true};      // false if the program has asked for a lease without a fencing token
-  // The lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so that the
-  // server need not look them up.
+  // True if the lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so
+  // that the server need not look them up.
   bool knows_grant : 1 {false};
   // How the lease was lost. In the phase `held`, it is the cause to report once the deadline has passed.
   std::optional<LossCause> cause{};
@@ -133,8 +138,9 @@ struct LeaseState {
   void remember(Error) noexcept;
 };
 
-// Destroys a LeaseState or GuardState that a forked child has inherited. The state is leaked, since the parent's
-// threads may have held its locks during the fork. Only its handle is dropped, so that the child's Client can end.
+// Disposes of a LeaseState or GuardState that a forked child has inherited. The state is leaked instead of destroyed,
+// since the parent's threads may have held its locks during the fork. Only its pointer to the Core is reset, so that
+// the child's Client can shut down.
 template <class State>
 void leak_inherited(std::unique_ptr<State> state, LeaseContext& context) noexcept {
   context.core.reset();

@@ -45,7 +45,8 @@ void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests
 }
 
 void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
-  // The plain pointer keeps the Core alive. So the withdrawals are not closed before this lease has been destroyed.
+  // Even if this drops the last handle, the plain pointer keeps the Core alive until this lease is destroyed. The
+  // withdrawals are closed only with the Core, so close_by() still comes in time.
   core = core->shared_from_this();
   if (core->is_shutting_down) core->services.get().withdrawals.close_by(shutdown_deadline);
 }
@@ -85,7 +86,8 @@ Error LeaseState::not_held_error() const {
 
 void LeaseState::lose(LossCause why) noexcept {
   const Deadline at = std::min(now(), deadline);
-  const bool was_held = phase == Phase::held;  // an adopted lease was not held here before its first renewal
+  // An adopted lease does not count as held until this process has renewed it.
+  const bool was_held = phase == Phase::held;
   phase = Phase::lost;
   cause = why;
   if (!was_held || loss_reported || !core().observer) return;
@@ -114,8 +116,9 @@ RenewOutcome LeaseState::renew() noexcept {
   if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
 
   const std::uint32_t number = plan.sent(begun);
-  // Two kinds of renewal must also read the helper key `meta`. An adopted lease learns its fence there. And with a
-  // min_hold the key remains after its release, so only `meta` can show a delayed renewal that its token is revoked.
+  // Two kinds of renewal must also read the helper key `meta`. The first renewal of an adopted lease learns the fence
+  // from it. And a lease with a min_hold keeps its key after the release, so a renewal that arrives late can tell only
+  // from `meta` that the lease was released.
   const bool needs_meta = fenced && (adopted || context.min_hold > Millis(0));
   RenewRequest request{context.full_key(), token.str(), context.ttl, needs_meta};
   if (!adopted) request.set_age(fence, acquired, deadline, begun);
@@ -176,7 +179,8 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
     cause.reset();
   }
   // An acquire of this token that is in doubt could be executed after the release, and take the lease again. The server
-  // accepts it until `refused_after`. That is checked now, because it may have passed when the release's reply arrives.
+  // accepts such an acquire until `refused_after`. Compare that time with the clock before sending the release: by the
+  // time of the reply it may have passed, although the acquire was executed in between.
   const bool may_overtake = extras && LeaseClock::now() < extras->in_doubt_requests.refused_after;
   // The release of an adopted lease always carries a min_hold, even one of zero. Its previous owner may have released
   // it with a min_hold already, and a plain release would delete the key too early.
@@ -207,8 +211,8 @@ void LeaseState::withdraw_after(const Releasing& releasing) {
   // If the release has worked, only a late acquire can store the token again. No work runs under such a grant, so
   // min_hold does not apply to it.
   if (release_hold && nothing_left(releasing.result.outcome)) release_hold = Millis(0);
-  // The withdrawal follows the release on its connection. An acquire in doubt may have used another connection, so the
-  // withdrawal cannot count on arriving after that acquire.
+  // The withdrawal is sent on the same connection as the release, so it arrives after the release. But an acquire in
+  // doubt may have used another connection, and may therefore arrive after the withdrawal.
   InDoubtRequests in_doubt_requests;
   if (releasing.may_overtake) in_doubt_requests = std::move(extras->in_doubt_requests);
   in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
@@ -233,7 +237,8 @@ ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
   if (released.outcome == ReleaseOutcome::not_held && !too_late) {
     // After the deadline, a missing or taken key only shows that the lease has expired.
     cause = was_held && now() >= deadline ? LossCause::deadline : released.cause;
-    // In the event of a release, the cause `deadline` means that a `lost` event came before it, and here none did.
+    // The cause `deadline` is left out of the event. To an observer it would mean that a `lost` event has already been
+    // reported for this lease, and here none was.
     if (cause != LossCause::deadline) event.loss = cause;
     released.error = not_held_error();
   }

@@ -17,8 +17,8 @@ struct Period {
   std::optional<ServerTime> start;
 };
 
-// Returns the period that a call at this time belongs to. Within OnceOptions::tolerance of the next period, it is that
-// one, although it has not begun yet.
+// Returns the period that a call at this time belongs to. If the next period begins within OnceOptions::tolerance, the
+// call already belongs to that next period.
 Period period_at(ServerTime, const OnceOptions&);
 
 // A run as the server stores it, with the owner token of its lease.

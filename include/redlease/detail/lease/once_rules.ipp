@@ -179,7 +179,8 @@ Millis retry_delay_left(const StoredRun& last, ServerTime now, const OnceOptions
 }
 
 Millis retention_of(const std::optional<StoredRun>& run, const OnceOptions& options) {
-  // If the record of a run that hangs expired, later callers would see only a busy lease, and report no overrun.
+  // A run without a result may be hanging, so its record is kept for long. If the record expired, later callers would
+  // see only a busy lease, and could not report `overrun`.
   const bool may_hang = run && !run->exit_code;
   return may_hang ? std::max(result_retention(options), long_retention) : result_retention(options);
 }

@@ -28,21 +28,21 @@ class REDLEASE_EXPORT OnceRun {
   OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
   ~OnceRun();
 
-  // Reads the record and the server's time, determines the period, and sleeps if that has not begun yet. It waits for
-  // the server for up to `wait`, and subtracts the time spent on that from `wait`.
+  // Reads the record and the server's time, determines the period, and sleeps if that has not begun yet. If the read
+  // fails, it is retried for up to `wait`. The time spent on reading is subtracted from `wait`.
   [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
   // Waits for the lease for up to `wait`, by calling `request` once on this thread.
   //
-  // Meanwhile another thread reads the record every few seconds, and stops the request's token if the record shows
-  // that this caller has nothing left to run. So `request` must not use this object, not even result(). The token also
-  // stops when the token of this call does.
+  // Meanwhile another thread reads the record every few seconds, and stops the request's token if the record shows that
+  // this caller has nothing left to run. That thread uses this object, so `request` must not, not even by calling
+  // result(). The request's token is also stopped when the stop token passed to acquire() is.
   //
   // Throws std::logic_error before prepare(), and std::system_error if no thread can be started.
   [[nodiscard]] bool acquire(Millis wait, const Request& request, const std::stop_token& = {});
   // Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
   // guard does not have the lease of `key`.
   [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
-  // A temporary releases its lease before the work begins.
+  // A temporary guard is refused, because it would release its lease before the work begins.
   bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;
   // Undoes begin() if the work has not started, so that the run uses up no attempt. Returns false if the server has not
   // confirmed that. It does nothing before begin() and after finish().

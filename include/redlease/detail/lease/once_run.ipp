@@ -17,8 +17,9 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis max_finish_retries{30'000};
-// Callers that cron starts together all read the record before the winner has written it, so a waiter reads it again
-// soon. The interval then doubles until it is about as long as that of the waiter's heartbeats.
+// Callers that cron starts together all read the record before the one that gets the lease has written it. So a waiter
+// reads the record again soon. The interval then doubles, until it is about as long as the interval between the
+// requests that keep a waiter in the queue.
 constexpr Millis first_reread{1'000};
 constexpr Millis max_reread_interval{4'000};
 
@@ -58,7 +59,7 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 }
 
 // Reads or replaces the job's record. After a temporary failure it tries again, until the deadline of `retries` or a
-// stop request. The error is unknown_outcome if any try may have changed the record.
+// stop request. The error is `unknown_outcome` if any try may have changed the record.
 Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Cancellation& retries,
                                          const OnWait& on_wait) {
   // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.
@@ -179,8 +180,10 @@ bool OnceRun::State::reread_record(const std::stop_token& stop) {
   return on_record(std::move(reply).value());
 }
 
-// A waiter has two reasons to read the record. It must have seen the run of its period to notice that the server has
-// forgotten it. And it may never get the lease, for example at a server that is full, although the period is done.
+// Reads the record repeatedly while the caller waits for the lease. There are two reasons for that. First, the caller
+// can notice that the server has forgotten a run of its period only if it has seen that run before. Second, the caller
+// may never get the lease, for example because the server is out of memory, and should still find out that the period's
+// run is done.
 bool OnceRun::State::watch_record(const std::stop_token& wait_has_ended) {
   Millis interval = first_reread;
   while (sleep_caller(*core_, interval, {Deadline::max(), wait_has_ended})) {
@@ -190,8 +193,9 @@ bool OnceRun::State::watch_record(const std::stop_token& wait_has_ended) {
   return true;
 }
 
-// The request is made only once, because a waiter that ends its wait loses its place in the queue. It blocks this
-// thread, so another one watches the record. Until that thread has been joined, it alone uses the members.
+// `request` is called only once, because a waiter that ended its wait to read the record would lose its place in the
+// queue. That call blocks this thread, so a second thread watches the record. Until the second thread has been joined,
+// only it may use the members.
 bool OnceRun::State::acquire(Millis wait, const Request& request, const std::stop_token& stop) {
   if (period_.name.empty()) throw std::logic_error("redlease: OnceRun::acquire needs the period that prepare() fixes");
   std::stop_source end_wait;
@@ -275,7 +279,7 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
   Error error{Errc::lost, fmt::format("its lease or its record at {} changed hands. Try again", core_->server)};
   if (!reply.has_value()) error = reply.error();
   // The work will not run, so remove its start from the record. If the write of the start got no reply, the outcome
-  // stays unknown even then, since that write may still arrive after the removal.
+  // stays `unknown` even if the removal succeeds, since that write may still arrive after the removal.
   if (recorded || error.code == Errc::unknown_outcome) {
     const bool is_cancelled = cancel();
     if (!is_cancelled) error.code = Errc::unknown_outcome;

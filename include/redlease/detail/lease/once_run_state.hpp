@@ -55,8 +55,8 @@ struct OnceRun::State {
   // The latest run that is known. It comes from `found_`, unless the server has forgotten a later run that this caller
   // had already seen.
   std::optional<StoredRun> last_;
-  // The server has forgotten a run that was in progress. Its holder may need one ttl to notice the loss, so the next
-  // attempt waits for that long.
+  // The server has forgotten a run that was in progress. The process that runs it may need one ttl to notice that its
+  // lease is lost, so the next attempt waits for that long.
   bool may_still_run_{false};
   std::optional<StoredRun> own_;  // this caller's run, from begin() until it ends or is cancelled
   Deadline begun_{};

@@ -25,8 +25,9 @@ class Wait {
 
   const LeaseContext& context() const noexcept { return context_; }
 
-  // Tries until the lease is granted or the wait is over. The last request may outlast the wait by `grace`, since many
-  // asynchronous operations may queue in front of it. That time changes during the wait, so it is passed by reference.
+  // Tries until the lease is granted or the wait is over. The last request may outlast the wait by `grace`, which
+  // allows for the time that it may spend queued behind the requests of other asynchronous operations. `grace` changes
+  // during the wait, so it is passed by reference.
   Task<Unit> run(const LeaseClock::duration& grace);
   // Executes run() on the call loop with a `grace` of zero, and blocks until it has ended.
   void block();
@@ -37,8 +38,8 @@ class Wait {
   LeaseState take_lease();
   // Tells the observers about the lease from take_lease(). Call it without the loop's lock.
   void report_grant(const LeaseState&) const noexcept;
-  // Returns why the lease was not acquired, and has requests in doubt withdrawn in the background. Call it without the
-  // loop's lock.
+  // Returns why the lease was not acquired. If a request is still in doubt, this also queues a withdrawal of the owner
+  // token. Call it without the loop's lock.
   AcquireFailure take_failure();
 
  private:
@@ -80,8 +81,8 @@ class Wait {
   bool is_taken_{false};   // the caller has taken the result, so the destructor has nothing to withdraw
 };
 
-// Makes the error for a busy lease. It says who holds the lease and, if that is a semaphore or readers, why the request
-// was not admitted.
+// Makes the error for a busy lease. It says who holds the lease. If the name is in use as a semaphore or by readers, it
+// also says why the request was not admitted.
 Error busy_error(const Busy&, const LeaseContext&, const Share& wanted);
 
 }  // namespace redlease::inline v0::detail

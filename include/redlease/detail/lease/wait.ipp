@@ -17,8 +17,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// How long a waiter waits for its withdrawal after a stop request. Client::try_acquire promises to return within 50 ms
-// of the stop, even on a slow link.
+// How long a waiter waits for the reply to its withdrawal after a stop request. Client::try_acquire promises to return
+// within 50 ms of the stop, even on a slow link.
 constexpr Millis max_leave_after_stop{40};
 
 // The time that a withdrawal is allowed on top of its round trips.
@@ -163,7 +163,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
       } else {
         done = co_await on_not_granted(reply, plan, timeout, cancellation.deadline);
       }
-      // If the waiter got the lease without having been notified, its subscription may be dead, so that is tested.
+      // The waiter has slept and then got the lease by asking, without any notification. Its subscription may have died
+      // unnoticed, so have the subscription checked.
       if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
       listened = false;
       notified = false;
@@ -188,7 +189,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
         Error{Errc::cancelled, fmt::format("acquire {} at {}: a stop was requested; nothing of it is on the server",
                                            in_quotes(context_.key.str()), backend_.server())};
   }
-  // An unanswered request may have got a queue entry, or the lease, after the latest reply.
+  // Withdraw the token if the waiter is in the queue. Do so too if a request is in doubt, since that request may have
+  // got a queue entry, or the lease, after the latest reply.
   if (plan.in_queue() || in_doubt_requests_.refused_after != Deadline::min())
     co_await leave(waiter, done ? Leaving::gave_up : Leaving::stopped, grace);
   co_return Unit{};
@@ -204,8 +206,9 @@ Deadline Wait::prepare_sleep(Waiter& waiter, Deadline at) const noexcept {
   return backend_.loop().now() + std::min<LeaseClock::duration>(time_left(at, now()), Millis(5));
 }
 
-// A quorum has no queue on its servers, so the waiters of one Client take turns. This waits for the waiter's turn. It
-// returns shortly before the wait ends at the latest, so that one request can still find out who holds the lease.
+// A quorum has no queue on its servers, so the waiters of one Client take turns. This sleeps until it is this waiter's
+// turn. If the turn does not come, it returns shortly before the end of the wait, so that one request can still find
+// out who holds the lease.
 Task<void> Wait::await_turn(Waiter& waiter) {
   const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known()));
   while (!stop_.stop_requested() && now() < last) {
@@ -280,8 +283,8 @@ Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
   }
 }
 
-// Passes a notification from the waiter's subscription to the plan. Returns true if it has handed the lease to this
-// waiter.
+// Passes a notification from the waiter's subscription to the plan. Returns true if this waiter now has the lease,
+// because the notification reports a hand-over that the plan accepts.
 bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   const Deadline at = now();
   if (notification.kind == Notification::Kind::subscription_lost) plan.on_unsubscribed(at);
@@ -293,8 +296,8 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   return counted_from.has_value();
 }
 
-// Decides how long the caller waits for the reply to its withdrawal, and whether a stop request ends that. If the reply
-// does not come in time, the acquire's outcome is unknown and the withdrawal goes on in the background.
+// Decides how long the caller waits for the reply to its withdrawal, and whether a stop request ends that wait. If the
+// reply does not come in time, the acquire's outcome is `unknown` and the withdrawal goes on in the background.
 Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
   const LeaseClock::duration op_timeout = context_.op_timeout;
   const LeaseClock::duration round_trip = waiter.round_trip.known();
@@ -303,8 +306,8 @@ Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseCl
   if (stop_.stop_requested())
     return {left_at_ + std::min(op_timeout, leave_timeout_after_stop(round_trip) + grace), {}};
 
-  // Usually the withdrawal gets a brief timeout. A stop request that comes meanwhile interrupts it only if that timeout
-  // is longer than a stop may take.
+  // Usually the withdrawal gets a brief timeout. After a stop request, the call may wait for max_leave_after_stop, so
+  // the stop has to interrupt the withdrawal only if the timeout is longer than that.
   const LeaseClock::duration brief = std::min(op_timeout, leave_timeout(round_trip) + grace);
   const std::stop_token stop_if_long = brief > max_leave_after_stop ? stop_ : std::stop_token();
   const bool ends_first_attempt = attempts_ == 1 && !waiter.in_queue;
@@ -314,15 +317,15 @@ Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseCl
   const LeaseClock::duration rest = std::min(op_timeout, op_timeout - (now() - begun_) + grace);
   if (rest > brief) return {left_at_ + rest, stop_};
 
-  // Little or nothing is left, and a single try must not exceed its op_timeout. The exception is a grant that was read
-  // after it had expired: that call is overdue anyway, and should still release the lease.
+  // Little or nothing is left of the op_timeout, and a single try must not exceed it. The exception is a grant that had
+  // expired when it was read: such a call is overdue anyway, and should still release the lease.
   const bool must_end_in_op_timeout = !may_wait() && why != Leaving::late_grant;
   if (must_end_in_op_timeout) return {left_at_ + rest, stop_if_long};
   return {left_at_ + brief, stop_if_long};
 }
 
 // Withdraws the waiter's token, which removes its queue entry or its lease. If the server does not confirm that, the
-// outcome of the acquire becomes unknown.
+// outcome of the acquire becomes `unknown`.
 Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
   left_at_ = backend_.loop().now();
   const Cancellation cancellation = leave_cancellation(waiter, why, grace);

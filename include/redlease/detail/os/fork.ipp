@@ -19,8 +19,9 @@ struct OwnedFd::Slot {
 
 namespace {
 
-// The values of Slot::fd when the slot has no descriptor. Only a vacant slot may be reused. After the fork handler has
-// closed a descriptor, an inherited OwnedFd still points to the slot, and would close any new descriptor in it.
+// The values of Slot::fd when the slot has no descriptor. Only a `vacant` slot may be reused. A slot that is
+// `closed_by_fork` must not be, because an inherited OwnedFd still points to it, and its destructor would close the new
+// descriptor.
 constexpr int closed_by_fork = -1;
 constexpr int vacant = -2;
 
@@ -81,8 +82,8 @@ OwnedFd::OwnedFd(int fd) noexcept {
 OwnedFd::~OwnedFd() {
   if (slot_ == nullptr) return;
   // The order matters if another thread forks meanwhile. The socket is shut down before its slot is vacated, so a child
-  // never keeps a live connection. It is closed only afterwards, so the child's fork handler never closes a descriptor
-  // number that has been reused for something else.
+  // never keeps a live connection. The descriptor is closed only after the slot is vacated, so the child's fork handler
+  // never closes a descriptor number that has been reused for something else.
   if (const int fd = slot_->fd.load(); fd >= 0) ::shutdown(fd, SHUT_RDWR);
   if (const int fd = slot_->fd.exchange(vacant); fd >= 0) ::close(fd);
 }

@@ -11,9 +11,9 @@ int poll_for(std::span<pollfd> polled, std::chrono::nanoseconds timeout) noexcep
   timeout = std::clamp<std::chrono::nanoseconds>(timeout, {}, std::chrono::hours(24));
   const auto count = static_cast<nfds_t>(polled.size());
 #if REDLEASE_LINUX_CALLS
-  // If the process is stopped and continued (SIGSTOP, SIGCONT), Linux lets a ppoll() go on for the time that was left
-  // when the process was stopped, but a poll() ends when it would have ended anyway. So poll() waits for the whole
-  // milliseconds, and ppoll() only for the rest.
+  // If the process is stopped and continued (SIGSTOP, SIGCONT), Linux does not count the pause against the timeout of
+  // ppoll(), which then returns late. It does count the pause for poll(). So we use poll() for the whole milliseconds
+  // of the timeout, and ppoll() only for the remaining fraction.
   const auto whole = std::chrono::floor<std::chrono::milliseconds>(timeout);
   if (whole.count() > 0) {
     const int ready = ::poll(polled.data(), count, static_cast<int>(whole.count()));

@@ -14,8 +14,9 @@
 
 namespace redlease::inline v0::detail {
 
-// Whether the calling thread is pinned to other processors, or has another priority, than the process had at its start,
-// and it is safe to ask the kernel to change that.
+// Whether a thread that the calling thread starts should call restore_scheduling(). That is so if the calling thread's
+// processors or priority differ from those that the process had at its start, and no seccomp filter could kill the
+// process for changing them.
 bool should_restore_scheduling() noexcept;
 // Gives the calling thread the processors and the priority that the process had at its start. Without privileges, it
 // cannot raise the priority.

@@ -65,10 +65,12 @@ bool has_own_scheduling() noexcept {
 }
 
 // A seccomp filter may answer a system call by killing the process, and there is no way to ask which calls it allows.
-// systemd's SystemCallFilter=~@resources does that for every call that restore_scheduling() makes.
+// With systemd's SystemCallFilter=~@resources, the process is killed for any of the calls that restore_scheduling()
+// makes.
 bool has_system_call_filter() noexcept {
   const int mode = ::prctl(PR_GET_SECCOMP, 0, 0, 0, 0);
-  if (mode < 0) return errno != EINVAL;  // EINVAL comes from a kernel without seccomp, and other errors from a filter
+  // EINVAL means that the kernel has no seccomp. Any other error means that a filter has refused this call.
+  if (mode < 0) return errno != EINVAL;
   return mode != 0;
 }
 

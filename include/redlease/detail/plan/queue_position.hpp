@@ -12,10 +12,15 @@ namespace redlease::inline v0::detail {
 
 // What an acquire request does if the lease is busy.
 enum class QueueMode : std::uint8_t {
-  once,     // The waiter does not join the queue.
-  queue,    // The waiter joins the queue or stays in it, and will be woken through its subscription.
-  reserve,  // The waiter queues without a subscription. In its turn, the lease is reserved until it polls.
-  last,     // The waiter leaves the queue, because this is its last request.
+  // The waiter does not join the queue.
+  once,
+  // The waiter joins the queue or stays in it, and will be woken through its subscription.
+  queue,
+  // The waiter joins the queue or stays in it, but has no subscription. When its turn comes, the server keeps the lease
+  // for it, and the waiter finds the lease with its next request.
+  reserve,
+  // The waiter leaves the queue, because this is its last request.
+  last,
 };
 
 // A waiter's position in the queue of a lease, as its backend reported it.

@@ -76,8 +76,9 @@ class Ballot {
 // called a raise, which makes the servers with lower fences store the highest one.
 //
 // A server that has forgotten its last fence derives the next one from its clock, so fences must also keep up with the
-// clocks. Each grant therefore reports a time, and the fence is raised to the earliest of these times. Taking the
-// earliest keeps a minority of fast clocks from pushing the fence into the future.
+// clocks. Each grant therefore reports a time, and the lease's fence must be at least the fence that is derived from
+// the earliest of these times. Taking the earliest keeps a minority of fast clocks from pushing the fence into the
+// future.
 class AcquireRound {
  public:
   enum class Outcome : std::uint8_t {
@@ -92,7 +93,8 @@ class AcquireRound {
   AcquireRound(std::size_t nodes, Deadline begun) noexcept : ballot_(nodes), begun_(begun) {}
 
   // Records a server's grant. `fence_time` is the time that the server reported, in microseconds since the epoch, or 0
-  // if it reported none. Fences are derived from the time, and the earliest reported time is a lower bound for ours.
+  // if it reported none. Fences are derived from the time, and the earliest reported time gives a lower bound for the
+  // lease's fence.
   void on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
   // Records that the lease is busy at a server. `holder` is any number that identifies the holder, such as a hash of
   // its owner token.

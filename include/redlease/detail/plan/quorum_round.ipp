@@ -53,10 +53,10 @@ void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   choose_fence();
 }
 
-// Returns the lowest fence that the lease may get. Fences are derived from the time, and ours must be at least the one
-// that the slowest clock among the granting servers gives. It must also be at least as high as any fence that a server
-// has been asked to store, since that request cannot be undone. Otherwise a majority could store a higher fence than
-// the holder has, and `inspect` would show the wrong one.
+// Returns the lowest fence that the lease may get. Fences are derived from the time, and the lease's fence must be at
+// least the one that is derived from the slowest clock among the granting servers. It must also be at least as high as
+// any fence that a server has been asked to store, since that request cannot be undone. Otherwise a majority could
+// store a higher fence than the holder has, and `inspect` would show the wrong one.
 std::uint64_t AcquireRound::min_fence() const noexcept {
   std::uint64_t slowest_clock = ~std::uint64_t{0};
   std::uint64_t highest_raise = 0;

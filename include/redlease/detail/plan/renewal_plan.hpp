@@ -35,8 +35,8 @@ struct RenewalConfig {
 // - A reply is ignored if it arrives after the deadline, because the holder may already have seen the lease as lost. It
 //   is also ignored after a reply to a later request, which is newer information. Otherwise it counts, even if its
 //   request has timed out.
-// - The lease is lost as soon as the server says that it is not ours, or when the deadline passes. Nothing revives a
-//   lease that was lost or released.
+// - The lease is lost as soon as the server says that the key is gone or has another holder, or when the deadline
+//   passes. Nothing revives a lease that was lost or released.
 // - The deadline never moves past the cap that max_hold sets. Once it has reached the cap, no renewal is sent.
 class RenewalPlan {
  public:
@@ -56,7 +56,7 @@ class RenewalPlan {
   RenewalPlan(const RenewalConfig&, Deadline deadline, std::uint64_t seed) noexcept;
 
   Next next() const noexcept;
-  // Returns what the holder must be told next if no renewal succeeds. The step is ask_to_stop, lose or nothing.
+  // Returns what the holder must be told next if no renewal succeeds. The step is `ask_to_stop`, `lose` or `nothing`.
   Next signal() const noexcept;
   Deadline deadline() const noexcept { return deadline_; }
   Deadline cap() const noexcept { return cap_; }
@@ -89,7 +89,7 @@ class RenewalPlan {
   bool on_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
   // Schedules an early renewal because some servers of a quorum may lack the lease. A renewal restores it there; until
   // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
-  // each renewal sent, and has no effect once the regular renewal comes first.
+  // each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
   void repair(Deadline from) noexcept;
 
  private:

@@ -80,16 +80,17 @@ class WaitPlan {
   // Records that the server does not allow the subscription. The waiter falls back to polling at once.
   void on_subscription_refused(Deadline now) noexcept;
 
-  // Records a message which says that the lease may be free, or reserved for this waiter. The next request is then due
-  // at the time `at`.
+  // Records a notification that the lease may be free, or that the server may be keeping it for this waiter. The next
+  // request is then due at the time `at`.
   void on_hint(Deadline at) noexcept;
   // Records a message which says that the lease was handed over to this waiter at `server_time`, in microseconds.
   // Returns the local time from which the lease's ttl counts. Returns nothing if that time cannot be trusted, or if too
   // little of the ttl is left. The next step is then a request, which fetches the grant.
   //
   // The ttl cannot count from the message's arrival: if the message was delayed, the holder would outlast its key. So
-  // the plan relates the two clocks by the most recent "queued" reply. If that reply had the server time S, and its
-  // request was sent at the local time L, the grant was made no earlier than L + (server_time - S), less the drift.
+  // the plan converts `server_time` to local time, using the most recent reply that on_queued() has recorded. If that
+  // reply had the server time S, and its request was sent at the local time L, the grant was made no earlier than
+  // L + (server_time - S), less the drift.
   std::optional<Deadline> on_grant(Deadline now, std::int64_t server_time) noexcept;
 
   // Returns how long the backend should keep this waiter in the queue after each request. A waiter that is silent for
@@ -127,7 +128,7 @@ class WaitPlan {
   Deadline subscribe_at_{Deadline::max()};
   std::optional<Deadline> unsubscribed_since_{};  // since when the attempts to subscribe have been failing
   // The times of the most recent "queued" reply. They are discarded when a request fails or the subscription changes,
-  // because the next message may then come from another server, with another clock.
+  // because the next notification of a hand-over may then come from another server, with another clock.
   std::optional<TimeReference> reference_{};
   LeaseClock::duration interval_{first_interval};
   LeaseClock::duration timeout_backoff_{max_interval};

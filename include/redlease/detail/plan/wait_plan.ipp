@@ -15,8 +15,8 @@ constexpr Millis key_expiry_margin{2};
 // The largest random delay after the holder's ttl has ended, so that the waiters do not all send at once.
 constexpr Millis expiry_jitter{10};
 // When a lease expires, no release wakes the waiters, so they send their requests in queue order. A waiter adds
-// head_stagger for each of the first queue_head_size waiters ahead of it, and tail_stagger for each further one. Those
-// ahead go first, but hold up the queue only briefly if they are dead.
+// head_stagger for each of the first queue_head_size waiters ahead of it, and tail_stagger for each further one. So the
+// waiters ahead of it ask first, but if they are dead, they delay it only briefly.
 constexpr Millis head_stagger{5};
 constexpr Millis tail_stagger{20};
 constexpr LeaseClock::rep queue_head_size{16};
@@ -246,8 +246,8 @@ std::optional<Deadline> WaitPlan::on_grant(Deadline now, std::int64_t server_tim
   // If the grant appears to lie in the future, the server's clock was set forward, and the real time of the grant is
   // unknown. Counting from the apparent time would let the holder outlast its key.
   if (deadline_after(reference_->sent, nanos(since / (1 + config_.drift))) > now) return std::nullopt;
-  // A message that took longer than a reply should is not trusted either, because its delay could hide a jump of the
-  // server's clock from the check above.
+  // If the notification of the grant seems to have taken longer than a reply may take, it is not trusted either. Such a
+  // delay could hide a jump of the server's clock from the check above.
   if (deadline_after(deadline_after(reference_->sent, nanos(since)), reply_slack_) < now) return std::nullopt;
   const Deadline from = deadline_after(reference_->sent, nanos(since * (1 - config_.drift)));
   // With less than two thirds of the ttl left, the first renewal would already be overdue. So the waiter sends an

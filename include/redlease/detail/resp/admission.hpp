@@ -29,18 +29,19 @@ struct RequestTime {
 // thousand, and the server's work. A single reply does not tell them apart. A healthy server that is 100 ms away looks
 // just like a near one on which another client runs commands of 100 ms. So there are two predictions:
 //
-// - The cautious one takes the whole latency for work. By Little's law, a request then costs that latency divided
-//   by the requests that were in flight. This never overloads a server, but alone it would refuse bursts on a long
-//   path.
-// - The optimistic one takes the shortest latency that the connection has seen for the distance, and only the rest for
-//   work. It is wrong if the server has been slow ever since the connection was opened. So it is trusted only step by
-//   step, as in TCP's slow start, and it remembers what full pipelines have cost.
+// - The cautious prediction assumes that the whole latency is work. By Little's law, one request then costs that
+//   latency divided by the number of requests that were in flight. This never overloads a server, but on its own it
+//   would refuse bursts of requests to a server that is far away.
+// - The optimistic prediction assumes that the shortest latency which the connection has seen is the distance, and that
+//   only the rest is work. That is wrong if the server has been slow ever since the connection was opened. So the
+//   number of requests in flight is raised only step by step, as in TCP's slow start, and the model remembers how much
+//   work a request took when many were in flight.
 //
 // With a server that is near, the two are the same.
 class LatencyModel {
  public:
-  // With fewer requests in flight than this, a request is refused only if its reply would miss its deadline. The limit
-  // on the queueing delay does not apply, because the model needs replies to learn from.
+  // With fewer requests in flight than this, a request is refused only if its reply would miss its deadline.
+  // RequestTime::max_queueing_delay() is ignored then, because the model needs replies to learn from.
   static constexpr std::size_t min_window = 32;
 
   // Records how long a reply took. `depth` is the number of requests that were in flight just after its request was
@@ -72,9 +73,10 @@ class LatencyModel {
     return std::max({optimistic_latency(in_flight), silence, round_trip_.known()});
   }
 
-  // Returns whether a request should be sent now. Its predicted wait behind other requests, the queueing delay, may be
-  // at most a part of its timeout, so that a release sent after it is still answered in time. In addition, the time
-  // until its deadline must be enough for a round trip and twice that delay.
+  // Returns whether a request should be sent now. The queueing delay is the time for which the request is predicted to
+  // wait behind other requests. That delay must not exceed RequestTime::max_queueing_delay(), so that a release which
+  // is sent after the request is still answered in time. In addition, the time until the request's deadline must be
+  // enough for a round trip plus twice the queueing delay.
   bool admits(const RequestTime& request, Deadline now, std::size_t in_flight,
               LeaseClock::duration silence) const noexcept {
     const LeaseClock::duration left = time_left(request.deadline, now);
@@ -87,8 +89,8 @@ class LatencyModel {
   }
 
  private:
-  // The optimistic prediction, which blames only part of the latency on the server, is trusted until the pipeline is
-  // this many times as deep as the deepest one that the server has answered.
+  // The optimistic prediction, which blames only part of the latency on the server, is trusted only up to a certain
+  // number of requests in flight. That number is max_growth times the largest `depth` that on_reply() has recorded.
   static constexpr std::size_t max_growth = 4;
   // It takes about this many fast replies to make the model forget a slow one.
   static constexpr LeaseClock::rep replies_to_forget = 256;
@@ -102,9 +104,10 @@ class LatencyModel {
     return std::min(distance_ + work * static_cast<LeaseClock::rep>(in_flight), cautious_latency(in_flight));
   }
 
-  // Returns whether to use optimistic_latency(). Once the pipeline is max_growth times as deep as any that the server
-  // has answered, a request normally waits until more replies have confirmed that prediction. A request that is too
-  // close to its deadline for such a wait gets the optimistic prediction anyway.
+  // Returns whether to use optimistic_latency(). If the number of requests in flight has reached max_growth times the
+  // largest `depth` that on_reply() has recorded, the cautious prediction is used instead. A request that it holds back
+  // has to wait until more replies have come. A request that is too close to its deadline for such a wait gets the
+  // optimistic prediction anyway.
   bool trusts_optimistic(std::size_t in_flight, LeaseClock::duration left) const noexcept {
     return in_flight < max_growth * max_depth_ || left < 2 * distance_;
   }
@@ -117,7 +120,8 @@ class LatencyModel {
     remembered_work_ = std::max(work_per_request_, faded);
   }
 
-  LeaseClock::duration distance_{};  // the shortest latency so far, which is taken for the time on the network
+  // The shortest latency so far. The model assumes that all of it is spent on the network.
+  LeaseClock::duration distance_{};
   // The latency with few requests in flight. Unlike distance_, it grows when other clients load the server.
   RoundTrip round_trip_;
   LeaseClock::duration latency_per_request_{}, work_per_request_{};  // computed from the latest reply
@@ -126,9 +130,9 @@ class LatencyModel {
   std::size_t max_depth_{min_window};
 };
 
-// Returns the waiting request that should be sent next, or null if none should. That is the oldest while it can still
-// be answered in time, and otherwise the newest (adaptive LIFO), because under overload the oldest is always about to
-// time out.
+// Returns the waiting request that should be sent next, or null if none should. The oldest request is chosen if it can
+// still be answered in time. Otherwise the newest is chosen, because under overload the oldest is always about to time
+// out. This policy is known as adaptive LIFO.
 //
 // The function `admits(request, may_probe)` says whether a request can be answered in time. If `may_probe` is true, it
 // should accept any request while the connection is idle, since only a reply can correct an outdated prediction.

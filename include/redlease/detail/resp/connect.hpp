@@ -13,7 +13,7 @@ namespace redlease::inline v0::detail {
 // are known to be replicas are tried last, and each address gets an equal share of the time that is left. If `step` is
 // given, it always holds a text that says what the function is waiting for, to be used in error messages.
 //
-// Fails with resolve_failed, connect_failed, timed_out, cancelled, or an error of start_tls().
+// Fails with `resolve_failed`, `connect_failed`, `timed_out`, `cancelled`, or an error of start_tls().
 Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const ServerConfig&, const Cancellation&,
                                                   std::string_view* step = nullptr);
 

@@ -1,6 +1,7 @@
 #pragma once
-// A Connection pipelines requests over one socket and matches the server's replies to them. A Request is the caller's
-// handle on one such exchange. Most connections belong to a Link, which opens and replaces them.
+// A Connection pipelines requests over one socket and matches the server's replies to them. A Request is the object
+// through which a caller sends commands and waits for their replies. Most connections belong to a Link, which opens and
+// replaces them.
 //
 // Both classes belong to one event loop. Any thread may use them, but only while it holds the lock of that loop.
 #include <cstddef>
@@ -196,8 +197,8 @@ class Connection final : public Pollable {
   LoginTicket login_;
   ChosenAddress address_;
   ReplyReader reader_;
-  // This estimate includes the replies to deep pipelines, unlike the one in LatencyModel. So it grows under load, and
-  // is_stalled() does not mistake a slow server for a dead one.
+  // Unlike the estimate in LatencyModel, this one also counts slow replies while many requests are in flight. So it
+  // grows under load, and is_stalled() does not mistake a slow server for a dead one.
   RoundTrip round_trip_;
   LatencyModel latency_;
   Error error_;
@@ -210,8 +211,9 @@ class Connection final : public Pollable {
   std::uint64_t next_reply_;          // the number of the command that the next reply answers
   std::uint32_t texts_in_flight_{0};  // the Script::bit() of each script whose text is in a request in flight
   Deadline read_at_{}, replied_at_{};
-  Deadline progress_at_{};                // when the latest reply came, or when a request ended an idle period
-  Deadline overdue_at_{Deadline::max()};  // from this time on, the connection has an overdue request
+  Deadline progress_at_{};  // when the latest reply came, or when a request ended an idle period
+  // The time from which a request on this connection counts as having missed its deadline. is_stalled() uses it.
+  Deadline overdue_at_{Deadline::max()};
   bool subscriber_{false}, retired_{false};
 };
 

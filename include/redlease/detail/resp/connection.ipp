@@ -211,11 +211,12 @@ void Connection::write() noexcept {
 void Connection::read() noexcept {
   std::array<char, 16'384> buffer;
   for (int reads = 1; is_open(); ++reads) {
-    // The server may have answered requests whose callers have given up, and then closed the connection. While no
-    // thread is polling the socket, the close would go unnoticed until the next request is sent, so keep reading after
-    // such replies.
+    // The server may have answered requests whose callers have given up, and then closed the connection. One read would
+    // return only those replies. If no thread is polling the socket, the close would then go unnoticed until the next
+    // request is sent. So in that case, the socket is read once more.
     const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
-    // If TLS has buffered input, receive() does not look at the socket, so a further read is needed for that.
+    // If TLS has buffered input, receive() returns that input without looking at the socket. A further read is then
+    // needed to check the socket.
     const bool buffered = stream_->has_buffered_input();
     const Transfer received = stream_->receive(buffer);
     read_at_ = loop().now();
@@ -288,9 +289,9 @@ bool Connection::deliver_push(const Reply& reply) {
   const bool ends_channel = type == "sunsubscribe";
   if (!ends_channel && type != "message" && type != "smessage") return false;
   handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
-  // The server sends "sunsubscribe" both as the reply to SUNSUBSCRIBE and on its own, when a slot moves. It counts as
-  // the reply if that command is the next to be answered. If this guess is wrong, the subscriber notices at its next
-  // subscription.
+  // The server sends "sunsubscribe" both as the reply to SUNSUBSCRIBE and on its own, when a slot moves. It is taken as
+  // the reply if SUNSUBSCRIBE is the next command to be answered. If this guess is wrong, Subscription::open() notices
+  // later, because the reply to its SSUBSCRIBE names another channel.
   return !ends_channel || is_idle() || !in_flight_.front().ends_shard_channel;
 }
 

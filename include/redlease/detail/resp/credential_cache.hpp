@@ -29,7 +29,7 @@ class REDLEASE_EXPORT CredentialCache {
 
   // Returns the login to try. If the cached one has expired or was refused, this waits for the program's credentials
   // provider. If the provider fails or is slow, the cached login is returned anyway, unless `retry` says that the
-  // server has just refused it. Fails with not_ready if the provider threw, or with timed_out or cancelled.
+  // server has just refused it. Fails with `not_ready` if the provider threw, or with `timed_out` or `cancelled`.
   Task<Result<Login>> get(Loop&, const ServerConfig& server, const Cancellation&, bool retry);
 
   void on_accepted(const ServerConfig& server, const LoginTicket&);

@@ -155,8 +155,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   std::condition_variable_any changed;
   std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
   std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
-  // The ServerConfig::primary of each server that has accepted a login. That name is empty for sentinels, so they are
-  // recorded apart from their primary, which may refuse a login that they accept.
+  // The ServerConfig::primary of each server that has accepted a login. That name is empty for sentinels. So a login
+  // that the sentinels accept does not count as accepted by their primary, which may refuse it.
   std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
   std::optional<HelperPool::JobId> schedule_job REDLEASE_GUARDED_BY(mutex);
   bool closed REDLEASE_GUARDED_BY(mutex){false};
@@ -177,7 +177,9 @@ CredentialCache::~CredentialCache() = default;
 Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const ServerConfig& at,
                                                           const Cancellation& cancellation, bool retry) {
   State& state = *scheduler_.get().state;
-  LoginTicket before;  // the cached login before the wait; holding its ticket keeps step() from forgetting the server
+  // This is the ticket of the login that was cached before the wait. Holding it keeps step() from forgetting the
+  // server.
+  LoginTicket before;
   std::optional<Broadcast::Listener> returned;
   Deadline until{};
   bool fall_back = false;
@@ -195,8 +197,9 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
     state.changed.notify_all();
 
     // If there is an old login to fall back on, wait for the credentials provider for half of the time, and keep the
-    // rest for trying the old login. Otherwise stop a little before the deadline. A caller that began to wait a moment
-    // earlier with the same timeout then gets an error that names the provider, instead of a bare timeout.
+    // rest for trying the old login. If there is none, stop waiting a little before the deadline. The request that
+    // needs this connection may have begun a moment earlier with the same timeout. Stopping early gives it an error
+    // that names the provider, instead of a bare timeout.
     fall_back = server.known() && !retry;
     const auto left = time_left(cancellation.deadline, now);
     until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)

@@ -37,8 +37,9 @@ class Dialer {
   virtual bool follows_failover() const noexcept { return false; }
   // How many addresses the server's host name had when the latest connection was made.
   std::size_t address_count() const noexcept { return address_count_; }
-  // Tells the observers if the TLS files can no longer be loaded. This is left to the Link, because open() also runs on
-  // the event loop that watches sentinels, whose events might never reach an observer.
+  // Tells the observers if the TLS files can no longer be loaded. The Link calls this after open(). open() does not
+  // report the warning itself, because it also runs on the event loop that watches sentinels, and that loop's events
+  // might never reach an observer.
   void report_tls_warning();
 
  protected:

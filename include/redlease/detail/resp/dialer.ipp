@@ -18,8 +18,8 @@ namespace {
 
 // Some proxies close the connection on optional commands such as TIME. When that seems to have happened, handshakes
 // leave those commands out for this long. The period is short, because a network fault can look the same, and without
-// TIME each new connection needs one more round trip to read the server's clock. In return, such a proxy closes one
-// connection after each period.
+// TIME each new connection needs one more round trip to read the server's clock. The drawback is that the commands are
+// tried again after each period, and such a proxy then closes a connection again.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
 Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
@@ -78,8 +78,8 @@ Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Cancellat
   }
   const std::string& rotation = choice.value().rotation;
   if (opened.error().code != Errc::tls_failed || rotation.empty()) co_return std::move(opened);
-  // The certificate files may be in the middle of a rotation, since they never all change at the same instant. Report
-  // not_ready, which waiting callers retry, because tls_failed would end their waits.
+  // The certificate files may be in the middle of a rotation, since they never all change at the same instant. So the
+  // error is `not_ready`, after which a caller that waits for a lease tries again. `tls_failed` would end its wait.
   co_return Error{Errc::not_ready, fmt::format("{}. {}", opened.error().detail, rotation)};
 }
 
@@ -103,7 +103,7 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
     }
     if (opened.has_value() || opened.error().code != Errc::denied) co_return std::move(opened);
     // When a password is rotated, the server and the credentials provider never change at the same instant. In between,
-    // report not_ready, which waiting callers retry, because `denied` would end their waits.
+    // the error is `not_ready`, after which a caller that waits for a lease tries again. `denied` would end its wait.
     const bool rotating = cache.on_refused(endpoint, ticket);
     if (retry) co_return Error{rotating ? Errc::not_ready : Errc::denied, opened.error().detail};
   }

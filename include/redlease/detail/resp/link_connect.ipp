@@ -67,8 +67,8 @@ Task<void> Link::connect(TaskGroup& rival, Deadline deadline) {
 Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   const Deadline begun = loop().now();
   deadline = std::max(deadline, begun + min_connect_timeout);
-  // After each timeout the next attempt gets twice the time, until that is enough for a slow server. An attempt that
-  // runs beside another stays short, since it is only made to get around the one that hangs.
+  // After each timeout the next attempt gets twice the time, until that is enough for a slow server. A second attempt
+  // that runs beside a hanging one gets no extra time, since it is only made in case a new connection is quicker.
   if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * connect_time_});
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};

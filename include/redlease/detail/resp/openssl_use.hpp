@@ -5,13 +5,13 @@
 
 namespace redlease::inline v0::detail {
 
-// Every call into OpenSSL must be made while the thread holds one of these. That protects it from two events:
+// Every call into OpenSSL must be made while the thread holds an OpensslUse. That protects the call from two events:
 //
 // - exit() makes OpenSSL free its state, while our threads and the program's static objects may still run.
 // - fork() copies OpenSSL's locks as they are. If another thread holds one, it stays locked in the child for ever.
 //
-// Both wait until no thread holds an OpensslUse. A thread may hold several, but a task must not keep one across a
-// co_await.
+// exit() and fork() both wait until no thread holds an OpensslUse. A thread may hold several, but a task must not keep
+// one across a co_await.
 class OpensslUse {
  public:
   OpensslUse() noexcept;

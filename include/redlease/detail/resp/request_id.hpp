@@ -12,8 +12,8 @@
 namespace redlease::inline v0::detail {
 
 // Removes the ID from a script's reply. Returns false if the reply does not answer the request with this ID. An error
-// reply has no ID, and accepting a wrong one never grants a lease. So an error is rejected only if it clearly belongs
-// to another command.
+// reply has no ID, but an error that is matched to the wrong request can never be mistaken for a grant. So an error is
+// rejected only if it clearly belongs to another command.
 inline bool strip_request_id(Reply& reply, std::uint64_t id) noexcept {
   if (reply.is_error()) return may_answer_script(reply.text);
   if (reply.kind != Reply::Kind::array || reply.elements == 0) return false;

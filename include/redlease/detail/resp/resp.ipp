@@ -155,8 +155,8 @@ ReplyReader::ReplyReader() {
         "(one is often in /usr/local), and build redlease and this program again");
   }
   reader_->privdata = this;
-  // Parse a dummy reply, to grow hiredis' buffer now. hiredis keeps a buffer of up to 16 KiB, so later small replies
-  // need no allocation, as Lease::renew promises to allocate nothing.
+  // Parse a dummy reply, so that hiredis allocates its buffer now. hiredis keeps a buffer of up to 16 KiB, so later
+  // small replies need no allocation. That matters because Lease::renew promises to allocate nothing.
   feed("$2048\r\n" + std::string(2048, ' ') + "\r\n");
   next();
 }

@@ -46,8 +46,8 @@ struct ScriptRefusal {
 std::optional<ScriptRefusal> script_refusal_in(const Reply&) noexcept;
 
 // Returns the error code for a ScriptRefusal::reason. classify() goes by an error's first word, such as NOPERM, which
-// is unreliable inside a script: older servers put a position before that word, and ACL errors and unknown commands
-// have only a generic one.
+// is unreliable inside a script: older servers put the script's name and line before that word, and ACL errors and
+// unknown commands have no first word of their own.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
 // Returns whether this error can be the reply to a script. An "unknown command" error that names something other than

@@ -1,6 +1,6 @@
 #pragma once
-// Starts TLS on a connected socket, and explains why that has failed. connect() runs it on the event loop. This header
-// includes nothing of OpenSSL, so it also serves builds without TLS.
+// Starts TLS on a connected socket, and explains the reason if that fails. connect() runs this code on the event loop.
+// This header includes nothing of OpenSSL, so it also serves builds without TLS.
 #include <memory>
 #include <optional>
 #include <string_view>

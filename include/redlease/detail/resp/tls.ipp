@@ -124,9 +124,9 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
 // Says why a TLS handshake has failed. `end` is the result of its last step, which is would_block if the deadline has
 // passed or a stop was requested.
 //
-// We advise redis:// only if the server has answered with something other than TLS. Silence or a closed connection may
-// also come from a TLS server that is slow or full, and whoever followed the advice would then send the password
-// unencrypted.
+// The error suggests a URL with redis:// instead of rediss:// only if the server has answered with something other than
+// TLS. Silence or a closed connection may also come from a TLS server that is slow or full, and whoever followed the
+// advice would then send the password unencrypted.
 Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
   const OpensslUse use;
   if (!use) return openssl_unusable(endpoint);

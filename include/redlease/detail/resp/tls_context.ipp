@@ -52,7 +52,8 @@ Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& option
     return unusable_file("the certificate file", options.cert_file);
   }
   if (!options.key_file.empty()) {
-    // The first call compares the key with the certificate only if both are of one type, such as RSA.
+    // SSL_CTX_use_PrivateKey_file compares the key with the certificate only if both are of the same type, such as RSA.
+    // SSL_CTX_check_private_key also catches a key of another type.
     if (::SSL_CTX_use_PrivateKey_file(raw, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
         ::SSL_CTX_check_private_key(raw) != 1) {
       return unusable_file("the key file (which must be PEM, unencrypted, and belong to the certificate)",

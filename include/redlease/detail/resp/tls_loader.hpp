@@ -56,8 +56,8 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   Result<TlsChoice> current_choice(const ServerConfig&, const Cancellation&, bool is_reloaded);
 
   const TlsOptions options_;
-  // Lock this mutex only while holding an OpensslUse. A fork waits until no thread holds one, so the child finds the
-  // mutex unlocked.
+  // Lock this mutex only while holding an OpensslUse. A fork waits until no thread holds an OpensslUse, so the child
+  // finds the mutex unlocked.
   Mutex mutex_;
   // The context from the latest load that succeeded.
   std::shared_ptr<const TlsContext> context_ REDLEASE_GUARDED_BY(mutex_);

@@ -211,7 +211,8 @@ Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& reques
                               ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
                               : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));
   std::string_view words = entry.record;
-  take_word(words);  // skip the first word of the job's record, a version; the second is the owner token
+  // The first word of the job's record is a version, which we skip. The second word is the owner token.
+  take_word(words);
   RecordReply reply{entry.record, entry.held_by(take_word(words), now), time};
   co_return std::move(reply);
 }

@@ -15,7 +15,8 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // A lease that is released before its min_hold is over gets a new expiry: the end of the min_hold. This many waiters
-// are woken to learn of that. One would not be enough, since the first waiter may leave before the lease ends.
+// are then woken, so that they ask again and learn the new expiry. Waking one would not be enough, since the first
+// waiter may leave before the lease ends.
 constexpr std::size_t hinted_waiters = 3;
 
 // If a name has at least this many holders, a busy result names none of them. src/lua/lib/grant_share.lua has the same
@@ -85,8 +86,9 @@ Busy Entry::busy_for(std::string_view token, Deadline now) const {
   Busy busy{strictest.remaining(now), holder_with_label(strictest.holder, strictest.label), strictest.released};
   if (strictest.share.kind == Share::Kind::exclusive) return busy;
 
-  // The result tells how long it takes until enough holders have expired to admit this request, and also to admit the
-  // first waiter. As on a server, the first waiter is considered only while a permit is free.
+  // `busy.remaining` is the time until enough holders have expired to admit this request, and also for the
+  // request of the first waiter in the queue. As on a server, the first waiter is considered only if at least one
+  // permit is free now.
   const bool blocked = !queue.empty() && fits({strictest.share.kind, 1, Share::max_limit}, now);
   const Share own = share_of(token);
   const Share first = blocked ? share_of(queue.front()->request.token) : own;

@@ -28,10 +28,10 @@ class QuorumServers {
   std::size_t size() const noexcept { return routers_.size(); }
   SingleRouter& operator[](std::size_t server) noexcept { return *routers_[server]; }
 
-  // Starts connecting to the servers that have no connection, and waits for them for up to 100 ms. Each operation
-  // begins with this. An operation ends as soon as a majority has replied, so without this wait the servers that
-  // connect last would never get the request. A new lease could then be ended by the failure of one server, and a
-  // release would leave a key behind.
+  // Starts connecting to the servers that have no connection, and waits up to 100 ms for those connections. Each
+  // operation begins with this. An operation ends as soon as a majority has replied, so without this wait the servers
+  // that connect last would never get the request. A new lease might then have only a bare majority, so that the
+  // failure of one server could end it. And a release would leave the key behind at those servers.
   Task<void> connect(const Cancellation&);
   // Calls connect(), and then holds an acquire back while the quorum is overloaded (quorum_admission.ipp). Returns
   // nothing once the acquire may be sent, or an error if the deadline passes or a stop is requested while it waits.

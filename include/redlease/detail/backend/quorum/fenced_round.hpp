@@ -1,6 +1,6 @@
 #pragma once
-// Sends the requests by which a majority of a quorum's servers comes to store the same fence for a lease. The quorum
-// backend uses this, under its loop's lock, to acquire a lease and to adopt one that another Client has acquired.
+// Makes a majority of a quorum's servers store the same fence for a lease. The quorum backend uses this, under its
+// loop's lock, to acquire a lease and to adopt one that another Client has acquired.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -14,8 +14,11 @@ namespace redlease::inline v0::detail {
 struct FencedRound {
   // How the round treats servers that are much slower than the majority.
   enum class Stragglers : std::uint8_t {
-    wait,               // They are waited for as long as their vote can decide the round.
-    skip_if_contended,  // They are skipped if another client competes, since our grants block that client.
+    // Wait for the slow servers as long as their votes can decide the round.
+    wait,
+    // Stop waiting for the slow servers if another client competes for the lease. While we wait, that client cannot get
+    // the servers that have granted the lease to us.
+    skip_if_contended,
   };
 
   FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Cancellation& cancellation)

@@ -1,7 +1,7 @@
 #pragma once
 // The servers of a quorum keep no queue of waiters, so the waiters of one Client queue in the process. For each name,
 // only the first of them competes with other Clients; if all did, they would split the servers' votes among themselves.
-// That waiter polls, and sends its request sooner when a server announces a release by pub/sub.
+// The first waiter polls, and sends its next request sooner when a server announces a release by pub/sub.
 //
 // QuorumBackend owns the queues, and uses them under its loop's lock.
 #include <cstddef>

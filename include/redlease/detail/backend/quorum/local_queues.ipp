@@ -108,8 +108,8 @@ void LocalQueues::on_releasing(std::string_view key) noexcept {
   const auto found = queues_.find(key);
   if (found == queues_.end()) return;
   found->second->released_at = servers_.loop.cached_now();
-  // If our own waiter polled right behind the release, it would always beat the other Clients, so its poll is
-  // postponed. The server's announcement of the release says how many Clients are waiting. If ours is the only one,
+  // If this Client's first waiter polled right after the release, it would always beat the other Clients, so its poll
+  // is postponed. The server's announcement of the release says how many Clients are waiting. If no other Client is,
   // on_announcement() cancels the delay.
   found->second->tickets.front()->notify(2 * yield_time());
 }
@@ -161,8 +161,9 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   }
 }
 
-// Schedules the first waiter's request after a server has announced a release. The message contains the number of
-// subscribed Clients, including this one. After our own release, we go last; otherwise we pick a random moment.
+// Schedules the first waiter's request after a server has announced a release. `subscribers` is the text of the
+// announcement: the number of subscribed Clients, including this one. If this Client has released the lease itself, its
+// waiter asks after all other Clients. Otherwise the waiter asks after a random delay.
 void LocalQueues::on_announcement(Queue& queue, std::string_view subscribers) {
   const auto spread = spread_per_rival * std::clamp<std::int64_t>(to_number(subscribers) - 1, 0, max_rivals);
   const bool is_own_release = servers_.loop.cached_now() < deadline_after(queue.released_at, 2 * yield_time());

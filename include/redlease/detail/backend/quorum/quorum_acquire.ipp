@@ -30,9 +30,9 @@ constexpr std::int64_t max_ahead_micros = 10'000;
 
 // One attempt to acquire the lease, which sends src/lua/quorum/acquire.lua to all servers.
 //
-// Unlike an acquire at a single server, an attempt leaves Command::expires unset. That flag costs an extra round trip
-// whenever a server's clock is still unknown. The nearer servers would form a majority in the meantime, and a distant
-// server would never get the lease.
+// Unlike an acquire at a single server, an attempt leaves Command::expires unset. With that flag, execute() would first
+// read the time of each server whose clock is still unknown, which costs an extra round trip. The nearer servers would
+// form a majority in the meantime and so end the attempt, and a distant server would never get the lease.
 class AcquireAttempt {
  public:
   AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Cancellation& cancellation)
@@ -88,10 +88,10 @@ class AcquireAttempt {
     return error;
   }
 
-  // A fence is derived from a time, which may be slightly ahead of the servers' clocks. This returns the moment at
-  // which the first of those clocks reaches that time. That is usually in the past, and at most 10 ms away. The caller
-  // must not get the lease earlier: if the servers then lost their data, they would derive the next fence from their
-  // clocks, and it could be lower than ours.
+  // A fence is derived from a time, which may be slightly ahead of the servers' clocks. This function returns the
+  // moment at which the first server's clock reaches the fence's time. That moment is usually in the past, and at most
+  // 10 ms away. The caller must not get the lease earlier: if the servers then lost their data, they would derive the
+  // next fence from their clocks, and it could be lower than this lease's fence.
   Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
   // Describes the requests of this attempt that are still in doubt. `connected` is a time before the first was sent.
@@ -135,8 +135,9 @@ class AcquireAttempt {
     const bool accepted = fence_time > 0 && fence_time == proposed_time_;
     if (Connection* const connection = result.node->commands.find(result.connection)) {
       // The request proposed a time for the fence, based on our estimate of the servers' clocks. If this server
-      // accepted that time, the estimate is good, and only a more precise sample replaces it. A slow reply would push
-      // the estimate ahead, and the next acquire would have to wait until the server's clock reached the proposed time.
+      // accepted that time, the estimate is good, so we update it only from a reply that was fast enough to be more
+      // precise. A slow reply would move the estimate ahead of the server's clock. The next acquire would then propose
+      // a time in the future, and would have to wait until the server's clock reached it.
       ServerClock& clock = connection->state().clock;
       if (!accepted || now - result.sent_at <= clock.error(now)) clock.on_sample(result.sent_at, now, server_time);
     }
@@ -243,9 +244,9 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
     }
 
     if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
-      // Before retrying, we release the lease at the servers that granted it, and allow as long for that as the attempt
-      // took. If a server is slower than that, we report the lease as busy, and a caller that waits will try again with
-      // a new token.
+      // Before retrying, we release the lease at the servers that granted it. This release may take as long as the
+      // attempt took, or 10 ms if that is longer. If a server does not confirm it in time, we report the lease as busy,
+      // and a caller that waits will try again with a new token.
       const Cancellation soon{
           std::min(cancellation.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
           cancellation.stop};
@@ -270,8 +271,9 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
 }
 
 // Releases the lease at all servers that may have granted it in a failed round. Returns whether the next attempt may
-// use the same owner token. It may only if each release was sent on the connection of its acquire and was answered,
-// which proves that neither is still in flight. A release that arrived later would delete the next attempt's grant.
+// use the same owner token. That is safe only if each release was sent on the same connection as its acquire and was
+// answered, which proves that neither request is still in flight. A release that arrived later would delete the next
+// attempt's grant.
 Task<bool> QuorumBackend::release_for_retry(const AcquireRequest& request, const FencedRound& round,
                                             const Cancellation& cancellation) {
   const QuorumRelease release{.key = std::string(request.key),

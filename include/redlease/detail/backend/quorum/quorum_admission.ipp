@@ -12,8 +12,8 @@ namespace redlease::inline v0::detail {
 
 // Checks whether the quorum is too overloaded to take the request. If so, it returns the Link of one overloaded server,
 // and otherwise null. It also returns null while only a minority is connected, so that the request fails with the
-// connection error instead of "overloaded". With `may_probe`, an idle connection takes any request, in order to measure
-// the server's speed again.
+// connection error instead of "overloaded". If `may_probe` is true, a server whose connection is idle never counts as
+// overloaded, so that the request can measure that server's speed again.
 Link* QuorumServers::overloaded_link(const RequestTime& time, bool may_probe) const noexcept {
   std::size_t connected = 0;
   std::size_t admitting = 0;
@@ -47,9 +47,10 @@ Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation
   // Slow servers tend to choose different fences, and a second round trip is then needed to make them equal. So the
   // first request must fit into half of the call's time.
   //
-  // The queue at the servers must also be kept shorter than usual. Each acquire that is admitted now will send such a
-  // second request, which the prediction does not count. With the usual limit, acquires were admitted in bursts whose
-  // second requests timed out, and up to a tenth of the calls that were sent ended with an unknown outcome.
+  // The first request may also spend less time than usual behind other requests at the servers, which
+  // `queueing_divisor` sets. The reason is that each acquire that is admitted now will send a second request later, and
+  // the prediction of the servers' delay does not count those. With the usual limit, acquires were admitted in bursts
+  // whose second requests timed out, and up to a tenth of the calls that were sent ended with an unknown outcome.
   const Deadline now = loop.cached_now();
   const RequestTime time{
       .begun = now, .deadline = now + time_left(cancellation.deadline, now) / 2, .queueing_divisor = 8};
@@ -58,8 +59,8 @@ Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation
 
   Waiting self(loop, time);
   waiting_.push_back(self);
-  // A call checks again after each wake-up. The call that woke this one has sent its own requests in the meantime, and
-  // may have used up the servers' capacity.
+  // After each wake-up, this call checks again whether it may go ahead. The call that woke this one has sent its own
+  // requests in the meantime, and may have used up the servers' capacity.
   while (next_waiting() != &self && !loop.expired(cancellation)) {
     wake_next();
     co_await self.turn.wait(cancellation);

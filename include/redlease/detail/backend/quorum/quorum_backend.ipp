@@ -29,9 +29,9 @@ LeaseInfo merge_held_inspections(const std::vector<const LeaseInfo*>& held, std:
   };
   LeaseInfo info = main_holder(held, needed, same);
 
-  // A few servers may store a higher fence than the holder has. Another client's failed attempt raises the fence at a
-  // server, which keeps that fence when the holder's renewal recreates the key. So we report the most frequent fence,
-  // and the lowest one in a tie.
+  // A few servers may store a higher fence than the holder has. That happens if another client's failed attempt has
+  // raised the fence at a server, because the server keeps that fence when the holder's renewal recreates the key. So
+  // we report the most frequent fence, and the lowest one in a tie.
   std::map<FencingToken, std::size_t> fences;
   for (const LeaseInfo* one : held) {
     if (same(*one, info)) ++fences[one->fence];

@@ -62,9 +62,10 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
                     server(), text)};
   }
   if (who.append_only && !who.run_id.empty()) {
-    // If CONFIG fails, we must assume that the server loses its leases in a restart. An error reply that belongs to
-    // another request could mislead us in that way, so a script is sent right after CONFIG. The script's reply repeats
-    // a request ID, by which the connection notices if replies and requests no longer match.
+    // If CONFIG fails, we must assume that the server loses its leases in a restart. But the error reply might really
+    // belong to another request, and we would then distrust a durable server. To detect that, a script is sent right
+    // after CONFIG. The script's reply repeats a request ID, by which the connection notices if replies and requests no
+    // longer match.
     const auto encode_config = [](Encoder& out) {
       out.command({"CONFIG", "GET", "*appendfsync*"});
       out.must_run = true;

@@ -32,10 +32,10 @@ class QuorumGrants {
     std::string who{};      // the holder's name as the servers store it: "host:pid label"
     FencingToken fence{0};  // the lease's fence, or 0 if the acquire's outcome is unknown
     Deadline until{};       // when the lease ends at the latest, by the event loop's clock
-    // Tells whether a release could overtake an earlier request. It is a time before the acquire was sent: a connection
-    // that has been open since then has carried the acquire, so a release on that connection arrives second. Renewals
-    // may use other connections, so the first renewal sets this to Deadline::min(), which means that any release may
-    // overtake a request.
+    // A release cannot overtake this token's earlier requests if its connection was already open at this time. At
+    // first, this is a time before the acquire was sent: a connection that has been open since then has carried the
+    // acquire, so a release on that connection arrives second. Renewals may use other connections, so the first renewal
+    // sets this to Deadline::min(), which means that any release may overtake a request.
     Deadline ordered_since{Deadline::min()};
     std::uint32_t servers{~0U};            // a bit mask of the servers that may have the lease
     Deadline renewed{Deadline::min()};     // when the latest successful renewal was sent, by ClientOptions::clock

@@ -51,15 +51,16 @@ class QuorumNodes {
   // server.
   //
   // The caller must close the connection when the returned stop token is stopped. That happens when the URL turns out
-  // to lead to another server. The former server could otherwise go on voting in the new one's name.
+  // to lead to another server. If the connection stayed open, the former server's replies would count as votes of the
+  // new server.
   Result<std::stop_token> admit(std::size_t node, const NodeIdentity&, Deadline now);
   // Records that an attempt to connect to this server has failed.
   void on_unreachable(std::size_t node);
   // Closes the connections of URLs that lead to the same server, at most once a second. Somebody may have corrected the
   // addresses in the meantime, and only a new connection would show that.
   void recheck_duplicates(Deadline now);
-  // Records that this server was still running at the time `at`. If the server restarts later, we then know how long it
-  // can have been up at most, even if it reports a wrong uptime.
+  // Records that this server was still running at the time `at`. If the server restarts later, its uptime cannot be
+  // longer than the time since `at`, whatever uptime it reports.
   void on_alive(std::size_t node, Deadline at) noexcept;
 
   // Returns an error if this server has no vote because two URLs lead to it, and nothing otherwise.

@@ -51,8 +51,8 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
   // The settings before the restart matter too: a server that is durable now has only what the previous process saved.
   const bool may_have_forgotten = is_new_process && (who.forgets || own.forgets);
   if (may_have_forgotten && uptime < quarantine_) {
-    // The time during which the server grants nothing is never shortened, because this may be a delayed reply from an
-    // earlier process, or an earlier restart may have lost leases that are still held.
+    // A running quarantine is never shortened. `who` may come from a delayed reply of an earlier server process, or an
+    // earlier restart may have lost leases that are still held.
     own.quarantined_until = std::max(own.quarantined_until.load(), deadline_after(now, quarantine_ - uptime));
   }
   set_run_id(own, who.run_id);

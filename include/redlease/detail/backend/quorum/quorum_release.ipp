@@ -22,8 +22,8 @@ constexpr Millis assumed_max_delay{10'000};
 constexpr std::chrono::minutes assumed_max_ttl{10};
 
 // Derives the outcome of a release from the votes, and leaves the error for the caller to fill in. If a majority says
-// that the lease was not ours, the release has failed. Otherwise it has succeeded if our key is now gone at a majority,
-// and at least one server really had that key.
+// that the owner token did not hold the lease, the release has failed. Otherwise it has succeeded if the token's key is
+// now gone at a majority, and at least one server really had that key.
 //
 // `taken` tells whether a server reported another holder. `forgotten` is the number of yes votes from servers that did
 // not have the lease, but have restarted recently.
@@ -82,9 +82,10 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
 
   QuorumGrants::Grant grant = grants_.take(request.token);
   const bool known = grant.until != Deadline();
-  // This time tells whether the release could overtake an earlier request of ours. An unknown token in an ordinary
-  // release was acquired by another Client, so there is no such request. An unknown token in a withdrawal may be our
-  // own, whose entry has been removed, so we assume that there is one.
+  // If the release uses a connection that was opened after `ordered_since`, it could overtake an earlier request of
+  // this Client. A token that is not in `grants_` needs a guess. In an ordinary release, another Client has acquired
+  // that token, so this Client has no earlier request. In a withdrawal, the token may be this Client's own, whose entry
+  // has been removed, so we assume that there is an earlier request.
   const Deadline ordered_since = known || withdrawal ? grant.ordered_since : Deadline::max();
   const Deadline expires_by = known ? grant.until : loop().cached_now() + assumed_max_ttl;
   auto release = std::make_unique<Release>(servers_,
@@ -127,7 +128,8 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
     releases_.spawn(finish_release(std::move(release), expires_by));
     if (has_waiters) queues_.on_released_to_waiters(request.key);
     // The caller would normally repeat the release later, in case an unanswered request creates the key again. Here
-    // finish_release() does that for each server, so we clear the caller's reminder.
+    // finish_release() does that for each server, so we clear `refused_after`, the time at which the caller would
+    // repeat it.
     if (request.in_doubt_requests != nullptr) request.in_doubt_requests->refused_after = Deadline::min();
     co_return std::move(released);
   }

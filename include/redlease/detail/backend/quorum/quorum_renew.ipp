@@ -134,9 +134,10 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
   if (request.adopt) renewal.fence = grant.fence;
   // Some servers may have refused to recreate our missing key because they have granted the lease to another client
-  // since. A majority has just confirmed our lease, so that client's attempt must have failed. We therefore ask those
-  // servers again, now with that client's fence. This is safe only while our lease is certain to last, hence the time
-  // limit.
+  // since. A majority has just confirmed our lease, so that client's attempt must have failed. So we send the renewal
+  // to those servers again, now with the fence of that client's grant, because a server recreates the key only for a
+  // fence that is at least as high as its own. This is safe only while our lease is certain to last, so the servers
+  // accept these requests only until `repair_until`.
   const Deadline repair_until = std::min(cancellation.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
     if (cancellation.stop.stop_requested()) return;  // The lease may have been released, and must not be restored then.

@@ -22,9 +22,9 @@ class NodeErrors {
   // Combines the servers' errors into one, such as "1 of 3 servers granted it, and 2 are needed", followed by each
   // server's reason. In this example, `what_yes_means` is "granted it".
   //
-  // The code is normally no_quorum, which callers retry. If errors that no retry can cure, such as a wrong password,
-  // rule out a majority, the code is that of the first such error. And if all failures have the same code, and that is
-  // not_ready, overloaded or cancelled, that code is kept.
+  // The error's code is normally `no_quorum`, which callers retry. If errors that no retry can cure, such as a wrong
+  // password, rule out a majority, the code is that of the first such error. And if all failures have the same code,
+  // and it is `not_ready`, `overloaded` or `cancelled`, that code is kept.
   Error all(const Ballot&, std::string_view what_yes_means) const;
 
  private:
@@ -73,7 +73,7 @@ Ballot::Vote vote_of(ReleaseOutcome) noexcept;
 Ballot::Vote vote_of(RenewOutcome) noexcept;
 
 // Returns the error of a request that no majority has confirmed. If a majority may have executed the request anyway,
-// the code becomes unknown_outcome, so that the caller does not assume that nothing happened.
+// the code becomes `unknown_outcome`, so that the caller does not assume that nothing happened.
 Error undecided(const Ballot&, Error);
 
 }  // namespace redlease::inline v0::detail

@@ -19,8 +19,8 @@ class AckGroup {
   AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
 
   // Returns no error if the replicas or the disk have confirmed the lease with its ttl. The wait normally ends before
-  // the deadline, so that an unconfirmed grant can still be released. If the confirmed expiry is earlier than expected,
-  // it moves AckedLease::counted_from back to match.
+  // the deadline, so that an unconfirmed grant can still be released. If the key turns out to expire earlier than
+  // expected, this function moves AckedLease::counted_from back by the difference.
   Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:

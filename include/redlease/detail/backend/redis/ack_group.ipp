@@ -38,10 +38,12 @@ struct AckGroup::Member : ListHook<> {
 
   AckedLease& lease;
   const Deadline deadline;
-  Deadline wait_until{};      // until when this caller wants the server to wait for replicas
-  Deadline touched_at{};      // when touch.lua was sent to rewrite the lease, on the clock that measures leases
-  std::uint32_t reply{0};     // the number of that script's reply in the pipeline; 0 while the lease is pending
-  bool outlasts_wait{false};  // the shared WAIT ends by this caller's wait_until, so its reply should come in time
+  Deadline wait_until{};   // until when this caller wants the server to wait for replicas
+  Deadline touched_at{};   // when touch.lua was sent to rewrite the lease, on the clock that measures leases
+  std::uint32_t reply{0};  // the number of that script's reply in the pipeline; 0 while the lease is pending
+  // Whether the WAIT that covers this lease times out no later than this caller's wait_until. If so, the reply to WAIT
+  // should arrive before the caller's deadline.
+  bool outlasts_wait{false};
   Signal done;
   std::optional<Error> error;
 };
@@ -56,7 +58,8 @@ Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Cancellation&
   if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
 
   // A WAIT blocks its connection, so a lease that arrives just after a slow WAIT was sent would have to wait for that
-  // one and then for its own. If no connection has taken the lease after a short time, another one is started.
+  // WAIT and then for its own. So if no connection has taken the lease after a short time, a further connection is put
+  // to work.
   bool done = co_await self.done.wait(begun + time / 16, cancellation.stop);
   if (!done && self.reply == 0 && !cancellation.stop.stop_requested()) start_channel();
   if (!done) done = co_await self.done.wait(begun + time / 4 * 3, cancellation.stop);
@@ -115,7 +118,8 @@ Task<void> AckGroup::commit(Link& link) {
     encode_wait(out, acks_, time_left(wait_until, loop.now()));
     wait_reply = out.replies;
     // WAIT replies with a bare number, so a stray reply, such as one that a proxy has added, could be mistaken for it.
-    // A script is therefore sent after WAIT. Its reply repeats a request ID, which proves that the replies are in step.
+    // A script is therefore sent after WAIT. Its reply repeats a request ID, which proves that no stray reply has come
+    // before it.
     out.asking = false;
     out.by_text = true;
     out.script(Scripts::time, 0, {});
@@ -139,11 +143,13 @@ Task<void> AckGroup::commit(Link& link) {
 
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();
-  // If a lease was missing, this connection may lead to another server than the one that grants leases now.
+  // If a lease was missing, this connection may lead to a server that is no longer the primary. It is closed, so that
+  // the next WAIT uses a new connection.
   if (any_missing) link.disconnect();
   std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
-  // The last reply should come from the script sent after WAIT, whose request ID proves that replies and requests are
-  // in step. An error has no such ID, and may really be the reply to WAIT, so the leases count as unconfirmed.
+  // The last reply should come from the script that was sent after WAIT, and its request ID proves that each reply was
+  // matched to the right request. An error reply has no ID, so it might really be the reply to WAIT, and an earlier
+  // reply might have been mistaken for the confirmation. The leases then count as unconfirmed.
   if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);

@@ -20,7 +20,7 @@ class MemberDialer final : public Dialer {
 
   bool follows_failover() const noexcept override { return true; }
 
-  // If this fails with connect_failed, execute() has the slot map refreshed and tries again.
+  // If this fails with `connect_failed`, execute() has the slot map refreshed and tries again.
   Task<Opened> open(const Cancellation& cancellation) override {
     if (endpoint().port == 0) co_return no_address(endpoint().host);
     refresher_.allow(cancellation);
@@ -54,15 +54,16 @@ class MemberDialer final : public Dialer {
   }
 
   // Decides which error to report for a failed connection. A wrong password, certificate or protocol may only mean that
-  // an unrelated server has this address now. Such an error becomes connect_failed, so that the call tries again. The
-  // original error is reported if no node sends a slot map. It is also reported if this node still owns slots, and
-  // either the error is not_ready or we have yet to make a first working connection to the node.
+  // an unrelated server has this address now. Such an error becomes `connect_failed`, so that the call tries again. But
+  // the original error is reported in two cases. The first is that no node sends a slot map. The second is that the
+  // refreshed map still gives this node slots, and either the error is `not_ready` or no connection to the node has
+  // ever worked.
   Task<Error> explain(const Error& error, const Cancellation& cancellation) {
     if (is_unreachable(error.code) || error.code == Errc::cancelled) co_return error;
     topology_.on_failure(member);
     const std::optional<Error> no_map = co_await refresher_.refresh(cancellation);
     if (no_map) co_return error;
-    // A login that is refused while credentials are being rotated also counts as not_ready.
+    // A login that is refused while credentials are being rotated also has the code `not_ready`.
     const bool not_ready = error.code == Errc::not_ready;
     if (topology_.has_slots(member) && (!member.verified || not_ready)) co_return error;
     co_return Error{Errc::connect_failed, error.detail};

@@ -20,9 +20,10 @@ constexpr std::int64_t shares_in_a_small_reply = 256;
 Millis meta_ttl(Millis lease_ttl, Millis retention) noexcept { return lease_ttl + 2 * retention; }
 
 // Returns when the helper key `meta`, which stores the name's last fence, may expire after a release, in milliseconds
-// on the server's clock. A fence encodes a time that is no earlier than the server's time at the grant (see
-// src/lua/acquire.lua). Counting from that time, rounded up, keeps `meta` long enough even if the server's clock has
-// jumped since.
+// on the server's clock. The result is the time of the grant, plus the time for which the lease was held, plus
+// `retention`. The time of the grant is read from the fence, which encodes that time or a later one (see
+// src/lua/acquire.lua), and is rounded up. So `meta` remains until the server's clock has passed the fence, even if
+// that clock has jumped since the grant.
 Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
   constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
   const std::uint64_t number = to_integer(fence);
@@ -86,8 +87,8 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
               Decimal(queue.lifetime), queue.channel_id});
 }
 
-// The key is read back after SET, because a bare "OK" could be a stray reply to any request. Only this request can have
-// stored its owner token.
+// The key is read back after SET, because a bare "OK" could be a stray reply to any request. If the key contains this
+// request's owner token, the lease was really granted.
 //
 // The key may hold somebody's data of any size, which must not travel over the connection that all calls share. So
 // GETRANGE reads only one byte more than the token has. That byte tells the token from a longer value that begins with
@@ -135,8 +136,9 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
     return;
   }
 
-  // The PING speeds up a hand-over. A server normally sends the script's reply to us before it sends the script's
-  // notification to the next holder. If we already have a reply pending, here the PING's, the notification goes first.
+  // The PING speeds up a hand-over. The script makes the server send two things: a reply to this client, and a
+  // notification to the next holder. Normally the reply is sent first. But if the server already has output waiting for
+  // this client, here the reply to PING, it sends the notification first.
   if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
 
   const HelperNames names(request.key);

@@ -49,8 +49,8 @@ struct Execution : Response {
 // coroutine to the next.
 Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
-// Records that an earlier attempt got no reply. Whatever became of the latest attempt, the request may then have been
-// executed.
+// Records that an earlier attempt got no reply. The request may then have been executed, even if the latest attempt was
+// not.
 void mark_as_resent(Execution&);
 
 }  // namespace redlease::inline v0::detail

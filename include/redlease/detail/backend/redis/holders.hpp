@@ -1,8 +1,8 @@
 #pragma once
 // These functions interpret what the scripts report about a name's holders. The scripts return the stored values as
-// they are, because interpreting them would cost the server time that all its clients share. One of those values is the
-// helper key `meta`, which describes the name's last grant. The decoders of replies call these functions, which keep no
-// state and can run on any thread.
+// they are, because interpreting them in Lua would keep the server from serving its other clients. One of those values
+// is the helper key `meta`, which describes the name's last grant. The decoders of replies call these functions, which
+// keep no state and can run on any thread.
 #include <cstdint>
 #include <optional>
 #include <string_view>

@@ -59,9 +59,10 @@ Millis time_until_it_fits(const Share& wanted, std::span<const LeaseInfo::Holder
   return Millis(0);
 }
 
-// Fills in the holder and the remaining time of a busy semaphore or read lock. Holders may have asked for different
-// limits of permits, and the oldest one with the lowest limit is named. The remaining time lasts until enough holders
-// have expired to admit this request, and also to admit the first waiter if the script has reported one.
+// Fills in the holder and the remaining time of a busy semaphore or read lock. The holders may have asked for different
+// limits of permits. The holder that is reported is the oldest of those with the lowest limit. The remaining time is
+// the time until enough holders have expired to admit this request. If the script has reported the first waiter in the
+// queue, enough must also have expired to admit that waiter.
 void explain_shares(Busy& busy, std::vector<LeaseInfo::Holder> holders, std::string_view token,
                     std::string_view first_waiter) {
   const auto has_lowest_limit = [&](const LeaseInfo::Holder& holder) { return holder.share.limit == busy.limit; };

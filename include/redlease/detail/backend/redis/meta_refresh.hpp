@@ -10,7 +10,7 @@ namespace redlease::inline v0::detail {
 // must outlive the lease by `retention`, and each extension gives it twice that margin, so most renewals can skip it.
 //
 // The lease's age is divided into periods of `retention / 2`. The result is true until a renewal has been confirmed in
-// the current period. With periods that short, `meta` survives even if one extension is lost, as happens while a
+// the current period. The periods are short enough that `meta` survives even if one extension fails, as it does while a
 // cluster moves the key's slot.
 constexpr bool refreshes_meta(const RenewRequest& request, Millis retention) noexcept {
   const LeaseClock::duration period = retention / 2;

@@ -45,8 +45,8 @@ struct Node {
 
   const std::unique_ptr<Dialer> dialer;
   Link commands;
-  // Large values have their own connection. They would delay all commands behind them, and can make the server close
-  // the connection.
+  // Large values have their own connection. On the connection that all calls share, they would delay the commands
+  // behind them, and could make the server close that connection.
   Link bulk;
   Subscriber subscriber;
   AckGroup acks;

@@ -45,7 +45,9 @@ class RedisBackend final : public Backend {
     ScriptKind script{};   // the script to send first; send_acquire() changes it to the last one that it sent
     QueueRequest queue{};
     Link::Priority priority{};
-    std::uint64_t behind{0};  // the connection to use, so as to follow a request in doubt; 0 for any connection
+    // If an earlier request is in doubt, this is the ID of its connection. The attempt is sent on that connection, so
+    // that the server executes it after that request. With 0, any connection may be used.
+    std::uint64_t behind{0};
 
     // send_acquire() reports its result in the following members.
     AcquireReply reply{};

@@ -15,8 +15,8 @@ namespace {
 constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
 constexpr int max_late_acquires = 3;
 // While a cluster moves a lease's slot, it may refuse the script that hands the lease to the next waiter, since that
-// script uses several keys. A release keeps trying it for this long, and after that only frees the key. Most slots move
-// in less time.
+// script uses several keys. A release retries that script for at most this long, and then falls back to a script that
+// only frees the key. Most slots finish moving sooner.
 constexpr Millis max_hand_over_delay{500};
 
 // A server executes the requests of a connection in order. So once a later request on the same connection has got its
@@ -36,9 +36,9 @@ void add_in_doubt_request(InDoubtRequests& in_doubt_requests, const Response& re
   in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, response.refused_after);
 }
 
-// Makes sure that the token is withdrawn if the waiter gives up, because the lease may be on the server although its
-// request has failed. The lease is not released right away: the waiter may ask again with the same token, and a delayed
-// release could arrive after that grant and end it.
+// Is called when an acquire has failed, but the server may have granted the lease all the same. It makes sure that the
+// token is withdrawn if the waiter gives up. The lease is not released right away, because the waiter may ask again
+// with the same token. A delayed release could then arrive after the new grant, and end the new lease.
 void require_withdrawal(InDoubtRequests& in_doubt_requests, Deadline now) noexcept {
   in_doubt_requests.unordered_until = std::max(in_doubt_requests.unordered_until, now);
   in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, in_doubt_requests.unordered_until);
@@ -180,8 +180,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   ScriptKind script = first_release_script(request);
   const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
-  // The first withdrawal uses the connection of the requests in doubt, so that the server executes it after them. Later
-  // withdrawals may use any connection, since that one may be dead.
+  // The first withdrawal uses the connection of the requests in doubt, so that the server executes it after them. That
+  // connection may be dead, so later withdrawals may use any connection.
   if (request.in_doubt_requests != nullptr && !request.in_doubt_requests->withdrawn)
     command.behind = request.in_doubt_requests->connection;
   // While a cluster moves the key's slot, a release may fall back to a script that only frees the key. That is allowed
@@ -198,8 +198,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
     script = *next;
     const bool was_resent = execution.resent;
     if (request.in_doubt_requests != nullptr) resolve_in_doubt_requests(*request.in_doubt_requests, execution);
-    // If the caller accepts late replies, the first script's reply may have come after the deadline. The next script
-    // then needs a new timeout.
+    // If the caller accepts replies after its deadline (`late_until`), the first script's reply may have come after the
+    // deadline. The next script then needs a new timeout.
     const Deadline late_deadline = std::min(request.late_until, deadline_after(loop().now(), timeout));
     const Cancellation next_cancellation{std::max(cancellation.deadline, late_deadline), cancellation.stop};
     execution = {};

@@ -27,8 +27,8 @@ constexpr Millis probe_interval{1'000};
 // src/lua/lib/notify.lua builds the same name.
 std::string shard_suffix(std::string_view key) { return ':' + helper_name(key, meta_suffix); }
 
-// Makes a channel with a unique name. The name begins with the process's ID, which is the first part of each owner
-// token, and goes on with a counter.
+// Makes a channel with a unique name. The name begins with the part of the owner token before the dot, which identifies
+// this process, and goes on with a counter.
 Channel new_channel(const AcquireRequest& request, bool is_sharded) {
   static constinit std::atomic<std::uint64_t> last{0};
   return {fmt::format("{}{}{}", request.token.substr(0, request.token.find('.') + 1), ++last,
@@ -55,7 +55,7 @@ class ChannelMailbox final : public Mailbox {
   std::optional<Notification> take() override {
     const std::optional<std::string> message = subscription.take_message();
     if (!subscribed) return std::nullopt;
-    // Channels are reused, so a message may be meant for the waiter that had this one before.
+    // Channels are reused, so a message may be meant for the waiter that used this channel before.
     if (!message || !GrantMessage::is_for(*message, waiter_.request.token)) {
       subscribed = subscription.is_active();
       if (subscribed) return std::nullopt;
@@ -157,17 +157,18 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
     attempt.script = is_simple ? ScriptKind::uncontended : ScriptKind::queue;
   }
 
-  // SET NX is only for a waiter's first request. Whatever error that request got, it may have stored the token. A
-  // second SET NX would not extend that key, yet the waiter would find its token there and count a whole ttl from now.
-  // The scripts do extend the key, so their grant may count from its own request.
+  // Only a waiter's first request may be a plain SET NX. Even if that request has failed, it may have stored the token.
+  // A second SET NX would not extend the key, yet the waiter would find its token there and wrongly count a whole ttl
+  // from the second request. So later requests use the scripts, which do extend the key.
   attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
 
-  // After a request in doubt, the next one uses the same connection, where its reply shows what became of both
-  // requests. This is tried only once, because a connection that has left two requests unanswered may be dead.
+  // After a request in doubt, the next request uses the same connection. The server executes the two in order, so the
+  // reply to the second also shows whether the first has got the lease. This is tried only once, because a connection
+  // that has left two requests unanswered may be dead.
   attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
   waiter.followed = in_doubt_requests.connection;
-  // If the lease was already handed to this waiter, it lies unused until the reply to this request arrives. So such a
-  // request is sent ahead of other acquires.
+  // If the lease was already handed to this waiter, it lies unused until the reply to this request arrives. So this
+  // request is then sent ahead of other acquires.
   attempt.priority = waiter.has_turn ? Link::Priority::release : Link::Priority::acquire;
   waiter.has_turn = false;
   return attempt;
@@ -192,8 +193,8 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     co_return co_await acquire(waiter, how, lifetime, cancellation);
   }
   if (attempt.unacknowledged) {
-    // The server has granted the lease, but its replicas have not confirmed it. A code such as connection_closed would
-    // wrongly tell the caller that nothing was executed. The waiter's next request waits for the replicas again.
+    // The server has granted the lease, but its replicas have not confirmed it. A code such as `connection_closed`
+    // would wrongly tell the caller that nothing was executed. The waiter's next request waits for the replicas again.
     if (!error->is_final() && !cancellation.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
     // Whatever happened to this request, an earlier one may have been executed.

@@ -42,8 +42,8 @@ bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexce
 
 // Returns the time from which the holder may count its ttl, given that the key had `left` milliseconds at some moment
 // after `touched_at`. This is normally `counted_from`. The result is earlier if the key expires sooner than expected,
-// as when a failover has lost the latest renewal. has_its_ttl() tolerates small differences, so it can miss such a
-// loss.
+// as when a failover has lost the latest renewal. has_its_ttl() alone can miss a lost renewal, because it tolerates
+// small differences.
 Deadline proven_start(const AckedLease&, long long left, Deadline touched_at) noexcept;
 
 // Appends WAIT or WAITAOF. The command blocks for at most `limit`, until the replicas or the disk have everything up to

@@ -16,8 +16,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Returns whether the key holds something that fenced_set did not write. The scripts say so for a foreign hash. For a
-// key of any other type, their HGET fails with WRONGTYPE.
+// Returns whether the key holds something that fenced_set did not write. If the key is some other hash, the scripts
+// reply "not_a_fenced_value". If it is no hash at all, their HGET fails with WRONGTYPE.
 bool is_no_fenced_value(const Response& response) noexcept {
   const bool has_wrong_type = response.was_received() && response.error.code == Errc::not_a_lease;
   return has_wrong_type || matches(response.reply, "not_a_fenced_value");
@@ -222,7 +222,8 @@ Released decode_release(Response& response, ReleaseKind kind) {
 
   const bool is_withdrawal = kind == ReleaseKind::withdraw;
   if (matches(reply, "released_before")) {
-    // If this request repeats a release, then its earlier attempt or another withdrawal has released the lease.
+    // The lease was released earlier. That counts as success if this request was sent twice or is a withdrawal, because
+    // its first copy or another withdrawal may have made that release.
     if (response.resent || is_withdrawal) return {ReleaseOutcome::released};
     return {ReleaseOutcome::not_held, LossCause::gone};
   }

@@ -3,8 +3,8 @@
 // thread may call them.
 //
 // Both operations have several scripts, and the more cases a script can deal with, the more it costs the server. A call
-// starts with the cheapest script that may be enough. If that finds a case which is not its job, it leaves the lease
-// unchanged and says so, and the call goes on with the next script.
+// starts with the cheapest script that may be enough. If that script meets a case that it cannot handle, it leaves the
+// lease unchanged and says so in its reply, and the call goes on with the next script.
 #include <cstdint>
 #include <optional>
 

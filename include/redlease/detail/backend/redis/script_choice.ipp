@@ -9,8 +9,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Returns whether the server has refused EXISTS inside a script. Only the scripts for leases without waiters use that
-// command, so the caller can fall back to the other scripts.
+// Returns whether the server has refused EXISTS inside a script. Of the scripts that acquire or release a lease, only
+// those for leases without waiters use that command, so the caller can fall back to the others.
 bool was_refused_exists(const Response& response) noexcept {
   const bool is_lasting = response.error.code == Errc::denied || response.error.code == Errc::unsupported;
   return is_lasting && refused_command(response) == "EXISTS";
@@ -36,7 +36,8 @@ ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
   const bool is_simple = request.kind == ReleaseKind::release && request.queue_entry.empty();
   if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
   // release.lua must be told when the helper key `meta`, which stores the last fence, may expire. The client computes
-  // that from the time that the lease's fence encodes, so without the fence it uses the queue's script.
+  // that expiry from the lease's fence, which encodes the time of the grant. If the request does not give the fence,
+  // queue/release.lua is used instead.
   return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
 }
 

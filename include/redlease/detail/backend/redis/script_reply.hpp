@@ -38,12 +38,12 @@ inline std::span<const Reply> elements_of(const Reply& array) noexcept { return 
 // empty otherwise, and also if the server does not name the script's line.
 std::string_view refused_command(const Response&) noexcept;
 
-// Returns the server's error text, without the position that it adds to an error inside a script. The result is empty
-// if the reply is no error.
+// Returns the server's error text, without the script's name and line number, which the server adds to an error inside
+// a script. The result is empty if the reply is no error.
 std::string_view error_text_of(const Reply&) noexcept;
 
 // If the reply is an error, this sets Response::error, and sets Response::delivery to say whether the script may have
-// run. `key` is the lease's key, if it is known, and serves only the message.
+// run. `key` is the lease's key, if it is known, and is used only in the text of the error.
 void interpret_error(Response&, std::string_view key = {});
 
 // A decoder calls this if the reply has an unexpected form. Such a reply leaves open whether the script has run, so the

@@ -24,7 +24,8 @@ std::string_view line_of(std::string_view source, std::size_t number) noexcept {
 }
 
 // Many servers do not name the command that they refuse inside a script, but all name the line. Each line of our
-// scripts has at most one redis.call, so this returns that line from its command on: "GET', meta_key) or ''".
+// scripts has at most one redis.call, so the line identifies the call. This function returns the rest of that line,
+// starting at the command's name, for example: "GET', meta_key) or ''".
 std::string_view refused_call(const Response& response) noexcept {
   constexpr std::string_view opening = "redis.call('";
   const std::optional<ScriptRefusal> refusal = script_refusal_in(response.reply);

@@ -18,8 +18,8 @@ namespace redlease::inline v0::detail {
 class Subscriber;
 
 // Says whether another waiter may take over a channel, which saves that waiter a SUBSCRIBE. This is allowed only if no
-// queue entry can name the channel any more. The server takes a waiter for alive as long as its channel has a
-// subscriber, and could otherwise grant the lease to one that has left.
+// queue entry can name the channel any more. The server considers a waiter alive as long as its channel has a
+// subscriber. So if an old entry named a reused channel, the server could grant the lease to a waiter that has left.
 enum class ChannelReuse : std::uint8_t { allowed, forbidden };
 
 struct Channel {

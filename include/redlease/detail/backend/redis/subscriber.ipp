@@ -15,12 +15,14 @@ constexpr std::string_view channel_prefix = "redlease:notify:";
 // A channel stays subscribed for this long after its waiter has left, so that the next waiter can reuse it.
 constexpr Millis channel_linger{500};
 constexpr Millis min_check_interval{1'000};
-// A waiter that looks for a subscribed channel to reuse searches only this many of the newest idle ones. A cluster's
-// shard channel suits only one lease, but if that lease is waited for often, such a channel is among the newest.
+// A waiter that looks for a subscribed channel to reuse searches only this many of the newest idle ones. In a cluster,
+// a shard channel can be reused only for the same lease. But if clients often wait for that lease, one of its channels
+// will be among the newest.
 constexpr std::ptrdiff_t max_idle_searched = 16;
 
 // Returns whether this can be the reply to an SSUBSCRIBE of this channel. If a slot moves while one of its channels is
-// being unsubscribed, the server confirms that twice, and later replies are matched to the wrong requests.
+// being unsubscribed, the server confirms the end of the subscription twice. The extra confirmation is taken for a
+// reply, so later replies are matched to the wrong requests.
 bool answers_ssubscribe(const Reply& reply, std::string_view channel) {
   if (!reply.is_error()) return reply.elements == 3 && reply.items[1].text == channel;
   const std::optional<Redirection> redirection = redirection_in(reply.text);
@@ -149,7 +151,8 @@ void Subscriber::release(const Subscription& subscription, ChannelReuse reuse) n
   if (expiry_.empty()) expiry_.spawn(expire_idle());
 }
 
-// UNSUBSCRIBE is sent without a timeout, because a stalled connection may recover, and other waiters depend on it.
+// UNSUBSCRIBE is sent without a timeout, because a failure can lead to closing the connection. A stalled connection may
+// still recover, and other waiters have their subscriptions on it.
 Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
@@ -178,8 +181,8 @@ Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
 }
 
 // Behind a proxy, a connection can die unnoticed while the server still counts its subscriptions. To test whether the
-// server still replies, this function unsubscribes from an unused channel, because PING would need a further
-// permission.
+// server still replies, this function unsubscribes from a channel that nobody uses. It does not use PING, which would
+// need a further permission.
 Task<void> Subscriber::check_health(Millis timeout) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);

@@ -25,7 +25,9 @@ class ClusterTopology {
     const std::uint16_t number;
     const ServerConfig endpoint;        // if the node has no usable address, the port is 0 and the host is its node ID
     std::atomic<bool> verified{false};  // some connection to this address has proved that it reached our cluster
-    std::stop_source primary;           // is guarded by the topology's mutex, so get it through primary_of()
+    // This is stopped when the node is no longer a primary. The topology's mutex guards it, so get it through
+    // primary_of().
+    std::stop_source primary;
   };
 
   // `seeds` is the parsed URL. Its member `cluster` lists the nodes that the URL names.

@@ -155,8 +155,9 @@ void ClusterTopology::adopt(const ServerConfig& from, SlotMap map) {
   map_ = std::move(map);
   known_ = true;
   for (Member& member : members_) {
-    // Close the connections to the nodes that have lost all their slots. Only nodes that the previous map listed count:
-    // one that we know from a redirection may have got its first slots so recently that this map lacks it.
+    // Close the connections to the nodes that have lost all their slots. This applies only to nodes that the previous
+    // map listed as owners. A node that we know only from a redirection may have got its first slots so recently that
+    // the new map does not show them yet.
     if (rebuilt || (is_among(listed_owners_, member) && !is_among(owners_, member))) member.primary.request_stop();
   }
   if (listed) listed_owners_ = owners_;

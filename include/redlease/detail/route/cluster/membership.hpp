@@ -1,7 +1,7 @@
 #pragma once
-// This file decides which cluster a server belongs to. An address can pass to an unrelated server, so only node IDs can
-// tell. SlotRefresher makes a SeedVote for each pass over the nodes, and uses it under its loop's lock. There is no I/O
-// here.
+// This file decides which cluster a server belongs to. An address can pass to an unrelated server, so the decision
+// rests on node IDs, not on addresses. SlotRefresher makes a SeedVote for each pass over the nodes, and uses it under
+// its loop's lock. There is no I/O here.
 #include <cstddef>
 #include <span>
 #include <vector>
@@ -29,8 +29,9 @@ class SeedVote {
   // Records the slot map that a seed has sent, and ignores any other server. It invalidates the pointers that
   // majority() and unopposed() have returned.
   void add(const ServerConfig& from, SlotMap);
-  // Returns the reply of a seed (a node named in the URL) from the cluster that more than half of the seeds belong to,
-  // or null. A seed that has not replied counts for a cluster that lists its address, so one reply usually decides.
+  // If more than half of the seeds (the nodes named in the URL) belong to one cluster, returns the reply of one of
+  // them, and otherwise null. A seed that has not replied counts for a cluster that lists its address, so one reply
+  // usually decides.
   const Ballot* majority() const;
   // If all seeds that have replied are in the same cluster, returns one of their replies, and otherwise null. While
   // slow seeds may still reply, that cluster also needs the votes of at least half of the seeds.

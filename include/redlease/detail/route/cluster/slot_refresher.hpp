@@ -22,8 +22,8 @@ class SlotRefresher {
 
   // Starts a refresh, unless one is running.
   void start();
-  // Starts a refresh unless one is running, and waits for it to end. It fails with timed_out, cancelled, or the reason
-  // why no node sent a map.
+  // Starts a refresh unless one is running, and waits for it to end. It fails with `timed_out`, `cancelled`, or the
+  // reason why no node sent a map.
   Task<std::optional<Error>> refresh(const Cancellation&);
   // Lets refreshes wait for a slow node for as long as this caller is prepared to wait.
   void allow(const Cancellation& cancellation) noexcept {

@@ -153,7 +153,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
       winner = vote.unopposed(/*more_may_reply=*/!last);
     } else if (last) {
       // No node of the cluster that we knew has sent a map. If most of the URL's nodes agree on another cluster, then
-      // ours was set up anew. A new process would use that cluster, so this process must use it too.
+      // the cluster was set up anew. A new process would use the new cluster, so this process must use it too.
       winner = vote.majority();
     }
     if (winner != nullptr) {

@@ -35,7 +35,8 @@ Task<Opened> PrimaryDialer::open(const Cancellation& cancellation) {
     sentinels_->on_failure(primary, *error, loop().now());
     const Deadline next = std::max(backoff_.next_start(loop()), begun + ReconnectBackoff::min_delay);
     if (is_final(error->code) || cancellation.stop.stop_requested() || next >= cancellation.deadline) {
-      // If a failover has cancelled the attempt, and not the caller, then the caller has simply run out of time.
+      // If it was a failover that cancelled the attempt, the caller has requested no stop and has simply run out of
+      // time. So the error becomes `timed_out`.
       if (error->code == Errc::cancelled && !cancellation.stop.stop_requested()) error->code = Errc::timed_out;
       // The last attempt may have timed out only because it had almost no time left. The previous attempt's error says
       // more, so that one is reported.

@@ -27,7 +27,8 @@ struct SentinelReport {
   std::string sentinel_id{};  // identifies the sentinel, since several addresses may lead to the same one
   std::size_t group_size{0};  // how many sentinels this one knows, itself included
   Deadline requested_at{};
-  // Whether this sentinel has taken the place of another at its address, and no majority has agreed with it yet.
+  // Whether a different sentinel used to reply at this sentinel's address, and no majority has yet named the same
+  // primary as this one.
   bool newcomer{false};
 };
 
@@ -50,8 +51,8 @@ class PrimaryTracker {
   // Chooses the primary anew. It is called with all reports whenever one of them has arrived.
   void on_reports(Reports, Deadline now);
   // Is called when a new connection to the primary's address has reached a server that calls itself a primary. Returns
-  // whether to use that server. If not, newer reports may change the answer. `run_id` is empty if the server does not
-  // tell it.
+  // whether to use that server. A server that is rejected now may be accepted after newer reports have arrived.
+  // `run_id` is empty if the server does not tell it.
   bool on_connected(const std::string& run_id, Reports, Deadline now);
   // Is called when a new connection to the primary's address has reached no server, or a replica.
   void on_failure(Deadline now) noexcept;

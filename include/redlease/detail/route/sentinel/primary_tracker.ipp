@@ -13,7 +13,8 @@ namespace {
 // How long connections to the primary must fail before it counts as gone. One timeout proves nothing.
 constexpr Millis primary_gone_after{3'000};
 // A server is normally recognized as the primary by its run_id, the ID of its process. If the sentinels know no run_id
-// yet, the first server that we reach is accepted if a sentinel has named its address at most this long before.
+// yet, the first server that we reach is accepted if a sentinel named its address at most this long before we reached
+// it.
 constexpr Millis recent_report{1'000};
 
 bool same_primary(const SentinelReport& a, const SentinelReport& b) noexcept {
@@ -63,8 +64,9 @@ bool PrimaryTracker::may_lower_epoch(const SentinelReport& to, Reports reports, 
 
 void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (reports.empty()) return;
-  // A new sentinel at a known address may belong to an unrelated deployment. Its report is ignored if the others form a
-  // majority, because a majority learns of every failover of our primary.
+  // A new sentinel at a known address may belong to an unrelated deployment. Its report is ignored if the other
+  // sentinels form a majority. No failover is missed by that, because a majority learns of every failover of our
+  // primary.
   std::vector<SentinelReport> known(reports.begin(), reports.end());
   std::erase_if(known, [](const SentinelReport& report) { return report.newcomer; });
   if (is_majority(count_sentinels(known), known)) reports = known;

@@ -19,7 +19,7 @@ Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop&, const ServerCon
 Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Cancellation&);
 
 // Checks that the server is a primary, and returns its run_id, which is empty if the server refuses INFO. It fails with
-// not_ready if the server is a replica, or with the connection's error.
+// `not_ready` if the server is a replica, or with the connection's error.
 Task<Result<std::string>> query_primary(Connection&, const Cancellation&);
 
 }  // namespace redlease::inline v0::detail

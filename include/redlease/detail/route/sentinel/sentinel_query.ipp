@@ -16,8 +16,9 @@ namespace {
 void read_primary_state(const Reply& reply, SentinelReport& report) {
   report.epoch = to_number(reply.field("config-epoch"));
   report.group_size = std::size_t{1} + number_in<std::uint16_t>(reply.field("num-other-sentinels")).value_or(0);
-  // Towards the end of a failover, the sentinel that leads it gives the new primary's address, while this reply still
-  // describes the former primary. Those details are ignored.
+  // Towards the end of a failover, the sentinel that leads it already gives the new primary's address for
+  // GET-MASTER-ADDR-BY-NAME, while its reply to SENTINEL MASTER still describes the former primary. If the two
+  // addresses differ, the rest of this reply is ignored.
   if (reply.field("ip") != report.host || number_in<std::uint16_t>(reply.field("port")) != report.port) return;
   const auto flagged = [&](std::string_view flag) { return reply.field("flags").find(flag) != std::string_view::npos; };
   report.run_id = reply.field("runid");

@@ -36,8 +36,8 @@ class Sentinels {
   const ServerConfig& group() const noexcept { return group_; }
 
   // Returns the primary, as far as it is known. The first call waits until a sentinel has named it, and then spends up
-  // to a quarter of its remaining time waiting for a majority. It fails with resolve_failed if no sentinel knows the
-  // primary's name, with timed_out or cancelled, or with the reason why no sentinel replied.
+  // to a quarter of its remaining time waiting for a majority. It fails with `resolve_failed` if no sentinel knows the
+  // primary's name, with `timed_out` or `cancelled`, or with the reason why no sentinel replied.
   Task<Result<Primary>> primary(Loop&, const Cancellation&);
   // Checks that a new connection has reached the primary, and not a replica or another server at its address.
   Task<std::optional<Error>> verify(const Primary&, Connection&, const Cancellation&);
@@ -52,7 +52,8 @@ class Sentinels {
     std::optional<ServerConfig> address{};  // the address of that host name which this watcher asks
     std::optional<SentinelReport> report{};
     Error error{};  // why the last query failed, if there is no report
-    // The ID of the first sentinel at this address, or of the latest one there that a majority agreed with.
+    // The ID of the sentinel that we expect at this address. At first, that is the first one to reply here. Another
+    // sentinel takes its place once a majority names the same primary as that sentinel.
     std::string sentinel_id{};
     bool tried{false};  // at least one query has ended, with a report or with an error
     bool started{false};
