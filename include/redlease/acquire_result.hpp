@@ -67,25 +67,26 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
 ///
 ///     if (auto result = client.try_acquire("lock:invoices")) send_invoices(*result);
 ///
-/// A result must be tested before the work begins. With -Wall, g++ and clang warn of one that is stored and never used.
-/// g++ does not count `if (auto result = …)` alone as a use. If the work does not mention the result, write `if (auto
-/// result = …; result)`. Testing a temporary result gives a warning or does not compile, since its lease ends with the
-/// statement.
+/// A result must be tested before the work begins. With -Wall, g++ and clang warn about a result that is stored and
+/// never used. g++ does not count the test in `if (auto result = …)` as a use. So if the work does not mention the
+/// result, write `if (auto result = …; result)` to avoid that warning. Testing a temporary result gives a warning or
+/// does not compile, since its lease ends with the statement.
 ///
 /// Move-only, and not thread-safe.
 template <class Holder>
 class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
  public:
-  /// Makes an unavailable result. Asio needs a default constructor.
+  /// Makes a result with the outcome `unavailable`. Asio needs a default constructor.
   BasicAcquireResult() : BasicAcquireResult(Unavailable{{Errc::cancelled, "no result"}}) {}
-  BasicAcquireResult(Holder holder) noexcept : value_(std::move(holder)) {}  ///< makes an acquired result
-  /// Makes a busy result.
+  /// Makes a result with the outcome `acquired`.
+  BasicAcquireResult(Holder holder) noexcept : value_(std::move(holder)) {}
+  /// Makes a result with the outcome `busy`.
   BasicAcquireResult(Busy busy, Error why = {Errc::busy, "another holds the lease"}) noexcept
       : value_(detail::AcquireFailure{AcquireOutcome::busy, {std::move(why)}, std::move(busy)}) {}
-  /// Makes an unknown result.
+  /// Makes a result with the outcome `unknown`.
   BasicAcquireResult(Unknown unknown) noexcept
       : value_(detail::AcquireFailure{AcquireOutcome::unknown, {std::move(unknown.error)}}) {}
-  /// Makes an unavailable result.
+  /// Makes a result with the outcome `unavailable`.
   BasicAcquireResult(Unavailable unavailable) noexcept
       : value_(detail::AcquireFailure{AcquireOutcome::unavailable, std::move(unavailable)}) {}
 
@@ -99,39 +100,41 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   explicit operator bool() const& noexcept { return failure() == nullptr; }
   explicit operator bool() const&& = delete;  // a temporary releases its lease before the work begins
 
-  /// The lease or guard. Throws AcquireError, with error(), if the outcome is not acquired.
+  /// The lease or guard. Throws AcquireError, with error(), if the outcome is not `acquired`.
   Holder& operator*() & {
     check();
     return std::get<Holder>(value_);
   }
-  /// The lease or guard of a const result. Throws AcquireError if the outcome is not acquired.
+  /// The lease or guard of a const result. Throws AcquireError if the outcome is not `acquired`.
   const Holder& operator*() const& {
     check();
     return std::get<Holder>(value_);
   }
-  /// Moves the lease or guard out of the result. Throws AcquireError if the outcome is not acquired.
+  /// Moves the lease or guard out of the result. Throws AcquireError if the outcome is not `acquired`.
   Holder operator*() && { return std::move(**this); }
-  /// Accesses a member of the lease or guard. Throws AcquireError if the outcome is not acquired.
+  /// Accesses a member of the lease or guard. Throws AcquireError if the outcome is not `acquired`.
   Holder* operator->() & { return &**this; }
-  /// Accesses a const member of the lease or guard. Throws AcquireError if the outcome is not acquired.
+  /// Accesses a const member of the lease or guard. Throws AcquireError if the outcome is not `acquired`.
   const Holder* operator->() const& { return &**this; }
   void operator->() const&& = delete;  // a temporary releases its lease before the work begins
 
-  /// Moves the lease or guard out, into a std::optional that is empty if the outcome is not acquired. Keep that in a
-  /// variable, since the lease ends with it. Testing a temporary one gives a warning.
+  /// Moves the lease or guard out, into a std::optional that is empty if the outcome is not `acquired`. Keep the
+  /// optional in a variable, because the lease is released when the optional is destroyed. Testing a temporary optional
+  /// gives a warning.
   detail::OptionalHolder<Holder> lease() && noexcept {
     Holder* const holder = std::get_if<Holder>(&value_);
     if (holder == nullptr) return std::nullopt;
     return std::move(*holder);
   }
-  /// Moves the guard out, into a std::optional that is empty if the outcome is not acquired. It is another name for
+  /// Moves the guard out, into a std::optional that is empty if the outcome is not `acquired`. It is another name for
   /// lease().
   detail::OptionalHolder<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) {
     return std::move(*this).lease();
   }
 
-  /// Calls the one handler that fits, with the holder, Busy, Unknown or Unavailable moved in, and returns its result.
-  /// It does not compile if a handler is missing, or if their results have different types.
+  /// Calls the handler for this outcome, and returns what it returns. The handler gets the holder, a Busy, an Unknown
+  /// or an Unavailable, which is moved out of this result. It does not compile if a handler is missing, or if the
+  /// handlers return different types.
   template <class OnAcquired, class OnBusy, class OnUnknown, class OnUnavailable>
   auto match(OnAcquired&& on_acquired, OnBusy&& on_busy, OnUnknown&& on_unknown,
              OnUnavailable&& on_unavailable) && -> std::invoke_result_t<OnAcquired, Holder> {
@@ -153,15 +156,15 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
 
   /// Who holds the lease if the outcome is `busy`, else null. The pointer lives as long as this result.
   const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr; }
-  /// Who holds the lease if a temporary result is busy, else null. The compiler warns, because the result and its lease
-  /// end with the statement.
+  /// Who holds the lease if the outcome of a temporary result is `busy`, else null. The compiler warns, because the
+  /// result and its lease end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Busy* busy() const&& noexcept { return busy(); }
-  /// Why the lease is unavailable if that is the outcome, else null. The pointer lives as long as this result.
+  /// Why the acquire has failed if the outcome is `unavailable`, else null. The pointer lives as long as this result.
   const Unavailable* unavailable() const& noexcept {
     return outcome() == AcquireOutcome::unavailable ? &failure()->reason : nullptr;
   }
-  /// Why a temporary result is unavailable, or null if it is not. The compiler warns, because the result and its lease
-  /// end with the statement.
+  /// Why the acquire has failed if the outcome of a temporary result is `unavailable`, else null. The compiler warns,
+  /// because the result and its lease end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
   const Error& error() const& noexcept { return failure() != nullptr ? failure()->reason.error : detail::no_error(); }

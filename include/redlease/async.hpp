@@ -18,16 +18,18 @@ namespace redlease::inline v0 {
 /// Acquires a Client's leases for a program with an event loop, by callbacks or coroutines. No call waits for the
 /// server. For Asio, use AsioClient.
 ///
-/// Each operation completes once, through `post`. If `post` throws, or the loop destroys the function without calling
-/// it, there is no completion and the lease is released. The lease is also released if the loop has not called the
-/// function within one ttl, and the result is then unavailable.
+/// Each operation completes once: the AsyncClient passes a function to `post`, and that function delivers the result
+/// when the program's loop calls it. If `post` throws, or the loop destroys the function without calling it, no result
+/// is delivered and the lease is released. The lease is also released if the loop has not called the function within
+/// one ttl, and the outcome is then `unavailable`.
 ///
-/// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
+/// A `key` is a name or a Target. The result holds an Async guard of the matching kind. For a name, the result is an
+/// AsyncResult.
 ///
-/// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending ones and posts their
-/// completions at once, as unknown. `post` is never called after that, so destroy the AsyncClient before the loop.
-/// Guards are not affected. An AsyncClient keeps its Client alive, and as the last owner its destructor waits as that
-/// of a Client does.
+/// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending operations, and at once
+/// posts their completions with the outcome `unknown`. `post` is never called after that, so destroy the AsyncClient
+/// before the loop. Guards are not affected. An AsyncClient keeps its Client alive. If it is the Client's last owner,
+/// its destructor waits as the destructor of a Client does.
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.
@@ -38,7 +40,8 @@ class REDLEASE_EXPORT AsyncClient {
   AsyncClient(const Client&, Post post);
   /// Makes a copy that shares the pending operations. A move copies too, so no AsyncClient is ever empty.
   AsyncClient(const AsyncClient&) = default;
-  /// Shares the other's operations from now on. If this was the last copy, its own pending ones are cancelled.
+  /// Shares the other AsyncClient's operations from now on. If this object was the last copy, the operations that it
+  /// had pending are cancelled.
   AsyncClient& operator=(const AsyncClient&) = default;
 
   /// Acquires as Client::try_acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The
@@ -59,8 +62,8 @@ class REDLEASE_EXPORT AsyncClient {
     try_acquire(key, options, std::stop_token(), std::move(handler));
   }
   /// Returns an acquire for a coroutine to `co_await`. It starts when it is awaited, and resumes the coroutine on the
-  /// loop with the AsyncResult. Destroying the suspended coroutine cancels it; that must not run concurrently with the
-  /// functions given to `post`.
+  /// loop with the AsyncResult. Destroying the suspended coroutine cancels the acquire. Do not destroy it while another
+  /// thread runs a function that was given to `post`.
   template <class Key = LeaseKey>
   auto try_acquire(const Key& key, const AsyncOptions& options = {}, const std::stop_token& stop = {}) const {
     auto start = [self = *this, request = scope_.prepare(key, options), token = stop](auto receiver,

@@ -28,7 +28,8 @@ class InlineLabel {
   operator std::string_view() const noexcept { return {text_.data(), size_}; }
 
  private:
-  // A longer label is cut off after one byte too many, so that the call still refuses it.
+  // The array holds one byte more than a label may have. A label that is too long is cut off there, so it is still too
+  // long and the acquire refuses it.
   std::array<char, max_label_size + 1> text_{};
   std::size_t size_{0};
 };
@@ -36,9 +37,10 @@ class InlineLabel {
 }  // namespace detail
 
 /// LeaseOptions for asynchronous calls, with the same meanings and bounds. LeaseOptions convert to them. There is no
-/// on_lost, so use the guard's stop_token(), and there is no await_release, since these guards never wait.
+/// on_lost, so use the guard's stop_token(). There is no await_release either, because an asynchronous guard only
+/// queues its release.
 ///
-/// This type exists because it has no destructor: g++ 12 would run that twice in `co_await f({.ttl = 5s})`.
+/// This type exists because it has no destructor: g++ 12 would run a destructor twice in `co_await f({.ttl = 5s})`.
 struct AsyncOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h.
   Millis ttl{30'000};
@@ -70,9 +72,9 @@ static_assert(std::is_trivially_destructible_v<AsyncOptions>);
 /// renews it from the grant on, even while the program's loop is blocked. At a loss, callbacks on stop_token() run on a
 /// thread of the Client.
 ///
-/// The destructor queues the release, also after a move into a plain `Kind`. A later acquire of the same name and
-/// Client waits for that release. Only if this guard was the last owner of its Client does the destructor wait, so that
-/// the process does not exit before the release is sent.
+/// The destructor only queues the release, and that stays so if the guard is moved into a plain `Kind`. A later acquire
+/// of the same name by the same Client waits for that release. The destructor itself waits only if this guard was the
+/// last owner of its Client, so that the process does not exit before the release is sent.
 template <std::derived_from<Guard> Kind>
 class [[nodiscard]] Async : public Kind {
  public:

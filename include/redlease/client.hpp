@@ -26,10 +26,11 @@ struct Core;
 /// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
 ///
 /// **Copies.** A Client is a cheap handle. Its copies, its leases and guards, and an AsyncClient or AsioClient made
-/// from it share one set of connections and threads, and keep them alive. The destructor of the last of them waits for
-/// queued releases and running callbacks, and spends up to one op_timeout on the withdrawals that remain. It may run
-/// inside a callback. An Observer or a credentials provider must not own a copy, since the two would keep each other
-/// alive.
+/// from it share one set of connections and threads, and keep them alive. When the last of these objects is destroyed,
+/// its destructor waits for queued releases and running callbacks. It also spends up to one op_timeout on pending
+/// withdrawals, which remove owner tokens that failed requests may have left on the server. That destructor may run
+/// inside a callback. An Observer or a credentials provider must not own a copy of the Client, since the two would keep
+/// each other alive.
 ///
 /// **Threads.** All members are thread-safe. The Client connects on first use, and pipelines the calls of all threads
 /// on one connection. After fork() the child may use the Client, and gets connections of its own. End a wait with
@@ -78,8 +79,8 @@ class REDLEASE_EXPORT Client {
   Holder acquire(const LeaseKey& key, const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
     return *try_acquire<Holder>(key, options, stop);
   }
-  /// Acquires any Target, and returns the guard of its kind, or the `Holder` that the call names. Throws AcquireError
-  /// if the target was not acquired:
+  /// Acquires any Target, and returns the guard of its kind, unless you choose another `Holder` as in
+  /// `acquire<Lease>(target)`. Throws AcquireError if the target was not acquired:
   ///
   ///     auto gpu = client.acquire(semaphore("lock:gpu", {.limit = 4}), {.wait = 1min});  // a SemaphoreGuard
   template <class Holder = void, detail::CanBeHeldBy<Holder> Kind>
@@ -103,17 +104,17 @@ class REDLEASE_EXPORT Client {
   /// does not reply. The outcome is then `unavailable` with Errc::cancelled if nothing is left on the server, and
   /// otherwise `unknown`.
   ///
-  /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if they ask a Lease for what
-  /// only a guard does, or if prefix and name together are no valid LeaseKey. For a guard, it throws std::system_error
-  /// if no thread can be started for the renewals; the lease is then released.
+  /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if a Lease is requested with an
+  /// option that only guards support, or if prefix and name together are no valid LeaseKey. For a guard, it throws
+  /// std::system_error if no thread can be started for the renewals; the lease is then released.
   template <detail::CanHold<LeaseGuard> Holder = LeaseGuard>
   BasicAcquireResult<Holder> try_acquire(const LeaseKey& key, const LeaseOptions& options = {},
                                          const std::stop_token& stop = {}) const {
     return acquire_as<Holder>({&key}, options, stop);
   }
   /// Acquires any Target, and returns a result that says whether that worked. It waits and throws as the overload for a
-  /// name does. The result owns the guard of its kind, or the `Holder` that the call names. MultiLeaseGuard says how
-  /// long several names may take.
+  /// name does. The result owns the guard of the target's kind, unless you choose another `Holder` as in
+  /// `try_acquire<Lease>(target)`. MultiLeaseGuard says how long several names may take.
   template <class Holder = void, detail::CanBeHeldBy<Holder> Kind>
   BasicAcquireResult<detail::HolderFor<Holder, Kind>> try_acquire(const Target<Kind>& target,
                                                                   const LeaseOptions& options = {},
@@ -123,7 +124,8 @@ class REDLEASE_EXPORT Client {
 
   /// Takes over a lease from another process, which has called Lease::abandon() and passed on the token. It sends
   /// nothing. The lease is not held, and has no fence, until renew() succeeds. If it is dropped before that, nothing is
-  /// released. Give min_hold here again; it counts from the grant. Throws std::invalid_argument as try_acquire() does.
+  /// released. If the lease was acquired with a min_hold, pass that option here again. It still counts from the
+  /// original grant. Throws std::invalid_argument as try_acquire() does.
   ///
   /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
   /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.
@@ -133,16 +135,17 @@ class REDLEASE_EXPORT Client {
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
-  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. Takes at
-  /// most ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
+  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was a holder. Takes
+  /// at most ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid
+  /// LeaseKey.
   ///
-  /// A name is a Redis key, so it may hold the application's data. If its value is not one of our tokens, the call
-  /// therefore leaves it alone and fails with Errc::not_a_lease. To remove another library's lock, pass
+  /// A name is a Redis key, so it may hold the application's data. If the key's value is not an owner token of
+  /// redlease, the call leaves the key alone and fails with Errc::not_a_lease. To remove another library's lock, pass
   /// BreakMode::force. Even that never deletes an empty string, a string of more than 256 bytes, or a foreign key of
   /// another type, such as a hash or a list.
   Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
-  /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was one. Other
-  /// holders of shares keep theirs. A quorum fails with Errc::unsupported.
+  /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was such a
+  /// holder. Other readers, or other holders of a semaphore, keep their leases. A quorum fails with Errc::unsupported.
   Result<bool> break_lease(const LeaseKey&, FencingToken) const;
 
   /// Checks that the server replies: in a cluster all nodes that have slots, and at a quorum a majority. Takes at most

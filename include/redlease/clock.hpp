@@ -71,8 +71,8 @@ Deadline deadline_in(std::chrono::duration<R, P> d, Deadline from = LeaseClock::
   return detail::deadline_after(from, d);
 }
 
-/// Where a Client, and `memory:` with it, reads the time. Tests use ManualClock. A clock of your own is polled every
-/// 5 ms; its now() must be thread-safe and must never go backwards.
+/// The source from which a Client reads the time. With the URL `memory:`, it also decides when leases expire. Tests use
+/// ManualClock. A clock of your own is polled every 5 ms; its now() must be thread-safe and must never go backwards.
 class REDLEASE_EXPORT Clock {
  public:
   virtual ~Clock() = default;

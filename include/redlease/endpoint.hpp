@@ -19,7 +19,8 @@ struct Endpoint {
     tls,          ///< TCP with TLS, for rediss://
     unix_socket,  ///< a Unix socket, for unix://
   };
-  Kind kind{Kind::tcp};                   ///< decides which of `host` with `port`, and `path`, is used
+  /// With `unix_socket`, the address is `path`. Otherwise it is `host` and `port`.
+  Kind kind{Kind::tcp};
   std::string host{};                     ///< a host name, or an IPv4 or IPv6 address without brackets
   std::uint16_t port{6379};               ///< the TCP port; not used for a Unix socket
   std::string path{};                     ///< the path of the Unix socket

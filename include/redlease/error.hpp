@@ -15,10 +15,11 @@ namespace redlease::inline v0 {
 
 /// What can go wrong. docs/errors.md says what to do about each.
 enum class Errc {
-  busy = 1,           ///< somebody else holds the lease
-  unknown_outcome,    ///< the request was sent and got no reply, so it may have been executed
-  lost,               ///< the lease is no longer ours
-  timed_out,          ///< the deadline passed with the outcome known: nothing was executed, or it was undone
+  busy = 1,         ///< somebody else holds the lease
+  unknown_outcome,  ///< the request was sent and got no reply, so it may have been executed
+  lost,             ///< the caller no longer holds the lease
+  /// The deadline has passed, and the request has had no effect: it was not executed, or it was undone.
+  timed_out,
   cancelled,          ///< a stop was requested
   resolve_failed,     ///< the host name has no address
   connect_failed,     ///< no address of the host accepted a connection
@@ -34,7 +35,9 @@ enum class Errc {
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
-  overloaded,    ///< not sent: the server could not have answered in time, or the Client has too many requests
+  /// The request was not sent, because the server could not have answered it in time, or because the Client has too
+  /// many requests.
+  overloaded,
 };
 
 }  // namespace redlease::inline v0
@@ -60,15 +63,18 @@ inline constexpr bool detail::is_named_enum<Errc> = true;
 
 /// What went wrong.
 struct REDLEASE_EXPORT Error {
-  /// Whether trying again cannot help until somebody changes the configuration or the data: denied, not_a_lease,
-  /// unsupported, server_error and tls_failed. Every retry of the library decides by this. A Client that has connected
-  /// before reports not_ready instead of tls_failed if its own TLS files have changed since, because their rotation may
-  /// not be complete yet.
+  /// Whether trying again cannot help until somebody changes the configuration or the data. That is so for `denied`,
+  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`. The library itself uses this to decide whether to
+  /// retry.
+  ///
+  /// If a Client has connected before and its own TLS files have changed since, it reports `not_ready` instead of
+  /// `tls_failed`, because the rotation of those files may not be complete yet.
   bool is_final() const noexcept;
 
   /// For programs: compare it with an Errc.
   std::error_code code;
-  /// For people: what happened, to which key, at which server, what was proved about it, what to do. Never a password.
+  /// A message for people. It says what happened, to which key and at which server, what is known about the request's
+  /// effect, and what to do. It never contains a password.
   std::string detail;
 };
 
@@ -126,13 +132,13 @@ class [[nodiscard]] Result {
 /// The value of a Result that says only whether something worked.
 struct Unit {};
 
-/// A guard did not get its lease. `outcome()` is busy, unknown or unavailable. `code()` is Errc::busy,
+/// A guard did not get its lease. `outcome()` is `busy`, `unknown` or `unavailable`. `code()` is Errc::busy,
 /// Errc::unknown_outcome, or the reason why nothing was executed.
 class REDLEASE_EXPORT AcquireError : public std::system_error {
  public:
   /// Makes the exception for a failed acquire. Your tests may throw one, to check the code that catches it.
   AcquireError(AcquireOutcome, Error);
-  /// How the acquire has ended: busy, unknown or unavailable.
+  /// How the acquire has ended: `busy`, `unknown` or `unavailable`.
   AcquireOutcome outcome() const noexcept { return outcome_; }
   /// Says for people why the lease was not acquired. The text is Error::detail.
   const char* what() const noexcept override { return detail_.what(); }
@@ -142,7 +148,7 @@ class REDLEASE_EXPORT AcquireError : public std::system_error {
   std::runtime_error detail_;  // holds the message; unlike a std::string, it is copied without throwing
 };
 
-/// The lease is no longer ours: stop the work. `code()` is Errc::lost.
+/// The lease is no longer held, so stop the work. `code()` is Errc::lost.
 class REDLEASE_EXPORT LeaseLost : public std::system_error {
  public:
   /// Makes the exception for a lost lease. Your tests may throw one, to check the code that catches it.

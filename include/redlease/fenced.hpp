@@ -17,17 +17,18 @@ namespace redlease::inline v0 {
 /// check Fenced::accepted. The key must not be the name of a lease.
 ///
 /// Stores a hash with the fields `version`, `fence` and `value` that never expires, since it is your data. A key that
-/// holds anything else is left alone (not_a_lease). If the server does not reply in time, the error is
-/// Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no LeaseKey and
-/// for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
+/// holds anything else is left alone, and the call fails with Errc::not_a_lease. If the server does not reply in time,
+/// the error is Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no
+/// LeaseKey and for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
                                           FencingToken);
 
 /// Reads the value that fenced_set() has written last, of up to 15 MiB. Returns nothing if the key does not exist, and
-/// not_a_lease if it holds anything else. Takes at most ClientOptions::call_timeout. Throws std::invalid_argument for a
-/// name that is no LeaseKey.
+/// fails with Errc::not_a_lease if the key holds anything else. Takes at most ClientOptions::call_timeout. Throws
+/// std::invalid_argument for a name that is no LeaseKey.
 ///
-/// It stores no fence, so a former holder can still write after this read, until a newer fence has written.
+/// Reading does not record a fence. So a former holder can still write after this read, until somebody writes with a
+/// newer fence.
 ///
 /// A quorum fails with Errc::unsupported: its servers may have different values that were written with one fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key);

@@ -25,15 +25,16 @@ struct GuardState;
 /// them. LeaseGuard, SemaphoreGuard, SharedLeaseGuard and MultiLeaseGuard add the fence of their kind to this class.
 /// Work that needs no fence can take a `const Guard&`, of any kind and from a blocking or an asynchronous call.
 ///
-/// **Renewal.** One thread renews all guards of a Client: each a third of its ttl after the last renewal, and if that
-/// fails, again and again before the deadline. A guard keeps its Client alive.
+/// **Renewal.** One thread renews all guards of a Client. It renews each lease a third of its ttl after the last
+/// renewal. If that fails, it keeps trying until the lease's deadline. A guard keeps its Client alive.
 ///
 /// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
 ///
 /// **Callbacks.** At a loss, on_lost and stop callbacks run on threads that renew nothing, with no lock held and all
-/// signals blocked. They may take long, acquire leases, and release or destroy guards and Clients. No other lease is
-/// delayed as long as fewer than 64 of each run in one Client. A fork() inside one must end in exec or _exit.
+/// signals blocked. They may take long, acquire leases, and release or destroy guards and Clients. They delay no other
+/// lease, as long as fewer than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a
+/// callback calls fork(), the child must end in exec or _exit.
 ///
 /// Releasing or destroying a guard follows the rule of std::stop_callback: it waits for an on_lost that is running on
 /// another thread. So that on_lost must not wait for the releasing thread. For example, the on_lost of two guards must
@@ -83,9 +84,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Call it between the steps of the work.
   void ensure_held() const;
 
-  /// Tells the work to stop. A guard that does not hold its leases has a token that has stopped: after a loss, after
-  /// the release, after a failed try, and in a forked child. It also stops LeaseOptions::stop_before ahead of the
-  /// deadline.
+  /// Returns a stop token that tells the work to stop. The token is stopped whenever the guard does not hold its
+  /// leases: after a loss, after the release, after a failed std::try_to_lock, and in a forked child. With
+  /// LeaseOptions::stop_before, it stops that long before the deadline.
   ///
   /// Tokens that were taken earlier stop too, except in a forked child. When the guard is released or destroyed, they
   /// stop before the release is sent. Their stop callbacks then run on the releasing thread, as those of a std::jthread
@@ -98,13 +99,14 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// How a lease was lost, if one was.
   std::optional<LossCause> loss() const noexcept;
 
-  /// The lease's name. With several names it is the first in sorted order, and after a failed try the one that was
-  /// busy. It is empty after a move.
+  /// The lease's name. With several names it is the first in sorted order, and after a failed std::try_to_lock it is
+  /// the one that was busy. It is empty after a move.
   const LeaseKey& key() const noexcept;
   /// The owner token of key(), or an empty one if this guard never owned a lease. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
   const OwnerToken& token() const noexcept;
-  /// Who holds the lease if the try of the constructor has failed, else null. The pointer lives as long as this guard.
+  /// Who holds the lease if the constructor with std::try_to_lock has found it busy, else null. The pointer lives as
+  /// long as this guard.
   const Busy* busy() const& noexcept;
 
   /// The state of one name at one moment.
@@ -125,12 +127,13 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// byte leaves, stop_token() has stopped, and held() and owns() are false. on_lost is not called after the return. If
   /// the server does not confirm a release, the Client repeats it in the background.
   ///
-  /// Returns released if all leases were, and not_held if any was not held, as after a loss or a second release.
+  /// Returns `released` if all leases were released. Returns `not_held` if any of them was not held, as after a loss or
+  /// a second release.
   ReleaseOutcome release() noexcept;
   /// Releases the leases like release(), but ignores LeaseOptions::min_hold. Call it if the work has not begun, so that
   /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
-  /// Why the release, or the try of the constructor, did not succeed. The error has no code if it did.
+  /// Why the release, or the constructor with std::try_to_lock, did not succeed. The error has no code if it did.
   const Error& last_error() const noexcept;
 
  protected:

@@ -11,16 +11,20 @@
 
 namespace redlease::inline v0 {
 
-/// Waits for the lease, calls `work` on this thread, and releases when it has returned. After a loss it queues again.
-/// Returns after `stop`, or when `work` returns although it still leads.
+/// Waits for the lease, calls `work` on this thread, and releases the lease when `work` has returned. If the lease was
+/// lost meanwhile, it waits for the lease again and calls `work` anew. It returns after a stop request on `stop`, or
+/// when `work` returns while this process is still the leader.
 ///
-/// The work gets the guard. It should check held() before each step: after a pause of the process, that is false at
-/// once, while another thread has yet to stop the token. The guard's stop_token() also stops on `stop`, and its fence
-/// is the number of the term. LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits
-/// each candidacy. Here its default of zero means no limit.
+/// The work gets the guard. It should check held() before each step. After a long pause of the process, held() is false
+/// at once, whereas the guard's stop_token() stops only when another thread has noticed the loss. That token also stops
+/// on `stop`. The guard's fence is the number of this leader's term.
 ///
-/// A LeaseLost from `work` counts as a loss; other exceptions pass, after the release. Throws as LeaseGuard's
-/// constructor if a limited wait ends or waiting cannot help, as with a wrong password. Outages do not end it.
+/// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
+/// Here its default of zero means no limit.
+///
+/// If `work` throws LeaseLost, that counts as a loss. Any other exception is passed on, after the release. Throws as
+/// LeaseGuard's constructor does if a limited wait ends, or if waiting cannot help, as with a wrong password. An outage
+/// of the server does not end a wait that has no limit.
 REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions, const std::stop_token& stop,
                                    const std::function<void(const LeaseGuard&)>& work);
 
@@ -37,13 +41,15 @@ struct Leader {
 /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
 REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(const Client&, const LeaseKey&);
 
-/// Calls `on_change` on this thread with the leader or none: first at the start, then after each change, until `stop`.
+/// Calls `on_change` on this thread with the current leader, or with std::nullopt if nobody leads. It does so once at
+/// the start, and then after each change, until `stop`.
 ///
-/// It sends one request per `interval`, so it may skip a shorter term. During an outage it reports none when a request
-/// fails after the last known leader's lease would have ended.
+/// It sends one request per `interval`, so it may miss a leader whose term is shorter than that. If requests fail, it
+/// assumes that the last known leader still leads until that leader's lease would have expired, and then reports
+/// std::nullopt.
 ///
-/// Throws std::system_error if asking again cannot help, std::invalid_argument
-/// unless the interval is 1 ms to 24 h, and what `on_change` throws.
+/// Throws std::system_error if a request fails and asking again cannot help. Throws std::invalid_argument unless the
+/// interval is 1 ms to 24 h. Exceptions from `on_change` are passed on.
 REDLEASE_EXPORT void watch_leader(const Client&, const LeaseKey&, const std::stop_token& stop,
                                   const std::function<void(const std::optional<Leader>&)>& on_change,
                                   Millis interval = Millis(250));

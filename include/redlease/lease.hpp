@@ -35,7 +35,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// if it was adopted and never renewed. Takes at most one op_timeout. Never throws.
   ~Lease();
 
-  /// Whether the lease is ours now, as far as this process knows without asking the server. The process may be paused
+  /// Whether the lease is held now, as far as this process knows without asking the server. The process may be paused
   /// right after this returns; only the fencing token protects against that.
   bool held() const& noexcept;
   bool held() const&& = delete;  // a temporary releases its lease before the work begins
@@ -50,14 +50,15 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   const LeaseKey& key() const noexcept;      ///< the lease's name, without ClientOptions::key_prefix
   const OwnerToken& token() const noexcept;  ///< the owner token, which another process needs for Client::adopt
 
-  /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. The
-  /// fence of a share has the limits of a SharedFence.
+  /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. For
+  /// a reader or a semaphore's holder, treat the number as a SharedFence: a resource that refuses lower fences would
+  /// refuse rightful holders.
   std::optional<FencingToken> fencing_token() const& noexcept;
   // A temporary releases its lease before the work begins.
   std::optional<FencingToken> fencing_token() const&& = delete;
 
-  /// How it was lost, if it was: `deadline` as soon as that has passed; `gone` or `taken` if renew() or release() found
-  /// that out before.
+  /// How the lease was lost, if it was. The cause is `gone` or `taken` if renew() or release() learned that from the
+  /// server before the deadline. Otherwise it is `deadline`, as soon as the deadline has passed.
   std::optional<LossCause> loss() const noexcept;
 
   /// Asks the server for another full ttl from now. Takes at most one op_timeout, and never longer than until the
@@ -66,19 +67,19 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   RenewOutcome renew() noexcept;
 
   /// Releases the lease. Others can acquire it at once, or when LeaseOptions::min_hold is over. held() is false before
-  /// the first byte leaves, whatever the outcome. Takes at most one op_timeout. A second release returns not_held.
+  /// the first byte leaves, whatever the outcome. Takes at most one op_timeout. A second release returns `not_held`.
   ///
-  /// After the deadline it returns not_held too, but still removes the token from the server, never another's. After
-  /// `unknown` and `unavailable` the Client repeats the release in the background until the server has replied or the
-  /// ttl has passed. Allocates no memory in steady state, except at a quorum.
+  /// After the deadline it returns `not_held` too, but still removes this lease's owner token from the server. It never
+  /// removes another holder's token. After `unknown` and `unavailable` the Client repeats the release in the background
+  /// until the server has replied or the ttl has passed. Allocates no memory in steady state, except at a quorum.
   ReleaseOutcome release() noexcept;
 
   /// Gives up the lease without telling the server, which keeps it until its ttl. Call it before another process takes
   /// over the token (Client::adopt).
   void abandon() noexcept;
 
-  /// Why the last renew() or release() did not succeed, also if the lease was lost; empty if it did. A moved-from Lease
-  /// has none.
+  /// Why the last renew() or release() did not succeed, for example because the lease was lost. The error has no code
+  /// if the call succeeded, or if this Lease was moved from.
   const Error& last_error() const noexcept;
 
  private:

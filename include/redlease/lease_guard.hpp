@@ -31,7 +31,7 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
 
   /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
   /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
-  /// std::invalid_argument for a share or the lease of another Client.
+  /// std::invalid_argument for a reader's lease, for permits of a semaphore, and for the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
   /// Takes over a Lease of this Client, and renews it from now on with other options. These replace those of the Lease,
   /// so name the ttl here too, or it becomes the default of 30 s.
@@ -41,8 +41,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// guard is lost from the start.
   ///
   /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
-  /// for the lease of another Client, and for a share. After any exception the Lease is destroyed, which releases it
-  /// unless it was adopted and never renewed.
+  /// for the lease of another Client, for a reader's lease, and for permits of a semaphore. After any exception the
+  /// Lease is destroyed, which releases it unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease, and

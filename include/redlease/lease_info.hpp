@@ -12,8 +12,8 @@
 namespace redlease::inline v0 {
 
 /// The kind of lock and the number of permits that a holder has, or that a waiter asks for. A request is granted if no
-/// waiter is ahead of it, the holders are of its kind, and its permits and theirs fit into the lowest limit of them
-/// all.
+/// waiter is ahead of it, all holders have the same kind of lock as it asks for, and there are enough free permits. The
+/// limit that applies is the lowest among the request and the holders.
 struct Share {
   /// The highest limit of a semaphore, and the most readers that a name can have.
   static constexpr std::uint32_t max_limit = 1'000'000;
@@ -40,9 +40,10 @@ struct Busy {
   std::string holder;               ///< the holder's "host:pid label", if it uses redlease with a fence
   bool released{false};             ///< its holder has released it, but its LeaseOptions::min_hold is not over
 
-  /// How many hold shares of the name; 0 if the lease is exclusive. With shares, `holder` is the one with the lowest
-  /// limit, and `remaining` the time until enough of them have expired. From 16 shares on, the server does not read
-  /// them all: `holder` is then empty, and `remaining` is the time until the first may expire.
+  /// How many readers or holders of a semaphore the name has, or 0 if the lease is exclusive. If there are any,
+  /// `holder` names the one with the lowest limit, and `remaining` is the time until enough of their leases have
+  /// expired for the request to fit. If there are 16 or more, the server does not read them all. Then `holder` is
+  /// empty, and `remaining` is the time until the first lease may expire.
   std::uint32_t shares{0};
   /// How many permits all holders have together. If the request would fit beside them, it was refused because waiters
   /// are ahead of it.
@@ -50,8 +51,8 @@ struct Busy {
   std::uint32_t limit{1};  ///< the lowest limit among the holders. The request's own limit applies too
   Share::Kind kind{};      ///< the kind of lock that the holders have
 
-  /// The key's value is not one of our tokens and never expires. So the name is probably that of the application's own
-  /// data, and waiting will not help. Choose another name, or set ClientOptions::key_prefix.
+  /// The key's value is not an owner token of redlease, and the key never expires. So the name is probably that of the
+  /// application's own data, and waiting will not help. Choose another name, or set ClientOptions::key_prefix.
   bool may_be_data{false};
 };
 
@@ -90,13 +91,15 @@ struct LeaseInfo {
   std::size_t waiters{};          ///< how many are in the queue; may include some whose process has died
   std::vector<Waiter> waiting{};  ///< the first 100 waiters, in the order of the queue
 
-  /// The key's value is not one of our tokens, so it is another library's lock, or data. Such a key counts as held.
+  /// The key's value is not an owner token of redlease, so it is another library's lock, or data. Such a key counts as
+  /// held.
   bool foreign{};
   /// The key is `foreign` and never expires. So it is probably the application's own data, and waiting for it will not
   /// help.
   bool may_be_data{};
-  /// If the name is free, the client that was granted `fence`. The server forgets it together with the fence: see
-  /// ClientOptions::fence_retention. A lease without a fence leaves no such trace on a server.
+  /// If the name is free, the client that got the last grant, whose fence is `fence`. The server forgets that client
+  /// together with the fence: see ClientOptions::fence_retention. A lease without a fence leaves no such trace on a
+  /// server.
   std::optional<LastHolder> last_holder{};
 };
 

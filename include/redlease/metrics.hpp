@@ -40,11 +40,11 @@ struct LeaseMetrics {
   Histogram wait_time{};          ///< how long each finished wait took
   std::uint64_t wait_attempts{};  ///< how many attempts the finished waits have made in all
 
-  std::uint64_t held{};   ///< leases that are ours now
+  std::uint64_t held{};   ///< leases that this process holds now
   Histogram hold_time{};  ///< how long each lease was held, from its grant to its release or loss
 
   std::uint64_t renewed{};       ///< renewals that moved a deadline
-  std::uint64_t renew_failed{};  ///< renewals whose outcome was unknown or unavailable
+  std::uint64_t renew_failed{};  ///< renewals whose outcome was `unknown` or `unavailable`
   Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 
   std::uint64_t lost_by_deadline{};                  ///< leases whose deadline passed without a renewal
@@ -57,13 +57,14 @@ struct LeaseMetrics {
   std::chrono::sys_seconds last_lost_by_max_hold{};  ///< when max_hold last ended a lease, or the epoch
 
   std::uint64_t released{};        ///< releases that the server confirmed
-  std::uint64_t release_failed{};  ///< releases whose outcome was not_held, unknown or unavailable
+  std::uint64_t release_failed{};  ///< releases whose outcome was `not_held`, `unknown` or `unavailable`
 
   /// Acquires, renewals and releases whose request left and whose reply did not come.
   std::uint64_t unknown_outcomes{};
   /// Tokens that a failed or unanswered request may have left on the server, and that the Client has removed since.
   std::uint64_t withdrawn{};
-  /// Such tokens that the Client could not remove. If one is on the server, its name stays busy until the ttl ends.
+  /// Tokens that a failed or unanswered request may have left on the server, and that the Client could not remove. If
+  /// one is on the server, its name stays busy until the ttl ends.
   std::uint64_t withdraw_failed{};
 
   std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0
@@ -85,8 +86,8 @@ struct MetricsSnapshot : LeaseMetrics {
     std::uint64_t failed{};     ///< attempts that failed
   };
 
-  /// The groups, sorted by name. It is empty if the Metrics has no function for groups, and always has "other" if it
-  /// has one.
+  /// The groups, sorted by name. The list is empty unless the Metrics was constructed with a `group_of` function. If it
+  /// was, the list always includes the group "other".
   std::vector<Group> groups{};
 
   std::uint64_t connected{};                ///< connections made
@@ -135,8 +136,9 @@ class REDLEASE_EXPORT Metrics : public Observer {
   /// The snapshot in Prometheus' text exposition format (version 0.0.4), whatever the locale. No label names a lease:
   /// Prometheus would keep time series for every name that was ever used.
   ///
-  /// `labels` are added to each number, as in `to_prometheus(R"(task="report")")`. Several files for one node exporter
-  /// need different ones: of two equal names and labels, it drops one.
+  /// `labels` are added to each number, as in `to_prometheus(R"(task="report")")`. If several programs write files for
+  /// the same node exporter, give each program different labels. If two numbers have the same name and labels, the
+  /// exporter drops one of them.
   std::string to_prometheus(std::string_view labels = {}) const;
 
   void on_event(const Event&) noexcept override;

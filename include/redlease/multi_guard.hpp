@@ -47,18 +47,18 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 ///     const MultiLeaseGuard both{client, {"lock:account:7", "lock:account:3"}, {.wait = 5s}};
 ///
 /// The names are acquired one by one in sorted order, so two such guards cannot deadlock. They may be in different
-/// cluster slots. Earlier names are held and renewed during the wait for later ones. If one is lost meanwhile, all
-/// are released, and the acquire starts again while the wait lasts. If one is lost afterwards, the others are held
-/// until the release.
+/// cluster slots. Earlier names are held and renewed during the wait for later ones. If an earlier name is lost during
+/// that wait, all names are released, and the acquire starts again if there is time left. If a name is lost after the
+/// acquire, the others stay held until the release.
 ///
-/// LeaseOptions::wait is for all names together, and names that are left at its end share one op_timeout to be tried.
-/// The release has one op_timeout for all. on_lost is called for the first loss. The other options apply to each name,
-/// from its grant on.
+/// LeaseOptions::wait applies to all names together. Names that remain when it ends are still tried once each, within
+/// one op_timeout for them all. The release also has one op_timeout for all names. on_lost is called for the first
+/// loss. The other options apply to each name, from its grant on.
 class [[nodiscard]] MultiLeaseGuard : public Guard {
  public:
-  /// Acquires all names, or releases those that it has got and throws as multi_lease() and the constructor of Guard.
-  /// The AcquireError is that of the name that failed, or has Errc::lost if an earlier name was lost too late to start
-  /// again.
+  /// Acquires all names. If that fails, it releases those that it has got. Throws as multi_lease() and the constructor
+  /// of Guard do. The AcquireError describes the name that failed. Its code is Errc::lost if a name that had been
+  /// acquired was lost, and no time was left to start again.
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
       : Guard(client, detail::view_of(multi_lease(std::move(keys))), options, stop) {}

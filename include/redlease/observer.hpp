@@ -25,10 +25,10 @@ struct Event {
     wait_started,     ///< an acquire with a LeaseOptions::wait begins; wait_ended always follows
     wait_ended,       ///< that acquire has ended, with any outcome
     renewed,          ///< a renewal has moved the deadline
-    renew_failed,     ///< a renewal was unknown or unavailable; a guard tries again
+    renew_failed,     ///< a renewal's outcome was `unknown` or `unavailable`; a guard tries again
     lost,             ///< a lease that was held is lost; reported once for each
     released,         ///< the server has confirmed a release
-    release_failed,   ///< a release was not_held, unknown or unavailable
+    release_failed,   ///< a release's outcome was `not_held`, `unknown` or `unavailable`
     abandoned,        ///< the program has given up a held lease without releasing it
     withdrawn,        ///< the Client has removed what an unanswered call may have left on the server
     withdraw_failed,  ///< the Client has given up a withdrawal, so the name may be busy until its ttl ends
@@ -50,18 +50,21 @@ struct Event {
   std::string_view key{};               ///< the name of the lease, without ClientOptions::key_prefix
   std::string_view server{};            ///< "redis://host:6379/0", without user and password
   std::optional<FencingToken> fence{};  ///< the fencing token, if this process holds or has held the lease
-  std::string_view holder{};            ///< "host:pid": this process, and for `busy` the other holder, if it is known
-  std::string_view label{};             ///< the LeaseOptions::label of that holder
-  std::chrono::nanoseconds elapsed{};   ///< how long the request, the wait or the run took
-  /// For released, release_failed, lost and abandoned: how long the lease was held; 0 if it never was.
+  /// This process, as "host:pid". For `busy` it is the process that holds the lease instead, if that is known.
+  std::string_view holder{};
+  std::string_view label{};            ///< the LeaseOptions::label of that holder
+  std::chrono::nanoseconds elapsed{};  ///< how long the request, the wait or the run took
+  /// For `released`, `release_failed`, `lost` and `abandoned`: how long the lease was held; 0 if it never was.
   std::chrono::nanoseconds held{};
-  /// For renewed: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
+  /// For `renewed`: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
   std::chrono::nanoseconds slack{};
-  unsigned attempts{};          ///< for wait_ended: how many attempts it took; for a run: RunRecord::attempt
-  std::uint64_t count{};        ///< for dropped: how many events
+  /// For `wait_ended`: how many attempts the wait took. For the events of run_once(): RunRecord::attempt.
+  unsigned attempts{};
+  std::uint64_t count{};        ///< for `dropped`: how many events were not reported
   const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
-  /// For lost: how the lease was lost. For a release: `deadline` or `max_hold` if `lost` was reported before, and
-  /// `gone` or `taken` if the release has found the loss.
+  /// For `lost`: how the lease was lost. The event of a release has it too if the lease was lost. There, `deadline` or
+  /// `max_hold` means that a `lost` event was reported before, and `gone` or `taken` means that the release itself has
+  /// found the loss.
   std::optional<LossCause> loss{};
 };
 
@@ -74,18 +77,21 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 ///
 /// **Threads.** on_event is called from several threads at once, with no lock held.
 /// - The events of a blocking call are reported on its thread before it returns, so a slow observer delays the call.
-///   While run_once() waits for its lease, it reports a malformed record on the thread that reads it.
-/// - Those of asynchronous calls are reported on the one thread that serves them all, and not on the program's loop.
-///   Only `wait_started` is reported by the call that starts the wait.
-/// - Those of the background (renewals, losses, withdrawals) are reported in order by one further thread. Up to 2^16
-///   renewals and 2^20 events in all may wait for it, and `dropped` counts the others. The end of the Client waits for
-///   them for up to one op_timeout.
-/// - Connections are reported by the next call that ends, and those of renewals in the background.
+///   There is one exception: while run_once() waits for its lease, another thread watches the job's record, and that
+///   thread reports it if the record is malformed.
+/// - The events of asynchronous calls are reported on the one thread that serves all such calls, and not on the
+///   program's loop. Only `wait_started` is reported by the call that starts the wait.
+/// - Background events (renewals, losses, withdrawals) are reported in order by one further thread. Its queue holds up
+///   to 2^16 renewals and 2^20 events in all, and a `dropped` event counts those that did not fit. When the Client is
+///   destroyed, it waits for up to one op_timeout until the queued events are reported.
+/// - Events about a connection are reported by the next call that ends. If the connection is the one for renewals, they
+///   are background events.
 ///
-/// A guard is renewed from the moment of its grant, so a slow observer cannot cost it its lease. If `acquired` is held
-/// up for long, the guard's first renewals may therefore be reported before it. `lost` always comes after `acquired`.
+/// A guard is renewed from the moment of its grant, so a slow observer cannot cost it its lease. If the observer is
+/// slow to get to the `acquired` event, the guard's first renewals may therefore be reported before that event. `lost`
+/// always comes after `acquired`.
 ///
-/// on_event may destroy guards and Clients, but not the lease whose call it reports.
+/// on_event may destroy guards and Clients, but not the lease or guard whose call has caused the event.
 class REDLEASE_EXPORT Observer {
  public:
   virtual ~Observer() = default;
@@ -116,8 +122,8 @@ class REDLEASE_EXPORT Logger final : public Observer {
     warning,  ///< all failures, polling, eviction_risk, tls_reload_failed, stalled and dropped
     error,    ///< a lease was lost
   };
-  /// Writes one line. It is called from several threads at once. Exceptions are ignored. What it refers to must
-  /// outlive the Logger, whose destructor may call it.
+  /// Writes one line. It is called from several threads at once. Exceptions are ignored. The Logger's destructor may
+  /// call the sink, so everything that the sink refers to must outlive the Logger.
   using Sink = std::function<void(Level, std::string_view line)>;
 
   /// Events below `threshold` are not formatted. Throws std::invalid_argument if `sink` is empty.

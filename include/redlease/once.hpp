@@ -22,11 +22,12 @@ struct OnceOptions {
   /// The length of a period; 10 ms to 366 days. Periods go by the server's clock, and count from Thursday, 1970-01-01
   /// 00:00 UTC.
   std::optional<Millis> period{};
-  /// Periods begin this much later; 0 or more, and less than `period`. Keep the beginning far from the time at which
-  /// the job is started: if daylight saving moves that time across it, a start finds its period done.
+  /// Shifts the beginning of every period by this much; 0 or more, and less than `period`. Choose it so that periods
+  /// begin far from the time at which the job is started. Otherwise daylight saving may move a start into the previous
+  /// period, which is already done, and the job is skipped.
   Millis offset{0};
-  /// A caller that comes this shortly before a period sleeps until it begins, and belongs to it; at most half of
-  /// `period`. By default a quarter of it, at most 270 s.
+  /// If a call comes at most this long before a period begins, it sleeps until then and counts for that period. The
+  /// value is at most half of `period`. By default it is a quarter of `period`, but at most 270 s.
   std::optional<Millis> tolerance{};
   /// The name of the current period, such as the local date: 1 to 64 printable ASCII characters, no spaces. Later
   /// periods must sort higher as text, so pad numbers with zeros.
@@ -34,8 +35,8 @@ struct OnceOptions {
   /// How many runs may start in a period, as long as none has succeeded; at least 1. Each call starts at most one.
   std::uint32_t attempts{1};
   /// How long after a failed or interrupted run the next attempt may start; at most 24 h. The next caller sleeps for
-  /// the rest of it while it holds the lease, whatever LeaseOptions::wait says. By default 10 s, and at most a tenth of
-  /// `period`.
+  /// the rest of this delay while it holds the lease, whatever LeaseOptions::wait says. By default 10 s, and at most a
+  /// tenth of `period`.
   std::optional<Millis> retry_delay{};
   /// How long the server remembers a result; longer than a period, and at most 3,650 days. By default ten periods and
   /// at least a day, or 400 days with `period_id`. A run without a result may be hanging, so it is remembered for at
@@ -47,7 +48,7 @@ struct OnceOptions {
 /// long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const OnceOptions&) noexcept;
 
-/// What has become of a run.
+/// Whether a run is still going on, and otherwise how it has ended.
 enum class RunState : std::uint8_t {
   running,      ///< it still has the lease
   succeeded,    ///< it ended with 0
@@ -57,7 +58,8 @@ enum class RunState : std::uint8_t {
 
 /// One run of a job.
 struct RunRecord {
-  std::string period;                        ///< OnceOptions::period_id, or its start: "2027-03-28T03:00:00Z"
+  /// The name of the run's period: OnceOptions::period_id, or else the period's start, such as "2027-03-28T03:00:00Z".
+  std::string period;
   RunState state{};                          ///< the state of the run when the record was read
   std::uint32_t attempt{};                   ///< which attempt of its period it was, counted from 1
   FencingToken fence{};                      ///< the fencing token of its lease
@@ -83,15 +85,16 @@ struct RunRecord {
 enum class OnceOutcome : std::uint8_t {
   succeeded,            ///< the work returned 0
   failed,               ///< the work returned another code than 0
-  lost,                 ///< the lease was lost while it ran, or its stop token stopped
+  lost,                 ///< the lease was lost while the work ran, or the guard's stop token stopped
   succeeded_earlier,    ///< this period is done
   failed_earlier,       ///< the period's last attempt failed
   interrupted_earlier,  ///< the period's last attempt left no result
   superseded,           ///< a later period has been started. Is a clock or a period_id wrong?
   overrun,              ///< an earlier period is still running, so this one was not started. Does it hang?
   busy,                 ///< another holds the lease, probably to run the job
-  unknown,              ///< a request got no reply. The server may count an interrupted attempt
-  unavailable,          ///< an error or a stop request prevented the start, and no attempt was used up
+  /// A request got no reply. If it has recorded the start of the run, that counts as an interrupted attempt.
+  unknown,
+  unavailable,  ///< an error or a stop request prevented the start, and no attempt was used up
 };
 
 /// For logs: the enumerator's name; "?" for any other value.
@@ -112,8 +115,9 @@ struct [[nodiscard]] OnceResult {
   std::string message;                            ///< for people: who ran the job, when, and with which result
   std::string period;                             ///< this call's period; empty if the server was not reached
   std::optional<RunRecord> last_run;              ///< the latest run that this call knows of, perhaps its own
-  /// The reason for lost, overrun, busy, unknown and unavailable. After succeeded and failed, it is set if the server
-  /// has not confirmed the result: later callers may then find the run interrupted.
+  /// The reason for the outcomes `lost`, `overrun`, `busy`, `unknown` and `unavailable`. With `succeeded` and `failed`,
+  /// it is set if the server has not confirmed that it stored the result. Later callers may then find the run
+  /// interrupted.
   std::error_code error;
 };
 
@@ -121,17 +125,21 @@ struct [[nodiscard]] OnceResult {
 /// The work returns its exit code, which is 0 for success. Work that returns nothing has succeeded unless it throws.
 ///
 /// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
-/// that record, the period runs again, except for callers that had seen it: they count the run as interrupted. If
-/// `work` throws, exit code 1 is recorded and the exception is passed on. If the guard's stop token has stopped, no
-/// result is recorded, since the work may have ended early.
+/// that record, a later call runs the period again. But a call that had already read the record counts the run as
+/// interrupted. If `work` throws, exit code 1 is recorded and the exception is passed on. If the guard's stop token has
+/// stopped, no result is recorded, since the work may have ended early.
 ///
-/// LeaseOptions::wait is how long to wait for the server and for a run in progress. The period is fixed by the server's
-/// first reply. The call keeps its place in the queue for the whole wait, and returns within a few seconds if it has
-/// nothing left to run, even if it cannot get the lease. `stop` ends the waiting, and during the work it stops the
-/// guard's stop token. Recording the result is retried for up to 30 s, within the ttl.
+/// LeaseOptions::wait is how long to wait for the server and for a run in progress. The server's time in its first
+/// reply decides which period the call belongs to. The call keeps its place in the queue for the whole wait. If it
+/// turns out meanwhile that nothing is left to run, the call returns within a few seconds, even if it cannot get the
+/// lease. `stop` ends the waiting, and during the work it stops the guard's stop token. Recording the result is retried
+/// for up to 30 s, within the ttl.
 ///
-/// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold and a quorum.
-/// With `memory:`, a Clock of yours counts as the time since 1970, and early callers really sleep.
+/// Throws std::invalid_argument, before anything is sent, if the options are invalid, if LeaseOptions::min_hold is set,
+/// or if the Client uses a quorum.
+///
+/// With `memory:` and a Clock of your own, that clock's reading counts as the time since 1970. A call that comes before
+/// its period (see OnceOptions::tolerance) still sleeps in real time.
 REDLEASE_EXPORT OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&,
                                     const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
                                     const std::stop_token& stop = {});
@@ -178,7 +186,8 @@ OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, Work&&) 
 REDLEASE_EXPORT Result<std::optional<RunRecord>> last_run(const Client&, const LeaseKey&);
 
 /// Forgets the job's latest run, so that any period can run again. Returns whether there was one. Fails with Errc::busy
-/// while it is running. Takes at most twice ClientOptions::call_timeout. Throws std::invalid_argument for a quorum.
+/// while the job is running. Takes at most twice ClientOptions::call_timeout. Throws std::invalid_argument for a
+/// quorum.
 REDLEASE_EXPORT Result<bool> reset_last_run(const Client&, const LeaseKey&);
 
 }  // namespace redlease::inline v0

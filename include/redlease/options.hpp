@@ -69,45 +69,51 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
   /// with ClientOptions::on_disk.
   std::optional<Millis> op_timeout{};
-  /// Whether to renew in the background. By default a guard does. With false it holds the lease for one ttl, and still
-  /// signals the loss. A Lease cannot, so true is invalid for it.
+  /// Whether to renew in the background. By default a guard is renewed. With false, a guard holds the lease for one
+  /// ttl, and still signals the loss. A Lease is never renewed in the background, so true is invalid for it.
   std::optional<bool> renew{};
   /// The longest time that a guard holds the lease, however often it is renewed; positive.
   std::optional<Millis> max_hold{};
-  /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most 24
-  /// h. For a short job that several machines start at the same time: one whose clock is a little late must still find
-  /// the lease busy. release() and destructors do not wait for it, and held() is false from then on. If this process
-  /// dies, the key is freed after `min_hold` or `ttl`, whichever is longer. But if a LeaseGuard with a `min_hold` took
-  /// over a Lease that was acquired without one, the key is then freed after `ttl`.
+  /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most
+  /// 24 h. Use it for a short job that several machines start at the same time, so that a machine whose clock is a
+  /// little late still finds the lease busy. release() and destructors do not wait for this time to pass, and held() is
+  /// false as soon as they are called.
+  ///
+  /// If this process dies, the key is freed after `min_hold` or `ttl`, whichever is longer. The exception is a
+  /// LeaseGuard with a `min_hold` that took over a Lease which was acquired without one: its key is freed after `ttl`.
   std::optional<Millis> min_hold{};
   /// How long before the deadline a guard's stop_token() stops, so that the work can end in time; 0 to ttl/2, and
   /// less than max_hold.
   Millis stop_before{0};
   /// The grant gets a fencing token above this number, which must be below 2^52. If a resource refuses fence 17 because
-  /// it has seen 23, acquire again with 23. After a loss of data, use a higher floor than before, or two grants may get
-  /// the same fence.
+  /// it has seen 23, acquire again with 23. If the server then loses its data, use a higher floor than before, or two
+  /// grants may get the same fence.
   std::optional<FencingToken> fence_floor{};
   /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less than
-  /// half as much, and nothing of the name is left after the release. The lease then has no fencing token, nobody is
-  /// told who holds it, the server does not refuse a request that arrives late, and the call may pass waiters when a
-  /// crashed holder's lease expires. All else works as usual, also beside fenced leases of the name. It excludes
-  /// min_hold, fence_floor, label, shares and run_once. A quorum runs its scripts all the same. It is unsafe on
-  /// Kvrocks. See "Without a fence" in docs/limits.md.
+  /// half as much, and nothing of the name is left after the release. Everything else works as usual, even if other
+  /// callers acquire the same name with a fence, but you give up four things. The lease has no fencing token. Nobody is
+  /// told who holds it. The server does not refuse an acquire that arrives after its timeout. And the call may overtake
+  /// waiters when a crashed holder's lease expires.
+  ///
+  /// False cannot be combined with min_hold, fence_floor, label, semaphores, readers or run_once. It saves nothing at a
+  /// quorum, which always uses scripts, and it is unsafe on Kvrocks. See "Without a fence" in docs/limits.md.
   bool fenced{true};
   /// Whether a guard's destructor waits for the server's reply to the release. With false, it only queues the release,
-  /// so that a guard around a request costs its caller one round trip instead of two.
+  /// so the program waits for one round trip (the acquire) instead of two.
   ///
-  /// The release is still sent at once. A later acquire of the name by the same Client goes behind it, and the end of
-  /// the Client waits for it. What you give up is that the lease is free when the destructor returns: for a moment,
-  /// another Client or process may still find it busy. A process that ends at once without destroying its Client, as by
-  /// std::exit or exec, may even leave the lease until its ttl ends. Guard::release() always waits, so call it there.
+  /// The release is still sent at once. A later acquire of the name by the same Client is sent after the release, and
+  /// the Client's destructor waits for the release. What you give up is that the lease is free when the destructor
+  /// returns: for a moment, another Client or process may still find it busy. A process that ends at once without
+  /// destroying its Client, as by std::exit or exec, may even leave the lease until its ttl ends. Guard::release()
+  /// always waits, so call it before such an exit.
   ///
   /// False is invalid for a Lease.
   bool await_release{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a
-  /// copy, which is destroyed after the guard and after the call. Nothing watches a Lease, so it is invalid for one.
+  /// copy of the function, which lives until the guard is destroyed and any call of it has returned. The option is
+  /// invalid for a Lease, because nothing watches a Lease for a loss.
   std::function<void(LossCause)> on_lost{};
 };
 
@@ -147,7 +153,8 @@ struct TlsOptions {
   bool verify_name{true};
 };
 
-/// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.
+/// How a Client reaches its server. If a value is outside its bounds, Client's constructor throws
+/// std::invalid_argument.
 struct ClientOptions {
   /// The name that the connections get with CLIENT SETNAME: printable characters without spaces. If it is empty, they
   /// get none.
@@ -156,19 +163,20 @@ struct ClientOptions {
   /// By what fraction the clocks of client and server may differ in speed; at least 0, and below 0.5. The holder counts
   /// its lease as ended ttl * drift + 2 ms before the server does.
   double drift{0.01};
-  /// How long a quorum's server that has just started grants nothing, since it may have forgotten leases that are held.
-  /// All clients must use the same value. A longer ttl is refused. Tests can turn the quarantine off with 0. A server
-  /// with `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` forgets nothing and has no
-  /// quarantine.
+  /// After a server of a quorum has started, it grants nothing for this long, because it may have forgotten leases that
+  /// are still held. All clients must use the same value. An acquire whose ttl is longer than the quarantine is
+  /// refused. Tests can turn the quarantine off with 0. A server with `appendonly yes`, `appendfsync always` and
+  /// `no-appendfsync-on-rewrite no` forgets nothing and has no quarantine.
   Millis quarantine{60'000};
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
-  /// error is too_few_acks: a new lease is released, and a renewal is unknown and does not move the deadline. A
-  /// failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 for quorum: and memory:.
+  /// error is Errc::too_few_acks. A new lease is then released, and a renewal has the outcome `unknown` and does not
+  /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
+  /// the URLs `quorum:` and `memory:`.
   unsigned acks{0};
-  /// If true, a lease, and each renewal, counts only when the server, and `acks` replicas, have written it to disk:
-  /// then no restart forgets it. If that takes longer than op_timeout, the error is too_few_acks, as above. Needs
-  /// `appendonly yes`, and Valkey or Redis 7.2 or newer. With `appendfsync everysec` each call takes up to two seconds,
-  /// so use it for a ttl of at least 9 s. Must be false for quorum: and memory:.
+  /// If true, a grant or a renewal counts only when it has been written to disk by the server and by `acks` replicas,
+  /// so that no restart forgets it. If that takes longer than op_timeout, the error is Errc::too_few_acks, as for
+  /// `acks`. Needs `appendonly yes`, and Valkey or Redis 7.2 or newer. With `appendfsync everysec` each call takes up
+  /// to two seconds, so use it for a ttl of at least 9 s. Must be false with the URLs `quorum:` and `memory:`.
   bool on_disk{false};
   TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
@@ -178,17 +186,19 @@ struct ClientOptions {
   /// Client and its leases. The thread that renews calls now() too, so now() must not block.
   const Clock* clock{nullptr};
   /// How long the server remembers a name's last fencing token after its release: 1 s to 365 days. Then nothing of the
-  /// name is left, and the next fence comes from the server's clock. So clocks must go back, or differ, by less than
-  /// this (docs/guarantees.md). The value of the Client that releases or breaks the lease counts: use the same on all.
+  /// name is left, and the next fence comes from the server's clock. So fences keep growing only if the server's clock
+  /// never goes back by this much, and the clocks of the servers differ by less (docs/guarantees.md). The server uses
+  /// the value of the Client that releases or breaks the lease, so give all Clients the same value.
   Millis fence_retention{600'000};
 
   /// Provides the login for a server, instead of the URL: for passwords and tokens that change. The result is cached
-  /// for each server, and fetched again after two thirds of `valid_for` and when the server refuses it. It is asked for
-  /// sentinels only if the URL has a sentinel_user and no sentinel_password.
+  /// for each server, and fetched again after two thirds of `valid_for` and when the server refuses it. The function is
+  /// asked for a sentinel's login only if the URL has a sentinel_user and no sentinel_password.
   ///
   /// It runs on threads of its own, for several servers at once, so it must be thread-safe. If it throws or hangs, a
-  /// call that needs a new login fails with not_ready or timed_out; open connections go on. It is called as long as the
-  /// Client or one of its leases exists. A call that takes over a second may outlive them, so capture by value.
+  /// call that needs a new login fails with Errc::not_ready or Errc::timed_out, but open connections go on. The
+  /// function may be called as long as the Client or one of its leases exists. If it runs for more than a second, it
+  /// may even outlive them, so capture by value.
   std::function<Credentials(const Endpoint&)> credentials{};
 
   /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and the fenced values; 1 ms to 24

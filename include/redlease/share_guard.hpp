@@ -23,12 +23,13 @@ struct SemaphoreOptions {
   std::uint32_t permits{1};  ///< how many this holder takes, all at once; 1 to `limit`
 };
 
-/// Returns the target for permits of a semaphore. Throws std::invalid_argument for options out of bounds. An acquire
-/// throws it for a LeaseOptions::min_hold, without `fenced`, and at a quorum.
+/// Returns the target for permits of a semaphore. Throws std::invalid_argument for options out of bounds. Acquiring the
+/// target throws the same exception if LeaseOptions::min_hold is set, if LeaseOptions::fenced is false, or if the
+/// Client uses a quorum.
 REDLEASE_EXPORT Target<SemaphoreGuard> semaphore(const LeaseKey&, SemaphoreOptions);
 
-/// Returns the target for a reader's lease. An acquire throws std::invalid_argument for a LeaseOptions::min_hold,
-/// without `fenced`, and at a quorum.
+/// Returns the target for a reader's lease. Acquiring it throws std::invalid_argument if LeaseOptions::min_hold is set,
+/// if LeaseOptions::fenced is false, or if the Client uses a quorum.
 REDLEASE_EXPORT Target<SharedLeaseGuard> shared_lease(const LeaseKey&);
 
 /// Permits of a semaphore, tied to a scope. Guard describes renewal, loss and threads.
@@ -41,8 +42,10 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
  public:
   /// One of a semaphore's places, which has one holder at a time.
   struct Slot {
-    unsigned index{};      ///< the slot's number: the lowest that was free, and below the limit
-    FencingToken fence{};  ///< protects this slot's resource only; higher than for the slot's earlier holders
+    unsigned index{};  ///< the slot's number: the lowest that was free, and below the limit
+    /// A fence that is higher than those of the slot's earlier holders. Use it only for a resource that belongs to this
+    /// slot.
+    FencingToken fence{};
   };
 
   /// Acquires the permits, and waits for up to LeaseOptions::wait or until `stop`. Throws AcquireError if they were not

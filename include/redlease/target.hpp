@@ -44,7 +44,8 @@ concept CanHold = std::same_as<Holder, Kind> || std::same_as<Holder, Guard> ||
 /// | `multi_lease("a", "b")`          | several exclusive leases  | MultiLeaseGuard          |
 ///
 /// `Holder` is what the acquire returns. Each target converts to a `Target<Guard>`, for code that decides on the kind
-/// at run time. Each with one name converts to a `Target<Lease>`, which is renewed only on request.
+/// at run time. The first three kinds, which have one name, also convert to a `Target<Lease>`. That gives a Lease,
+/// which is renewed only when you call renew().
 template <class Holder>
 class Target {
  public:
@@ -74,7 +75,8 @@ TargetView view_of(const Target<Holder>& target) noexcept {
   return {target.keys().data(), target.keys().size(), target.share()};
 }
 
-// What a call for a target of this kind returns: the holder that the call names, or else the guard of the kind.
+// What a call for a target of this kind returns: `Named` if the caller has given it, as in acquire<Lease>(), and
+// otherwise the guard type `Kind`.
 template <class Named, class Kind>
 using HolderFor = std::conditional_t<std::is_void_v<Named>, Kind, Named>;
 template <class Kind, class Named>

@@ -75,8 +75,9 @@ class REDLEASE_EXPORT OwnerToken {
 /// ended. At most 2^53 - 2, which every language can represent exactly.
 enum class FencingToken : std::uint64_t {};
 
-/// The fence of one among several holders. It comes from the same counter as the name's FencingToken, but does not
-/// convert to one: a resource that refuses all below the highest would refuse rightful holders.
+/// The fence of a reader, or of one holder of a semaphore. It comes from the same counter as the name's FencingToken,
+/// but does not convert to one. Several such holders are valid at the same time, so a resource that refuses every fence
+/// below the highest would refuse rightful holders.
 enum class SharedFence : std::uint64_t {};
 
 /// Returns the fencing token as a plain number, for a database column, an HTTP header or a log.
@@ -103,7 +104,7 @@ enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
     acquired,     ///< the lease is held from now on
     busy,         ///< somebody else holds the lease
     unknown,      ///< the request was sent and no reply came; the Client withdraws it in the background
-    unavailable,  ///< nothing of ours is on the server: the request was not executed, or was undone
+    unavailable,  ///< nothing is left on the server: the request was not executed, or was undone
 };
 
 /// What is known after a renewal.

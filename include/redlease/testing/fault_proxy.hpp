@@ -17,7 +17,8 @@ struct DirectionFaults {
   Millis delay{0};        ///< bytes, and the end of the connection, are passed on this much later; at most a day
   std::size_t dribble{};  ///< if not 0, only this many bytes are passed on at a time
   Millis every{1};        ///< the pause between two portions of `dribble` bytes
-  std::optional<std::uint64_t> cut_after{};  ///< of all bytes since the connection began, this many are delivered
+  /// If set, only this many bytes are delivered, counted from the start of the connection. See Faults for the cut.
+  std::optional<std::uint64_t> cut_after{};
 };
 
 /// What happens on one connection through a FaultProxy.
@@ -28,8 +29,8 @@ struct Faults {
   DirectionFaults up{};    ///< the faults of requests, from the client to the server
   DirectionFaults down{};  ///< the faults of replies, from the server to the client
   bool reset{};            ///< if it is cut, the client gets a reset (RST) instead of an orderly end; TCP only
-  /// Names of commands, as the client writes them, at which the connection is cut. The server sees neither them nor
-  /// what arrived together with them.
+  /// The connection is cut when the client sends a command with one of these names, spelled as the client writes it.
+  /// The server sees neither that command nor the bytes that reached the proxy together with it.
   std::vector<std::string> cut_at{};
 };
 

@@ -22,11 +22,11 @@ class ManualClock final : public Clock {
   /// Moves the clock forward in one jump, as if the process had been paused; `by` must not be negative. So a guard
   /// survives any number of steps of up to half its ttl, and is lost in one step of a whole ttl.
   ///
-  /// When it returns, what was due has happened in all Clients of this clock. Renewals have their results, stop tokens
-  /// are stopped, and `on_lost` and the observers have returned. An acquire on another thread has its result or waits
-  /// for a later time; an asynchronous one has posted its completion. So do not call it from the Client's own threads,
-  /// or with a lock that its callbacks need. Timeouts of requests, and the pauses of run_once and run_as_leader, use
-  /// the real clock.
+  /// When the call returns, every Client that uses this clock has done everything that was due. Renewals have their
+  /// results, stop tokens are stopped, and `on_lost` and the observers have returned. An acquire on another thread has
+  /// its result or waits for a later time; an asynchronous one has posted its completion. Since advance() waits for all
+  /// this, do not call it from a Client's own threads, or while holding a lock that a Client's callbacks need. Timeouts
+  /// of requests, and the pauses of run_once and run_as_leader, use the real clock.
   void advance(LeaseClock::duration by) {
     ticks_ += by.count();
     const std::vector<std::weak_ptr<detail::ClockUser>> users = live_users();

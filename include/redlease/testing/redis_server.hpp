@@ -16,8 +16,8 @@ struct RedisServerOptions {
   /// Lines for the end of redis.conf, where they override others: `requirepass secret`.
   std::vector<std::string> config{};
   /// The server's program, as a name on PATH or a path. By default it is what the environment variable
-  /// REDLEASE_TEST_SERVER says, else `redis-server`, else `valkey-server`. Several words are the command line of a
-  /// wrapper, which must end by exec.
+  /// REDLEASE_TEST_SERVER says, else `redis-server`, else `valkey-server`. A value with several words is taken as the
+  /// command line of a wrapper, which must start the server with exec.
   std::string program{};
   /// Arguments for the server's command line, after the configuration file, such as `--sentinel`.
   std::vector<std::string> arguments{};
@@ -29,15 +29,15 @@ struct RedisServerOptions {
 ///     redlease::RedisServer server;
 ///     redlease::Client client{server.url()};
 ///
-/// The constructor returns when the server replies. It throws std::runtime_error if it cannot be started, with what to
-/// do or with the end of the server's log.
+/// The constructor returns when the server replies. It throws std::runtime_error if the server cannot be started. The
+/// message then says what to do, or quotes the end of the server's log.
 ///
 /// The destructor kills the server and removes the folder. If the process ends in any other way, SIGKILL included, the
 /// kernel kills the server, and the folder stays. The kernel does so as well when the thread that last started the
 /// server ends: start it on a thread that lives as long as the test. Not thread-safe.
 ///
-/// It installs no signal handler. The server is a child process in a process group of its own, so Ctrl+C does not reach
-/// it. Your process gets SIGCHLD when it ends; do not collect it with wait().
+/// RedisServer installs no signal handler. The server is a child process in a process group of its own, so Ctrl+C does
+/// not reach it. Your process gets SIGCHLD when the server ends. Do not collect the server's exit status with wait().
 class RedisServer {
  public:
   explicit RedisServer(const RedisServerOptions& = {});  ///< starts the server, and waits until it replies
@@ -76,9 +76,10 @@ class RedisServer {
     answer,  ///< it replies, even if only with LOADING
     loaded,  ///< it has loaded its data
   };
-  /// Kills it, if it is up, and starts it again without data. Data in files to which the test gave other names stays.
+  /// Kills the server if it is up, and starts it again without data. Only the data files with the default names are
+  /// deleted, so if the test has configured other file names, the data stays.
   void restart();
-  /// Shuts it down, if it is up, and starts it again with what it had saved.
+  /// Shuts the server down if it is up, and starts it again with what it had saved.
   void restart_with_data(Await = Await::loaded);
 
  private:
