@@ -98,6 +98,17 @@ TEST_F(EventContents, BackgroundEventsOfAGuardCarryFenceHolderAndLabel) {
   expect_event(Event::Kind::lost, guard.fencing_token(), "first run");
 }
 
+TEST_F(EventContents, GuardGivesItsLabelToALeaseWhoseRenewalHasFailed) {
+  Lease lease = taken(client, "job");
+  refuse_renewals();
+  ASSERT_NE(lease.renew(), RenewOutcome::renewed);
+  truth.config_set("min-replicas-to-write", "0");
+  LeaseGuard guard(client, std::move(lease), {.label = "taken over"});
+  const FencingToken fence = guard.fencing_token();
+  guard.release();
+  expect_event(Event::Kind::released, fence, "taken over");
+}
+
 TEST_F(EventContents, LossOfAGuardNamesServerTtlAndLastRenewalError) {
   LeaseGuard guard(client, "job", {.ttl = 3s});
   refuse_renewals();

@@ -41,7 +41,9 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   state->context.ttl = ShortMillis(options.ttl);
   state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
-  if (!options.label.empty() && state->core().observer && !state->extras) state->need_extras().label = options.label;
+  // A label that the lease was acquired with is kept, because the server shows that one.
+  const bool has_label = state->extras && !state->extras->label.empty();
+  if (!has_label && !options.label.empty() && state->core().observer) state->need_extras().label = options.label;
 
   // An adopted lease is not held until it has been renewed, so renew it now. Do so too if less than stop_before is
   // left, since the Renewer would otherwise ask the work to stop before its first renewal.
