@@ -396,10 +396,14 @@ mutant 'trickling bytes do not extend a timeout' io/loop.ipp \
 mutant 'a sample of the server clock counts from before its request' resp/server_clock.hpp 's/{sent, micros/{received, micros/' \
   faults_test NodeAcquireRules.AcquireCutoffIsNeverBeforeTheDeadline
 mutant 'a sent request is in doubt when its connection breaks' resp/connection.ipp \
-  's/entry.end <= bytes_sent_ ?/entry.end < bytes_sent_ ?/' \
+  's/entry.in_doubt_from <= bytes_sent_ ?/entry.in_doubt_from < bytes_sent_ ?/' \
   protocol_test ConnectionTest.AReplyCutAnywhereIsInDoubt
-mutant 'a request with an unsent byte was not executed' resp/connection.ipp 's/entry.end <= bytes_sent_ ?/true ?/' \
+mutant 'a command with an unsent byte was not executed' resp/connection.ipp \
+  's/entry.in_doubt_from <= bytes_sent_ ?/true ?/' \
   protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
+mutant 'a request is in doubt once its first command was sent' resp/connection.ipp \
+  's/std::min(encoder.first_command_end, output_.size())/output_.size()/' \
+  protocol_test ConnectionTest.ARequestIsInDoubtOnceItsFirstCommandWasSent
 mutant 'a caller that gives up does not close a shared connection' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  return close(no_reply(server_, stopped));/' \
   faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp

@@ -22,6 +22,18 @@ TEST_F(ConnectionTest, AnyUnsentByteProvesNonExecution) {
   }
 }
 
+TEST_F(ConnectionTest, ARequestIsInDoubtOnceItsFirstCommandWasSent) {
+  const std::size_t command_size = std::string("*1\r\n$1\r\na\r\n").size();
+  for (std::size_t taken = 0; taken <= 2 * command_size; ++taken) {
+    FakePeer& peer = open_peer();
+    peer.room = taken;
+    const Call& call = submit("a", {.second_command = "b"});
+    peer.hung_up = true;
+    advance();
+    EXPECT_EQ(call.failure(), (taken >= command_size ? in_doubt : not_executed)(Errc::connection_closed)) << taken;
+  }
+}
+
 TEST_F(ConnectionTest, AReplyCutAnywhereIsInDoubt) {
   const std::string replies = "$3\r\none\r\n$3\r\ntwo\r\n";
   for (std::size_t came = 0; came <= replies.size(); ++came) {

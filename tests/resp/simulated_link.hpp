@@ -18,6 +18,8 @@ class SimulatedLink : public SimulatedLoop {
     Link::Priority priority{Link::Priority::acquire};
     std::uint64_t behind{0};
     std::stop_token stop{};
+    // If this is set, the request consists of two real commands: the call's text, and then this word.
+    std::string second_command{};
   };
   struct Call : Response {
     bool pending() const { return !task.empty(); }
@@ -67,8 +69,13 @@ class SimulatedLink : public SimulatedLoop {
  private:
   Task<void> run(Call& call) {
     const auto encode = [&call](Encoder& out) {
-      out.output += call.text;
-      out.replies = 1;
+      if (call.how.second_command.empty()) {
+        out.output += call.text;
+        out.replies = 1;
+      } else {
+        out.command({call.text});
+        out.command({call.how.second_command});
+      }
     };
     const Cancellation cancellation = timeout(call.how.timeout, call.how.stop);
     Request request(loop_, encode, cancellation.deadline, call);

@@ -161,8 +161,9 @@ class Connection final : public Pollable {
  private:
   friend class Request;
   struct InFlight {
-    Request* request;   // null if the caller has abandoned the request
-    std::uint64_t end;  // the request has been sent completely once bytes_sent_ reaches this value
+    Request* request;  // null if the caller has abandoned the request
+    // Once bytes_sent_ reaches this value, the request's first command has been sent completely.
+    std::uint64_t in_doubt_from;
     Deadline sent_at, deadline;
     std::uint32_t depth;      // how many requests were in flight when this one was sent, including itself
     std::uint32_t replies;    // how many replies to the request are still to come

@@ -127,8 +127,9 @@ void Connection::send(Request& request) noexcept {
     request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
     return;
   }
+  const std::size_t first_command_end = std::min(encoder.first_command_end, output_.size());
   in_flight_.push_back({.request = &request,
-                        .end = bytes_sent_ + output_.size() - output_sent_,
+                        .in_doubt_from = bytes_sent_ + first_command_end - output_sent_,
                         .sent_at = loop().cached_now(),
                         .deadline = request.time_.deadline,
                         .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
@@ -347,10 +348,12 @@ void Connection::close(Error error) noexcept {
   unwatch();
   shutdowns_.clear();
   stream_.reset();
-  // A server never runs part of a command, so only a request that was sent completely is in doubt.
+  // A server never runs part of a command, but it does run the first commands of a request whose rest is missing. An
+  // acquire without a fence, for example, is SET followed by GETRANGE. So a request is in doubt as soon as its first
+  // command has been sent completely.
   for (const InFlight& entry : in_flight_.all()) {
     if (entry.request != nullptr)
-      entry.request->fail(entry.end <= bytes_sent_ ? Delivery::in_doubt : Delivery::not_executed, error_);
+      entry.request->fail(entry.in_doubt_from <= bytes_sent_ ? Delivery::in_doubt : Delivery::not_executed, error_);
   }
   in_flight_.clear();
 }

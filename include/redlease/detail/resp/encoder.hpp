@@ -64,6 +64,8 @@ struct REDLEASE_EXPORT Encoder {
   std::uint32_t scripts{0};          // the Script::bit() of each script that is called
   std::uint32_t texts{0};            // the Script::bit() of each script that is sent with EVAL
   std::string_view script_source{};  // the Lua text of the last script
+  // The size that `output` had after the request's first command was written.
+  std::size_t first_command_end{std::string::npos};
   // The local time after which the server is sure to refuse the request as too late.
   Deadline refused_after{Deadline::min()};
   // If the request must not use this connection, the encode function writes nothing and sets this error instead.

@@ -8,6 +8,7 @@ namespace redlease::inline v0::detail {
 
 void Encoder::command(std::initializer_list<std::string_view> words) {
   append_command(output, words);
+  if (replies == 0) first_command_end = output.size();
   ++replies;
 }
 
@@ -25,6 +26,7 @@ void Encoder::script(const Script& which, std::size_t keys, std::initializer_lis
   const std::string_view last = id_text;
   append_command_parts(output, {head, words, {&last, 1}});
   connection.script_ids.push_back(id);
+  if (replies == 0) first_command_end = output.size();
   ++replies;
   scripts |= which.bit();
   script_source = which.source();

@@ -12,7 +12,7 @@ namespace redlease::inline v0::detail {
 
 // Says whether the server has executed a request, as far as the client can know.
 enum class Delivery : std::uint8_t {
-  not_executed,  // the request was refused, or not sent completely: a server never runs part of a command
+  not_executed,  // the request was refused, or none of its commands was sent completely
   in_doubt,      // the request may have been executed, or may still be
   replied,
 };
