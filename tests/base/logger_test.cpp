@@ -104,7 +104,7 @@ TEST_F(LoggerTest, EachLossIsAnErrorOnce) {
   for (const LossCause found_by_release : {LossCause::gone, LossCause::taken})
     EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = found_by_release}), Level::error);
   for (const LossCause reported_before : {LossCause::deadline, LossCause::max_hold})
-    EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = reported_before}), Level::warning);
+    EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = reported_before}), Level::debug);
 }
 
 TEST_F(LoggerTest, StoppedWaitIsNoWarning) {

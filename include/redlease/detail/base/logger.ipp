@@ -69,6 +69,9 @@ Logger::Level level_of(const Event& event) noexcept {
   // logged as an error.
   const bool found_loss = event.loss == LossCause::gone || event.loss == LossCause::taken;
   if (found_loss) return Logger::Level::error;
+  // After any other loss, the `lost` event has already been logged as an error. An outage can end thousands of leases,
+  // and a second warning for each of them would say nothing new.
+  if (event.kind == Event::Kind::release_failed && event.loss) return Logger::Level::debug;
   // A program that stops its own wait needs no warning.
   if (event.error != nullptr && event.error->code == Errc::cancelled) return Logger::Level::info;
   return event_row(event.kind).level;
