@@ -25,9 +25,10 @@ struct LeaseMetrics {
       std::chrono::nanoseconds le{};  ///< its upper bound, inclusive
       std::uint64_t count{};          ///< how many durations were at most `le`, including lower buckets
     };
-    std::vector<Bucket> buckets{};   ///< the buckets, by ascending bound
-    std::uint64_t count{};           ///< how many durations there were, including those above the last bound
-    std::chrono::nanoseconds sum{};  ///< the sum of all durations
+    std::vector<Bucket> buckets{};  ///< the buckets, by ascending bound
+    std::uint64_t count{};          ///< how many durations there were, including those above the last bound
+    /// The sum of all durations. It starts again from zero at 2^63 ns (292 years), like a counter that is reset.
+    std::chrono::nanoseconds sum{};
   };
 
   std::uint64_t acquired{};     ///< attempts to acquire that got the lease

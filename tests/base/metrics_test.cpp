@@ -184,6 +184,13 @@ TEST(MetricsEvents, ABoundBelongsToItsBucket) {
   EXPECT_EQ(metrics.snapshot().acquire_time.buckets.front().count, 4U) << "less than nothing counts as nothing";
 }
 
+TEST(MetricsEvents, ASumThatOverflowsStartsAgainFromZero) {
+  Metrics metrics;
+  metrics.on_event({.kind = Kind::busy, .elapsed = std::chrono::nanoseconds::max()});
+  metrics.on_event({.kind = Kind::busy, .elapsed = 5ns});
+  EXPECT_EQ(metrics.snapshot().acquire_time.sum, 4ns);
+}
+
 TEST(MetricsEvents, EachEventHasItsCounter) {
   Metrics metrics;
   const Error doubt{Errc::unknown_outcome, {}}, refused{Errc::connect_failed, {}};

@@ -55,7 +55,7 @@ class Histogram {
     const auto bin = static_cast<std::size_t>(std::lower_bound(bounds.begin(), bounds.end(), d) - bounds.begin());
     // The sum is written before the bin and read after it, so a snapshot's sum includes every duration that its bins
     // count.
-    sum_.fetch_add(d.count(), std::memory_order_relaxed);
+    sum_.fetch_add(static_cast<std::uint64_t>(d.count()), std::memory_order_relaxed);
     bins_[bin].fetch_add(1, std::memory_order_release);
   }
 
@@ -67,14 +67,17 @@ class Histogram {
       all.buckets.push_back({bounds[i], all.count});
     }
     all.count += bins_.back().load(std::memory_order_acquire);
-    all.sum = nanoseconds(sum_.load(std::memory_order_relaxed));
+    // A count of nanoseconds overflows at 292 years, which the durations of 100,000 leases add up to within a day. The
+    // sum then starts again from zero instead of becoming negative, and Prometheus handles that like any counter reset.
+    constexpr std::uint64_t sum_range = std::uint64_t{1} << 63U;
+    all.sum = nanoseconds(static_cast<nanoseconds::rep>(sum_.load(std::memory_order_relaxed) % sum_range));
     return all;
   }
 
  private:
   // Each duration is counted in exactly one bin. The last bin is for durations above all bounds.
   std::array<std::atomic<std::uint64_t>, bounds.size() + 1> bins_{};
-  std::atomic<nanoseconds::rep> sum_{0};
+  std::atomic<std::uint64_t> sum_{0};  // in nanoseconds
 };
 
 // Counts the events of all leases, or those of one group of leases that the program has defined.
