@@ -126,6 +126,9 @@ TEST_F(ToolJobs, ASuccessInTheFutureIsNotRecent) {
   EXPECT_EQ(check().exit, 0);
   clock_.set_ahead(0h);
   expect_check_fails("in the future");
+  const std::string table = tool({"ls"}).out;
+  EXPECT_EQ(table.find("succeeded"), table.npos) << table;
+  EXPECT_PRED_FORMAT2(IsSubstring, "  future  ", table);
 }
 
 TEST_F(ToolJobs, TheScriptInTheCookbookExportsEachOutcome) {

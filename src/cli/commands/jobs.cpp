@@ -20,6 +20,7 @@ Cell state_cell(const RunRecord& run, const JobStatus& status) {
     case RunState::running: return {"running", status.overdue ? Tint::bad : Tint::plain};
     case RunState::succeeded:
       if (status.overdue) return {"overdue", Tint::bad};
+      if (status.succeeded_in_future()) return {"future", Tint::bad};
       return {"succeeded", Tint::good};
     case RunState::failed: return {fmt::format("failed ({})", *run.exit_code), Tint::bad};
     case RunState::interrupted: break;
@@ -29,7 +30,7 @@ Cell state_cell(const RunRecord& run, const JobStatus& status) {
 
 Cell success_cell(const JobStatus& status) {
   if (!status.last_success) return {"none", Tint::warn};
-  return {age_text(*status.last_success), status.last_success->age < Millis(0) ? Tint::bad : Tint::plain};
+  return {age_text(*status.last_success), status.succeeded_in_future() ? Tint::bad : Tint::plain};
 }
 
 Cell missed_cell(const JobStatus& status) {
@@ -82,7 +83,8 @@ std::vector<std::string> troubled_jobs(const Jobs& jobs) {
   std::vector<std::string> names;
   for (const auto& [name, run] : jobs) {
     const bool ended_badly = run.state == RunState::failed || run.state == RunState::interrupted;
-    if (ended_badly || job_status(run).overdue) names.push_back(printable(name));
+    const JobStatus status = job_status(run);
+    if (ended_badly || status.overdue || status.succeeded_in_future()) names.push_back(printable(name));
   }
   return names;
 }

@@ -26,6 +26,10 @@ struct JobStatus {
   std::optional<std::int64_t> missed_periods;
   /// Whether a period was missed, or the next run should have started by now.
   bool overdue{false};
+
+  /// Whether the last success is dated in the future, because the server's clock is or was wrong. Such a record can
+  /// keep the job from running until that date.
+  bool succeeded_in_future() const noexcept { return last_success && last_success->age < Millis(0); }
 };
 
 JobStatus job_status(const RunRecord& last_run);
