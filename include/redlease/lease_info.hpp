@@ -42,8 +42,9 @@ struct Busy {
 
   /// How many readers or holders of a semaphore the name has, or 0 if the lease is exclusive. If there are any,
   /// `holder` names the one with the lowest limit, and `remaining` is the time until enough of their leases have
-  /// expired for the request to fit. If there are 16 or more, the server does not read them all. Then `holder` is
-  /// empty, and `remaining` is the time until the first lease may expire.
+  /// expired to make room for the request, and for the first waiter if that takes longer. If there are 16 or more, the
+  /// server does not read them all. Then `holder` is empty, and `remaining` is the time until the first lease may
+  /// expire.
   std::uint32_t shares{0};
   /// How many permits all holders have together. If the request would fit beside them, it was refused because waiters
   /// are ahead of it.

@@ -221,6 +221,17 @@ TEST_F(ToolWatchTerminal, TheContendedLeaseComesFirstAndTheOtherRowsStayStill) {
   for (int round = 0; round < 3; ++round) EXPECT_EQ(next_first_words(), first);
 }
 
+TEST_F(ToolWatchTerminal, TheHoldersOfASemaphoreDoNotHideOtherLeases) {
+  std::vector<SemaphoreGuard> permits;
+  for (int i = 0; i < 30; ++i) permits.push_back(client_.acquire(semaphore("pool", {.limit = 30})));
+  const Tool waiter({"acquire", "pool", "--limit", "30", "--wait", "forever"}, {.url = server_.unix_url()});
+  const Lease order = acquired("order:77");
+  Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
+  ASSERT_TRUE(shows(terminal, "2 held, 1 waiting")) << terminal.seen();
+  EXPECT_TRUE(shows(terminal, "30 holders")) << terminal.seen();
+  EXPECT_TRUE(shows(terminal, "order:77")) << terminal.seen();
+}
+
 TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {
   const Lease mine = acquired("nightly");
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url(), 24, 200);

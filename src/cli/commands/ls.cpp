@@ -113,7 +113,7 @@ std::string listing_text(Listing found, const LsArguments& given) {
     if (!text.empty()) text += "\n";
     for (const std::string& line : lines) text += line + "\n";
   };
-  if (!found.leases.empty()) add_table(lease_lines(found.leases, given.order, width, screen));
+  if (!found.leases.empty()) add_table(lease_lines(found.leases, given.order, RowsFor::each_holder, width, screen));
   if (!found.jobs.empty()) add_table(job_lines(found.jobs, width, screen));
   // Two lines follow the tables: the note about leases without a fence, and the shell's prompt.
   constexpr int lines_below = 2;

@@ -43,10 +43,21 @@ Cell share_cell(const LeaseInfo::Holder& holder, const PermitUse& use) {
   return use.is_bound_by(holder) ? Cell{text + " (lowest)", Tint::warn} : Cell{text};
 }
 
+// Returns what the rows of a lease describe. If several holders share one row, a made-up holder stands for them all.
+std::vector<LeaseInfo::Holder> shown_holders(const LeaseInfo& info, RowsFor rows_for) {
+  if (!is_shared(info)) return {first_holder(info)};
+  if (rows_for == RowsFor::each_holder || info.holders.size() == 1) return info.holders;
+  LeaseInfo::Holder all = first_holder(info);
+  all.holder = fmt::format("{} holders", info.holders.size());
+  all.label.clear();
+  all.slot.reset();
+  return {all};
+}
+
 }  // namespace
 
-std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, SortBy order, std::size_t width,
-                                     const Screen& screen) {
+std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, SortBy order, RowsFor rows_for,
+                                     std::size_t width, const Screen& screen) {
   std::vector<Column> columns{{.head = "KEY", .cut = true},
                               {.head = "HOLDER", .cut = true},
                               {.head = "LABEL", .cut = true, .drop = 2},
@@ -60,7 +71,7 @@ std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& lea
   for (const std::string& key : sorted_names(leases, order)) {
     const LeaseInfo& info = leases.at(key);
     const PermitUse use = permit_use(info);
-    for (const LeaseInfo::Holder& holder : is_shared(info) ? info.holders : std::vector{first_holder(info)}) {
+    for (const LeaseInfo::Holder& holder : shown_holders(info, rows_for)) {
       rows.push_back(row(key, info, holder));
       if (any_shared) rows.back().push_back(share_cell(holder, use));
     }

@@ -1,5 +1,6 @@
 #pragma once
 // Formats the table of leases that ls and watch show. The functions only return text, so any thread may call them.
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -11,9 +12,15 @@
 
 namespace redlease::cli {
 
-/// Returns the lines of the table, with a row for each holder. They have no line ends, and are at most `width` columns
-/// wide, unless `width` is 0.
-std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, SortBy, std::size_t width, const Screen&);
+/// Says how many rows a semaphore or a read lock gets if it has several holders.
+enum class RowsFor : std::uint8_t {
+  each_holder,
+  each_name,  ///< one row, which has the number of holders and the times of the oldest one
+};
+
+/// Returns the lines of the table. They have no line ends, and are at most `width` columns wide, unless `width` is 0.
+std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, SortBy, RowsFor, std::size_t width,
+                                     const Screen&);
 
 /// Counts the held leases and their waiters, as in "100 held, 5 waiting".
 std::string lease_totals(const std::map<std::string, LeaseInfo>&);

@@ -156,9 +156,12 @@ class LiveTable : public View {
     std::vector<std::string> out{fitted(fmt::format("{}  {}  {}", lease_totals(leases_), utc_now(), title_), width)};
     if (!last_error_.empty()) out.push_back(screen_.tinted(Tint::bad, fitted(last_error_ + "; retrying", width)));
     out.emplace_back();
-    auto table = lease_lines(leases_, SortBy::waiters, width, screen_);
     const std::size_t other_lines = out.size() + (scans_ ? 1 : 0);
     const std::size_t left = height > other_lines ? height - other_lines : 1;
+    auto table = lease_lines(leases_, SortBy::waiters, RowsFor::each_holder, width, screen_);
+    // The holders of one semaphore must not push the other contended leases off the screen.
+    if (table.size() > left && leases_.size() > 1)
+      table = lease_lines(leases_, SortBy::waiters, RowsFor::each_name, width, screen_);
     if (table.size() > left) {
       const std::size_t missing = table.size() - left + 1;
       table.resize(left);
