@@ -58,8 +58,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     return has_reservation && !closing && free <= reserved;
   }
 
-  // Makes sure that a thread is free if a call is ready to start, or if one has to be kept in reserve. Returns false if
-  // a call is ready, but no thread is free and none can be started.
+  // Makes sure that a thread is free if a call is ready to start, or if a spare thread is wanted for reporting future
+  // losses. Returns false if a call is ready, but no thread is free and none can be started.
   bool ensure_worker() noexcept {
     const bool needed = ready();
     if (free > 0) {

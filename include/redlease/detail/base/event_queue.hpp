@@ -30,9 +30,9 @@ class EventQueue {
   void add(const Event&) noexcept;
   // Moves all events of the other queue to the end of this one.
   void take(EventQueue& other) noexcept;
-  // Passes the events to the observer, and empties the queue. `server` is filled in wherever an event's own server is
-  // empty. Once the time `until` has passed, the remaining events are only reported as a count, in one `dropped` event.
-  // If `until` is Deadline::min(), even that event is left out.
+  // Passes the events to the observer, and empties the queue. An event that names no server is reported with this
+  // `server`. Once the time `until` has passed, the remaining events are only reported as a count, in one `dropped`
+  // event. If `until` is Deadline::min(), even that event is left out.
   void deliver(Observer&, std::string_view server, const std::atomic<Deadline>& until) noexcept;
 
  private:

@@ -63,8 +63,8 @@ bool RepeatedFailures::end_outage(std::string_view server) {
     had_failed = true;
   }
   if (!had_failed) return false;
-  // Make all summaries due, not only this server's. A failed request for a lease names the whole cluster or quorum as
-  // its server, so it cannot be matched to the server that is back.
+  // Have the counts of all repeated failures logged now, and not only those of this server. The event of a failed
+  // request has the URL of the whole cluster or quorum, so we cannot tell whether it belongs to the node that is back.
   for (auto& [identity, entry] : entries_) entry.due = Deadline::min();
   next_due_ = Deadline::min();
   return true;

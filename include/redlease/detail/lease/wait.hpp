@@ -77,7 +77,7 @@ class Wait {
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
   Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock
   unsigned attempts_{0};
-  bool contended_{false};  // at least one request has not got the lease
+  bool contended_{false};  // whether any request has found the lease busy, or has failed
   bool is_taken_{false};   // the caller has taken the result, so the destructor has nothing to withdraw
 };
 

@@ -105,9 +105,9 @@ class LatencyModel {
   }
 
   // Returns whether to use optimistic_latency(). If the number of requests in flight has reached max_growth times the
-  // largest `depth` that on_reply() has recorded, the cautious prediction is used instead. A request that it holds back
-  // has to wait until more replies have come. A request that is too close to its deadline for such a wait gets the
-  // optimistic prediction anyway.
+  // largest `depth` that on_reply() has recorded, the cautious prediction is used instead. A request that the cautious
+  // prediction holds back has to wait until more replies have come. A request that is too close to its deadline for
+  // such a wait gets the optimistic prediction anyway.
   bool trusts_optimistic(std::size_t in_flight, LeaseClock::duration left) const noexcept {
     return in_flight < max_growth * max_depth_ || left < 2 * distance_;
   }

@@ -144,8 +144,8 @@ class Connection final : public Pollable {
 
   // Arranges that a stop request on this token shuts the socket down. Any thread may request the stop.
   void close_on(const std::stop_token&);
-  // Sets the stop source that all connections to the same primary share. Stopping it, after a failover, closes them
-  // all.
+  // Sets the stop source that all connections to the same primary share. After a failover, a stop is requested on that
+  // source, which closes all those connections.
   void set_primary(std::stop_source);
   // Call this when the server has answered as a replica. It keeps new requests off this connection, and closes all
   // connections that share its stop source from set_primary(). New connections will prefer the other addresses of the
@@ -212,7 +212,8 @@ class Connection final : public Pollable {
   std::uint64_t next_reply_;          // the number of the command that the next reply answers
   std::uint32_t texts_in_flight_{0};  // the Script::bit() of each script whose text is in a request in flight
   Deadline read_at_{}, replied_at_{};
-  Deadline progress_at_{};  // when the latest reply came, or when a request ended an idle period
+  // When the latest reply came, or when a request was last sent on the idle connection, whichever is later.
+  Deadline progress_at_{};
   // The time from which a request on this connection counts as having missed its deadline. is_stalled() uses it.
   Deadline overdue_at_{Deadline::max()};
   bool subscriber_{false}, retired_{false};

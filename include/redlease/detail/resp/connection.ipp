@@ -17,16 +17,17 @@ namespace {
 
 constexpr std::size_t max_in_flight = 512;
 constexpr std::size_t max_output = std::size_t{256} * 1024;
-// The most reads from one socket before the event loop attends to its timers again. It must be enough for the replies
-// to max_in_flight requests. Otherwise, after this process was paused, requests would time out although their replies
-// have arrived.
+// How often one socket may be read before the event loop attends to its timers again. That many reads must be enough to
+// fetch the replies to max_in_flight requests. Otherwise, after this process was paused, requests would time out
+// although their replies have arrived.
 constexpr int max_reads_per_turn = 32;
 // A connection must be silent for at least this long to count as stalled. If a request times out sooner, its timeout
 // was probably just too short.
 constexpr Millis min_stall{50};
 constexpr Millis long_idle{1'000};  // after being idle for this long, a connection forgets how loaded its server was
-// catch_up() does not read if the last read was this recent. The server could just as well close the connection while
-// the request is on its way, so the read would hardly lower the risk.
+// catch_up() does not read if the last read was this recent. The purpose of the read is to notice a closed connection
+// before a request is sent. But the server can also close the connection while the request is on its way, so another
+// read this soon would hardly lower the risk.
 constexpr std::chrono::microseconds catch_up_after{15};
 constexpr std::chrono::microseconds idempotent_catch_up_after{1'000};
 
@@ -282,8 +283,8 @@ void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
   state_.cached_scripts &= ~missing;
 }
 
-// If the reply is a published message or the end of a shard subscription, passes it to the handler. Returns true if
-// that was all there is to do, and false if it must be treated as the reply to a request.
+// If the reply is a published message or the end of a shard subscription, passes it to the handler. Returns true if the
+// reply needs no further handling, and false if the caller must treat it as the reply to a request.
 bool Connection::deliver_push(const Reply& reply) {
   if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
   const std::string& type = reply.items[0].text;

@@ -34,7 +34,8 @@ class Decimal {
 // server may send anything, and calculations with them must not overflow.
 inline constexpr std::int64_t largest_number = std::int64_t{1} << 53;
 
-// Reads a fence, a time or a count. Returns 0 if the text is not a number or below 0, and at most largest_number.
+// Reads a fence, a time or a count. Returns 0 if the text is not a number or is negative. A number above largest_number
+// is reduced to largest_number.
 inline std::int64_t to_number(std::string_view digits) noexcept {
   std::int64_t value = 0;
   const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), value);

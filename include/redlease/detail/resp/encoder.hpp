@@ -40,7 +40,8 @@ struct REDLEASE_EXPORT Encoder {
   // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
   void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
   // Converts the caller's deadline to the server's clock, in microseconds, so that a script can refuse a request that
-  // arrives too late. Returns nothing if the server's clock is unknown. Also sets `refused_after`.
+  // arrives too late. Returns nothing if the server's clock is unknown. Also sets `refused_after`, the local time after
+  // which the script is sure to refuse the request.
   std::optional<std::int64_t> not_after(Deadline deadline) noexcept;
 
   std::string& output;
@@ -59,11 +60,12 @@ struct REDLEASE_EXPORT Encoder {
 
   // The remaining members describe what was encoded. The Connection reads them afterwards.
 
-  std::uint32_t replies{0};          // how many commands were written, and so how many replies will come
-  bool ends_shard_channel{false};    // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
-  std::uint32_t scripts{0};          // the Script::bit() of each script that is called
-  std::uint32_t texts{0};            // the Script::bit() of each script that is sent with EVAL
-  std::string_view script_source{};  // the Lua text of the last script
+  std::uint32_t replies{0};        // how many commands were written, and so how many replies will come
+  bool ends_shard_channel{false};  // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
+  std::uint32_t scripts{0};        // the Script::bit() of each script that is called
+  std::uint32_t texts{0};          // the Script::bit() of each script that is sent with EVAL
+  // The Lua text of the request's last script. If the server reports an error in a line of it, that line is read here.
+  std::string_view script_source{};
   // The size that `output` had after the request's first command was written.
   std::size_t first_command_end{std::string::npos};
   // The local time after which the server is sure to refuse the request as too late.

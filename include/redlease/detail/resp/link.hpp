@@ -71,8 +71,8 @@ class Link final : private Connection::Handler {
   bool admits(const RequestTime& time, bool may_probe) const noexcept { return current_->admits(time, may_probe); }
   // Returns the error for a request that admits() has refused. Requires is_usable().
   Error overload() const { return current_->overload(); }
-  // Call this when a request has given up before it could be sent. If the current connection has requests in flight and
-  // has got no reply for a while, it then counts as stalled, and is replaced.
+  // Call this when a caller has given up on a request that could not be sent. If the current connection has requests in
+  // flight and has got no reply for a while, the connection then counts as stalled, and is replaced.
   void on_not_admitted(Deadline deadline) noexcept {
     if (current_) current_->on_overdue(deadline);
   }
@@ -133,11 +133,12 @@ class Link final : private Connection::Handler {
   std::array<Backlog, 3> backlogs_;  // indexed by Priority
   Error last_error_;
   ReconnectBackoff backoff_;
-  // How long the last successful attempt to connect took. If a later attempt times out after a longer time, this is
-  // raised to that time.
+  // How long the last successful attempt to connect took. If a later attempt takes longer and then times out, its
+  // duration is stored instead.
   LeaseClock::duration connect_time_{};
   Deadline attempt_starts_at_{};
-  std::array<TaskGroup, 2> attempts_;  // at most two attempts to connect run at once; each is the other's `rival`
+  // At most two attempts to connect run at once. Each gets the TaskGroup of the other as its parameter `rival`.
+  std::array<TaskGroup, 2> attempts_;
   TaskGroup login_watch_;
 };
 

@@ -7,9 +7,10 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// An attempt to connect goes on after a request with a short timeout has given up, so that the next request finds a
-// connection. The minimum is just below the default op_timeout, so that a request with that timeout learns why the
-// attempt failed, instead of timing out first.
+// These are the limits for the timeout of an attempt to connect. Because of the minimum, an attempt goes on after a
+// request with a short timeout has given up, so that the next request finds a connection. The minimum is just below the
+// default op_timeout, so that a request with the default timeout learns why the attempt failed, instead of timing out
+// first.
 constexpr Millis min_connect_timeout{900}, max_connect_timeout{60'000};
 constexpr Millis relogin_interval{1'000};
 
@@ -17,8 +18,8 @@ constexpr Millis relogin_interval{1'000};
 
 Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::move(options)) {}
 
-// An attempt to connect may hang, for example on a lost SYN, and have a much longer timeout than this request. A second
-// attempt then runs beside it.
+// A running attempt to connect may hang, for example on a lost SYN, and its timeout may be much longer than that of the
+// request which now needs a connection. In that case a second attempt is started beside the first.
 void Link::reconnect(Deadline deadline) noexcept {
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);

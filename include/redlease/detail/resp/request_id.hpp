@@ -1,7 +1,8 @@
 #pragma once
-// Checks that a script's reply belongs to its request. Replies are matched to requests by their order, so one surplus
-// reply would give each later request the reply to another. Therefore a script's last argument is an ID, which its
-// reply repeats as its last element. The Connection checks each such reply on its event loop.
+// Checks that a script's reply belongs to its request. Replies are matched to requests by their order, so after one
+// surplus reply, each later request would get a reply that is meant for an earlier one. Therefore a script's last
+// argument is an ID, which its reply repeats as its last element. The Connection checks each such reply on its event
+// loop.
 #include <cstdint>
 #include <string_view>
 

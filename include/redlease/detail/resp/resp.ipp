@@ -122,8 +122,8 @@ struct ReplyBuilder {
   static void free(void*) noexcept {}  // all replies belong to the ReplyReader
 
   // Returns the table of callbacks for hiredis. From version 1.0 on, it also has callbacks for RESP3 types. We do not
-  // use RESP3, so ours only report an error. They must be set all the same: without a callback, hiredis stores a small
-  // number as the parsed object, which we would use as a pointer.
+  // use RESP3, so our callbacks for those types only report an error. They must be set all the same: without a
+  // callback, hiredis stores a small number as the parsed object, which we would use as a pointer.
   template <class Functions>
   static constexpr Functions table() noexcept {
     Functions f{};
@@ -147,8 +147,8 @@ ReplyReader::ReplyReader() {
   static constinit auto functions = ReplyBuilder::table<redisReplyObjectFunctions>();
   reader_.reset(redisReaderCreateWithFunctions(&functions));
   if (!reader_) throw std::bad_alloc();
-  // redisReader has another layout in hiredis 0.14 than in 1.x. If our pointer is not where the headers say, the
-  // library is of another version, and parsing would corrupt memory.
+  // redisReader has another layout in hiredis 0.14 than in 1.x. If `fn` does not hold the pointer that we have just
+  // passed, the linked library is of another version than the headers, and parsing would corrupt memory.
   if (reader_->fn != &functions) {
     throw std::runtime_error(
         "redlease was compiled with the headers of another hiredis than the one that is linked. Remove one of the two "

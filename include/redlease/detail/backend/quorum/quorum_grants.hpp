@@ -51,7 +51,8 @@ class QuorumGrants {
   // Adds the servers in this bit mask to those that may have the lease. It is called when a renewal was sent to them,
   // because a renewal recreates a missing key.
   void on_sent(std::string_view token, std::uint32_t servers) noexcept;
-  // Records that these servers have not replied to a renewal, which may restore the lease until `refused_after`.
+  // Records that these servers have not replied to a renewal. At a quorum, a renewal also recreates a missing key, so
+  // that request could bring a released lease back if it arrives late. The servers refuse it after `refused_after`.
   void on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after, Deadline now) noexcept;
   // Records that a majority has confirmed the renewal that was sent at the time `sent`.
   void renewed(std::string_view token, Deadline sent) noexcept;

@@ -20,7 +20,7 @@ class AckGroup {
 
   // Returns no error if the replicas or the disk have confirmed the lease with its ttl. The wait normally ends before
   // the deadline, so that an unconfirmed grant can still be released. If the key turns out to expire earlier than
-  // expected, this function moves AckedLease::counted_from back by the difference.
+  // expected, this function makes AckedLease::counted_from earlier by the same amount.
   Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:

@@ -88,9 +88,9 @@ Task<void> AckGroup::serve(Link& link) {
   while (!pending_.empty()) co_await commit(link);
 }
 
-// Confirms all pending leases with one WAIT. Its timeout is that of the caller with the most time, and the other
-// callers leave when their own time is up. Repeating a short WAIT would fail with slow replicas: each round writes the
-// leases again, so the replicas would never catch up.
+// Confirms all pending leases with one WAIT. The WAIT gets the timeout of the caller with the most time, and the other
+// callers stop waiting when their own time is up. Using the shortest timeout and repeating the WAIT would fail with
+// slow replicas: each round writes the leases again, so the replicas would never catch up.
 Task<void> AckGroup::commit(Link& link) {
   Loop& loop = link.loop();
   Members untouched;
@@ -148,8 +148,9 @@ Task<void> AckGroup::commit(Link& link) {
   if (any_missing) link.disconnect();
   std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
   // The last reply should come from the script that was sent after WAIT, and its request ID proves that each reply was
-  // matched to the right request. An error reply has no ID, so it might really be the reply to WAIT, and an earlier
-  // reply might have been mistaken for the confirmation. The leases then count as unconfirmed.
+  // matched to the right command. If the last reply is an error, it has no ID, and that proof is missing. The error
+  // might really be the reply to WAIT, and a stray reply before it might have been mistaken for the confirmation. So
+  // the leases then count as unconfirmed.
   if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);

@@ -1,6 +1,6 @@
 #pragma once
 // ClusterRouter is the Router for Redis Cluster. Each of a Client's two loops has one, which execute() uses under that
-// loop's lock. The two share the slot map in a ClusterTopology.
+// loop's lock. The two routers share the slot map in a ClusterTopology.
 #include <memory>
 #include <optional>
 #include <string_view>

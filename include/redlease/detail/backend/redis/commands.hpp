@@ -37,8 +37,8 @@ void encode_renew(Encoder&, Millis retention, const RenewRequest&);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, ScriptKind, Millis retention, const ReleaseRequest&);
 void encode_touch(Encoder&, std::string_view key, std::string_view token);
-// If `only` is set, the request breaks only the grant with that fence. The BreakMode then does not matter: it only
-// decides whether another library's lock may be broken, and such a lock has no fence.
+// If `only` is set, the request breaks only the grant with that fence, and the BreakMode is ignored. The mode decides
+// only whether another library's lock may be broken, and such a lock has no fence that `only` could match.
 void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
 // Unless `large_reply` is true, the server lists at most a few hundred holders. If the name has more, the server lists
 // none, and has_too_many_shares() recognizes that reply.

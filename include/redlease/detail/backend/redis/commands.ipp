@@ -16,7 +16,8 @@ namespace {
 constexpr std::int64_t shares_in_a_small_reply = 256;
 
 // Returns the ttl for the helper key `meta`, which stores the name's last fence. That key must outlive the lease by
-// `retention` (ClientOptions::fence_retention). It gets twice that margin, so that few renewals need to extend it.
+// `retention` (ClientOptions::fence_retention). The result is the lease's ttl plus twice `retention`, so that few
+// renewals need to extend `meta`.
 Millis meta_ttl(Millis lease_ttl, Millis retention) noexcept { return lease_ttl + 2 * retention; }
 
 // Returns when the helper key `meta`, which stores the name's last fence, may expire after a release, in milliseconds
@@ -91,8 +92,8 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
 // request's owner token, the lease was really granted.
 //
 // The key may hold somebody's data of any size, which must not travel over the connection that all calls share. So
-// GETRANGE reads only one byte more than the token has. That byte tells the token from a longer value that begins with
-// it.
+// GETRANGE reads only one byte more than the token has. The extra byte is needed to distinguish the token from a longer
+// value that begins with the token.
 void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
   const Decimal last_offset(static_cast<std::int64_t>(request.token.size()));
   out.command({"SET", request.key, request.token, "NX", "PX", Decimal(request.ttl)});

@@ -22,7 +22,8 @@ struct Command {
   bool expires{false};
   // Whether the key is that of a lease, and so must pass Router::validate().
   bool is_lease{true};
-  // The ID of a connection to use if it is still open, so that the command runs after the earlier ones on it.
+  // The ID of a connection to use if it is still open, so that the server executes this command after the commands that
+  // were already sent on that connection.
   std::uint64_t behind{0};
   // Once the command has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
@@ -49,8 +50,8 @@ struct Execution : Response {
 // coroutine to the next.
 Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
-// Records that an earlier attempt got no reply. The request may then have been executed, even if the latest attempt was
-// not.
+// Records that an earlier attempt got no reply. The server may have executed that attempt, so the request is marked as
+// in doubt if the latest attempt was not executed.
 void mark_as_resent(Execution&);
 
 }  // namespace redlease::inline v0::detail

@@ -21,8 +21,8 @@ constexpr Millis max_clock_error{1'000};
 constexpr int max_connections_tried = 3;
 // How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
 constexpr int max_quick_redirections = 3;
-// A connection that gets a `not_ready` error is replaced once it is this old, because a new connection may reach a new
-// primary. A connection on which a renewal is refused is replaced at once.
+// A connection that gets a `not_ready` error is replaced if it is at least this old, because a new connection may reach
+// a new primary. If the server refuses a renewal, the connection is replaced whatever its age.
 constexpr Millis min_age_to_replace{1'000};
 constexpr Millis replacement_check_interval{50};
 
@@ -68,8 +68,8 @@ class Attempts {
     execution.asking = ask_ != nullptr;
     out.asking = execution.asking;
     // After a NOSCRIPT, the connection sends the script's text only once, with whichever request next calls that
-    // script. But a proxy may pass that request to a server that does not have this command's key. So after a second
-    // NOSCRIPT, this command carries the text itself.
+    // script. But a proxy may pass that request to a different server than this command, whose server then still lacks
+    // the script. So after a second NOSCRIPT, this command carries the text itself.
     out.by_text = noscript_replies_ > 1;
     out.single_key = single_key_;
     execution.counted_from = router_.lease_time();
@@ -107,7 +107,8 @@ class Attempts {
   bool needs_server_time(const ConnectionState& connection) const {
     if (!command_.expires || time_read_) return false;
     // If the command must follow a request that is in doubt on this connection, it is sent without asking for the time
-    // first. The connection may never deliver a reply again, and the command would then never be sent.
+    // first. The connection may never deliver a reply again, so waiting for the time could keep the command from ever
+    // being sent.
     if (connection.id == command_.behind) return false;
     return connection.clock.error(router_.loop().cached_now()) > max_clock_error;
   }
@@ -208,9 +209,9 @@ class Attempts {
   bool in_doubt_{false};  // an attempt got no reply, and may have been executed
 };
 
-// Waits for the reply to a withdrawal, even after the call's deadline. Sending the withdrawal again could help only on
-// another connection. So the wait goes on until the link has another connection that works, or until the time `until`.
-// Returns false if the request has not ended by then.
+// Waits for the reply to a withdrawal, even after the call's deadline. Giving up and sending the withdrawal again would
+// not help on the same connection, where the copy would wait behind the original. So the wait goes on until the link
+// has another connection that works, or until the time `until`. Returns false if the request has not ended by then.
 Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
                                 const Cancellation& cancellation, Deadline until) {
   Loop& loop = router.loop();

@@ -59,10 +59,10 @@ Millis time_until_it_fits(const Share& wanted, std::span<const LeaseInfo::Holder
   return Millis(0);
 }
 
-// Fills in the holder and the remaining time of a busy semaphore or read lock. The holders may have asked for different
-// limits of permits. The holder that is reported is the oldest of those with the lowest limit. The remaining time is
-// the time until enough holders have expired to admit this request. If the script has reported the first waiter in the
-// queue, enough must also have expired to admit that waiter.
+// Fills in the holder and the remaining time of a busy semaphore or read lock. Each holder has stated how many permits
+// the semaphore has, and these limits may differ. The holder that is reported is the oldest of those with the lowest
+// limit. The remaining time is the time until enough holders have expired to admit this request. If the script has
+// reported the first waiter in the queue, enough must also have expired to admit that waiter.
 void explain_shares(Busy& busy, std::vector<LeaseInfo::Holder> holders, std::string_view token,
                     std::string_view first_waiter) {
   const auto has_lowest_limit = [&](const LeaseInfo::Holder& holder) { return holder.share.limit == busy.limit; };
@@ -130,8 +130,8 @@ std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::
   take_word(words);  // skip the fence
   const std::string_view token = take_word(words);
   const StoredOwner owner = read_owner(token, meta);
-  // The helper key `meta` normally describes the last grant. But a script may also write it just to revoke a token that
-  // never got the lease, and then it has no holder's name.
+  // The helper key `meta` normally describes the last grant. But a script may also write `meta` just to revoke a token
+  // that never got the lease, so that later requests with that token do nothing. In that case `meta` names no holder.
   if (!owner.granted_us || owner.holder_name.empty()) return std::nullopt;
   std::string_view who = owner.holder_name;
   const std::string_view holder = take_word(who);

@@ -7,7 +7,8 @@
 namespace redlease::inline v0::detail {
 
 // Returns whether this renewal should also extend the helper key `meta`, which stores the name's last fence. That key
-// must outlive the lease by `retention`, and each extension gives it twice that margin, so most renewals can skip it.
+// must outlive the lease by `retention`. Each extension makes it outlive the lease by twice `retention`, so most
+// renewals need not extend it.
 //
 // The lease's age is divided into periods of `retention / 2`. The result is true until a renewal has been confirmed in
 // the current period. The periods are short enough that `meta` survives even if one extension fails, as it does while a

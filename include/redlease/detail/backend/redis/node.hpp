@@ -74,8 +74,8 @@ class Router {
   virtual Task<std::optional<Error>> discover(const Cancellation&) { co_return std::nullopt; }
   // Returns an error if these servers cannot store a lease with this key.
   virtual std::optional<Error> validate(std::string_view /*key*/) const { return std::nullopt; }
-  // Returns the node that the redirection names, or `from` if it names none. A router that is not a cluster's returns
-  // null.
+  // Returns the node that the redirection names, or `from` if it names none. Returns null if the servers are not a
+  // cluster.
   virtual Node* on_redirection(Node& /*from*/, const Redirection&) { return nullptr; }
   // Is called when a node cannot be reached or does not reply. Returns whether another node may take over its keys.
   virtual bool on_failure(Node&) { return false; }

@@ -1,7 +1,7 @@
 #pragma once
 // This file writes and parses the texts that the client exchanges with the Lua scripts: a holder's name, an entry of
 // the queue, a fence, and the message that wakes a waiter. docs/protocol.md specifies them. The code that encodes
-// requests and decodes replies uses it, and it shares no state between threads.
+// requests and decodes replies uses this file. Nothing here shares state between threads.
 #include <algorithm>
 #include <array>
 #include <chrono>

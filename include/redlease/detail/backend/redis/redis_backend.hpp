@@ -66,7 +66,8 @@ class RedisBackend final : public Backend {
   const std::unique_ptr<Router> router_;
   const NodeConfig& config_;
   Deadline next_probe_{Deadline::min()};       // when a waiter should next test whether scripts may call PUBLISH
-  bool shard_channels_{router_->has_slots()};  // waiters in a cluster use SSUBSCRIBE, until a node refuses it
+  // Whether waiters subscribe with SSUBSCRIBE. They do so in a cluster, until a node refuses that command.
+  bool shard_channels_{router_->has_slots()};
 };
 
 }  // namespace redlease::inline v0::detail

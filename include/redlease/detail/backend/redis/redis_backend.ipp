@@ -159,14 +159,15 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   recycle_reply(execution);
 
-  // If too few replicas confirm the renewal, its outcome is unknown, and the old deadline still holds.
+  // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, cancellation);
     renewal.counted_from = lease.counted_from;
     if (error) {
       renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
-      // The replicas may follow another primary by now, which only a new connection can reach.
+      // There may have been a failover, so that the replicas follow another primary now. Only a new connection can
+      // reach that primary.
       execution.node->commands.replace(execution.connection);
     }
   }

@@ -19,8 +19,8 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // Some services refuse PUBLISH in scripts. A waiter must know that before its turn comes, so it has a test message
-// published when it joins the queue. That is costly in a cluster without shard channels, which sends each message to
-// all nodes. So one successful test counts for all waiters for this long.
+// published when it joins the queue. Publishing is costly in a cluster without shard channels, because such a cluster
+// sends each message to all nodes. So after one successful test, no waiter repeats the test for this long.
 constexpr Millis probe_interval{1'000};
 
 // Returns the end of a shard channel's name, which puts the channel into the same cluster slot as the lease.
@@ -38,8 +38,9 @@ Channel new_channel(const AcquireRequest& request, bool is_sharded) {
 
 class ChannelMailbox final : public Mailbox {
  public:
-  // If replicas or the disk must confirm each grant (`acks`), a published grant is not enough. The mailbox then only
-  // tells the waiter to send a request, and that request waits for the confirmation.
+  // If replicas or the disk must confirm each grant (`acks`), the waiter may not use a lease just because a message
+  // says that it was granted. The mailbox then only tells the waiter to send an acquire request, which waits for the
+  // confirmation.
   ChannelMailbox(Waiter& waiter, Channel channel, const Acks& acks)
       : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(static_cast<bool>(acks)) {}
 
@@ -71,8 +72,8 @@ class ChannelMailbox final : public Mailbox {
                         .slot = grant.slot};
   }
 
-  // Returns the channel's name as the scripts take it. For a shard channel it ends with the colon, and the script
-  // appends the rest.
+  // Returns the channel's name in the form that the scripts expect. The name of a shard channel is cut off after its
+  // first colon, because the script appends the rest itself.
   std::string_view channel_id() const noexcept {
     const Channel& channel = subscription.channel();
     const std::string_view name = channel.name;
@@ -167,8 +168,8 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   // that has left two requests unanswered may be dead.
   attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
   waiter.followed = in_doubt_requests.connection;
-  // If the lease was already handed to this waiter, it lies unused until the reply to this request arrives. So this
-  // request is then sent ahead of other acquires.
+  // If the server has announced this waiter's turn, this request fetches the grant, and nobody can work under the lease
+  // until the reply arrives. So the request is then sent ahead of other acquires.
   attempt.priority = waiter.has_turn ? Link::Priority::release : Link::Priority::acquire;
   waiter.has_turn = false;
   return attempt;
@@ -197,7 +198,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     // would wrongly tell the caller that nothing was executed. The waiter's next request waits for the replicas again.
     if (!error->is_final() && !cancellation.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
-    // Whatever happened to this request, an earlier one may have been executed.
+    // If an earlier request is in doubt, the result is InDoubt even if this request was certainly not executed.
     waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);
     if (waiter.in_doubt) co_return WaitReply{InDoubt{{Errc::unknown_outcome, std::move(error->detail)}}};
     co_return WaitReply{std::move(outcome)};

@@ -24,7 +24,7 @@ struct Acks {
 constexpr Millis wait_overrun{100};
 
 // Returns how long to wait for replicas if a call has this much time left. The rest of the time is kept for releasing
-// the lease if they do not confirm it.
+// the lease if the replicas do not confirm it.
 LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept;
 
 // A lease that has just been granted or renewed, and that replicas or the disk must confirm.

@@ -222,8 +222,8 @@ Released decode_release(Response& response, ReleaseKind kind) {
 
   const bool is_withdrawal = kind == ReleaseKind::withdraw;
   if (matches(reply, "released_before")) {
-    // The lease was released earlier. That counts as success if this request was sent twice or is a withdrawal, because
-    // its first copy or another withdrawal may have made that release.
+    // The lease was released earlier. If this request was sent twice, its first copy may have released the lease. If it
+    // is a withdrawal, an earlier withdrawal may have done so. Both cases count as success.
     if (response.resent || is_withdrawal) return {ReleaseOutcome::released};
     return {ReleaseOutcome::not_held, LossCause::gone};
   }
@@ -304,7 +304,8 @@ Result<std::optional<std::string>> decode_fenced_get(Response& response) {
   if (matches(response.reply, "missing")) return std::optional<std::string>();
   if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
-  return response.error;  // a read changes nothing, so its outcome is never reported as unknown
+  // A read changes nothing, so its error is never turned into `unknown_outcome`.
+  return response.error;
 }
 
 }  // namespace redlease::inline v0::detail

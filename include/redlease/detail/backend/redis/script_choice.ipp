@@ -10,7 +10,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // Returns whether the server has refused EXISTS inside a script. Of the scripts that acquire or release a lease, only
-// those for leases without waiters use that command, so the caller can fall back to the others.
+// those for leases without waiters use that command. So the caller can fall back to the scripts that handle waiters.
 bool was_refused_exists(const Response& response) noexcept {
   const bool is_lasting = response.error.code == Errc::denied || response.error.code == Errc::unsupported;
   return is_lasting && refused_command(response) == "EXISTS";

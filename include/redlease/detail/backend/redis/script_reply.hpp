@@ -11,7 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Each of these reads one element of an array, and returns false if that has another type.
+// Each of these functions reads one element of an array. It returns false if the element is not of the type that is
+// asked for.
 bool read_element(const Reply&, std::int64_t& number) noexcept;
 bool read_element(const Reply&, std::string_view& text) noexcept;
 bool read_element(const Reply&, const Reply*& array) noexcept;
@@ -51,7 +52,7 @@ void interpret_error(Response&, std::string_view key = {});
 void reject_reply(Response&);
 
 // Returns the error to report for a response that has no result. If the request is in doubt, the code is
-// unknown_outcome.
+// `unknown_outcome`.
 Error failure_of(const Response&);
 
 }  // namespace redlease::inline v0::detail

@@ -23,8 +23,8 @@ class Subscriber;
 enum class ChannelReuse : std::uint8_t { allowed, forbidden };
 
 struct Channel {
-  // The part of the name that ties a shard channel to one lease: all from the first colon on. It is empty for an
-  // ordinary channel, which can serve any lease.
+  // Returns the part of the name that ties a shard channel to one lease, which is everything from the first colon on.
+  // It is empty for an ordinary channel, which can serve any lease.
   std::string_view shard_suffix() const noexcept {
     return is_sharded ? std::string_view(name).substr(name.find(':')) : std::string_view();
   }
@@ -36,7 +36,7 @@ struct Channel {
 // One waiter's subscription to its channel. The server skips a waiter whose channel has no subscriber.
 class Subscription {
  public:
-  // `wakeup` is set by a message and by the loss of the subscription.
+  // `wakeup` is set when a message arrives, and when the subscription is lost.
   Subscription(Channel channel, Signal& wakeup) : channel_(std::move(channel)), wakeup_(wakeup) {}
   Subscription(const Subscription&) = delete;
   Subscription& operator=(const Subscription&) = delete;

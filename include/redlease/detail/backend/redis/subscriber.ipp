@@ -20,7 +20,7 @@ constexpr Millis min_check_interval{1'000};
 // will be among the newest.
 constexpr std::ptrdiff_t max_idle_searched = 16;
 
-// Returns whether this can be the reply to an SSUBSCRIBE of this channel. If a slot moves while one of its channels is
+// Returns whether `reply` can be the reply to an SSUBSCRIBE of `channel`. If a slot moves while one of its channels is
 // being unsubscribed, the server confirms the end of the subscription twice. The extra confirmation is taken for a
 // reply, so later replies are matched to the wrong requests.
 bool answers_ssubscribe(const Reply& reply, std::string_view channel) {
@@ -151,8 +151,9 @@ void Subscriber::release(const Subscription& subscription, ChannelReuse reuse) n
   if (expiry_.empty()) expiry_.spawn(expire_idle());
 }
 
-// UNSUBSCRIBE is sent without a timeout, because a failure can lead to closing the connection. A stalled connection may
-// still recover, and other waiters have their subscriptions on it.
+// UNSUBSCRIBE is sent without a timeout, because a timeout would count as a failure, and a failure can make this
+// function close the connection. Other waiters would then lose their subscriptions, although the connection may only
+// have stalled for a while.
 Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);

@@ -39,7 +39,8 @@ class ClusterTopology {
   bool is_known() { return owner(0) != nullptr; }
   std::vector<Member*> owners();
   bool has_slots(const Member&);
-  // Returns a stop source that is stopped when the node is no longer a primary, which closes all connections to it.
+  // Returns a stop source that is stopped when the node is no longer a primary. The node's connections watch this
+  // source, and close themselves when it is stopped.
   std::stop_source primary_of(Member&);
   // Returns an error unless the server that sent this slot map is in our cluster.
   std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);

@@ -25,7 +25,7 @@ class SlotRefresher {
   // Starts a refresh unless one is running, and waits for it to end. It fails with `timed_out`, `cancelled`, or the
   // reason why no node sent a map.
   Task<std::optional<Error>> refresh(const Cancellation&);
-  // Lets refreshes wait for a slow node for as long as this caller is prepared to wait.
+  // Raises the longest timeout of a refresh to this caller's remaining time, so that a slow node can still reply.
   void allow(const Cancellation& cancellation) noexcept {
     max_timeout_.extend_to(time_left(cancellation.deadline, loop_.now()));
   }
