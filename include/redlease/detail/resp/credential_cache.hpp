@@ -24,7 +24,8 @@ class REDLEASE_EXPORT CredentialCache {
   };
 
   explicit CredentialCache(Provider);
-  // Waits for each running call of the provider until that call is one second old. A slower call is left running.
+  // Waits for each running call of the provider, at most until one second after that call began. A slower call is left
+  // running.
   ~CredentialCache();
 
   // Returns the login to try. If the cached one has expired or was refused, this waits for the program's credentials

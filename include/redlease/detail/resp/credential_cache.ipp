@@ -20,7 +20,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The cache shares its state with the jobs that call the provider, because a job that hangs outlives the cache.
+// The cache shares its state with the helper threads that call the provider, because a call that hangs outlives the
+// cache.
 struct CredentialCache::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::minutes max_rotation{1};
   // A server that was not used for this long is forgotten. Addresses change, so the cache would otherwise keep growing.
@@ -31,7 +32,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     explicit Server(ServerConfig at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
     bool known() const noexcept { return login.ticket.version != 0; }
     bool refused() const noexcept { return known() && login.ticket.status->last_refused == login.ticket.version; }
-    // Whether a connection holds a LoginTicket for this server. One of the tickets is the cache's own.
+    // Whether a connection holds a LoginTicket for this server. The count is compared with 1 because the cache holds
+    // one ticket itself.
     bool in_use() const noexcept { return login.ticket.status->tickets > 1; }
 
     ServerConfig endpoint;  // never changes, so the provider reads it without the mutex
@@ -127,8 +129,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     const MutexLock lock(mutex);
     while (!closed) {
       const Deadline now = LeaseClock::now();
-      // A finished call of the provider stays in the list for a while. Its helper thread destroys the job only after
-      // `done` is set, and close() must be able to wait for that.
+      // A finished call of the provider stays in the list for a while. Its helper thread destroys the HelperPool job
+      // only after `done` is set, and close() needs the job's ID from this list to wait until that has happened.
       std::erase_if(calls, [&](const Call& call) { return call.done && now - call.started > shutdown_timeout; });
       const Deadline next = step(now);
       changed.wait_for(mutex, next - now);
@@ -155,8 +157,9 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   std::condition_variable_any changed;
   std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
   std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
-  // The ServerConfig::primary of each server that has accepted a login. That name is empty for sentinels. So a login
-  // that the sentinels accept does not count as accepted by their primary, which may refuse it.
+  // For each server that has accepted a login, this set has its ServerConfig::primary, which is the name under which
+  // sentinels know a primary. For a sentinel itself, that name is empty. So a login that the sentinels accept does not
+  // count as accepted by their primary, which may refuse it.
   std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
   std::optional<HelperPool::JobId> schedule_job REDLEASE_GUARDED_BY(mutex);
   bool closed REDLEASE_GUARDED_BY(mutex){false};
@@ -198,8 +201,8 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
 
     // If there is an old login to fall back on, wait for the credentials provider for half of the time, and keep the
     // rest for trying the old login. If there is none, stop waiting a little before the deadline. The request that
-    // needs this connection may have begun a moment earlier with the same timeout. Stopping early gives it an error
-    // that names the provider, instead of a bare timeout.
+    // needs this connection may have begun a moment earlier with the same timeout. Stopping early gives that request an
+    // error that names the provider, instead of a bare timeout.
     fall_back = server.known() && !retry;
     const auto left = time_left(cancellation.deadline, now);
     until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
@@ -234,7 +237,8 @@ void CredentialCache::on_accepted(const ServerConfig& at, const LoginTicket& tic
   server.refused_since.reset();
   if (!server.failure) server.schedule.on_login();
   std::uint64_t version = ticket.version;
-  // If the server refused this very login earlier, it has learned the new password since, so forget the refusal.
+  // If the server refused this same login earlier, it must have learned the new password since then. So the refusal is
+  // forgotten.
   ticket.status->last_refused.compare_exchange_strong(version, 0);
 }
 

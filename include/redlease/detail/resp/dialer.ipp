@@ -17,9 +17,10 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // Some proxies close the connection on optional commands such as TIME. When that seems to have happened, handshakes
-// leave those commands out for this long. The period is short, because a network fault can look the same, and without
-// TIME each new connection needs one more round trip to read the server's clock. The drawback is that the commands are
-// tried again after each period, and such a proxy then closes a connection again.
+// leave those commands out for this long. The period is short, because a network fault can be mistaken for such a
+// proxy, and leaving out TIME has a cost: each new connection then needs one more round trip to read the server's
+// clock. The drawback is that the commands are tried again after each period, and such a proxy then closes a connection
+// again.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
 Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
@@ -118,7 +119,8 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
     address_count_ = connection.address().choices;
     begin_step("the server did not reply. Does it hang, is it overloaded, or is the timeout too short?");
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
-    // retry a closed connection with one command at a time. That tells such a proxy from a failing server.
+    // if the server closes the connection during the handshake, the next attempt sends one command at a time. Such a
+    // proxy then answers the first commands, which distinguishes it from a failing server.
     const bool is_first_retry = attempt == 2;
     Handshake handshake(endpoint, minimal, is_first_retry ? Handshake::Pace::one_by_one : Handshake::Pace::together);
 

@@ -23,7 +23,8 @@ class Handshake {
   // A `minimal` handshake leaves out the optional commands. The ServerConfig must outlive this object.
   explicit Handshake(const ServerConfig&, bool minimal = false, Pace = Pace::together);
 
-  // Adds INFO memory to the optional commands, so that eviction_risk() can be answered. Call it before append_next().
+  // Adds INFO memory to the optional commands, whose reply decides what eviction_risk() returns. Call it before
+  // append_next().
   void ask_for_eviction_policy() noexcept { add(Step::info); }
 
   // Appends the next commands to send, and returns the number of replies to expect. If that is 0, the handshake is

@@ -106,9 +106,9 @@ void reopen_openssl_in_child() {
   threads_at_gate = 0;
 }
 
-// Registers our fork handlers when the library is loaded. Handlers that are registered first run last before a fork. So
-// the program's own handlers can wait for threads that are in a redlease call before our handler keeps those threads
-// out of OpenSSL.
+// Registers our fork handlers when the library is loaded. Handlers that are registered first run last before a fork, so
+// the program's own handlers run before ours. If one of them waits for a thread to finish a redlease call, that thread
+// can still enter OpenSSL, because our handler does not keep it out yet.
 [[gnu::constructor]] void protect_openssl_from_forks() {
   ::pthread_atfork(keep_threads_out_of_openssl, reopen_openssl_in_parent, reopen_openssl_in_child);
 }

@@ -125,8 +125,8 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
 // passed or a stop was requested.
 //
 // The error suggests a URL with redis:// instead of rediss:// only if the server has answered with something other than
-// TLS. Silence or a closed connection may also come from a TLS server that is slow or full, and whoever followed the
-// advice would then send the password unencrypted.
+// TLS. Silence or a closed connection may also come from a TLS server that is slow or has too many clients. A user who
+// switched to redis:// in that case would send the password unencrypted.
 Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
   const OpensslUse use;
   if (!use) return openssl_unusable(endpoint);

@@ -31,9 +31,9 @@ struct TlsContext {
 };
 
 // Returns a context for the files as they are now. If none of them has changed since `previous` was loaded, `previous`
-// is returned. It is null for the first load. The process shares its contexts, because parsing a CA bundle costs far
-// more than a handshake. This function blocks while it reads the files, and is thread-safe. Errors: tls_failed, with
-// only the reason as text.
+// is returned. Pass null as `previous` for the first load. All Clients of the process that use the same files share one
+// context, because parsing a CA bundle costs far more than a handshake. This function blocks while it reads the files,
+// and is thread-safe. Errors: tls_failed, with only the reason as text.
 Result<std::shared_ptr<const TlsContext>> load_tls_context(const TlsOptions&,
                                                            const std::shared_ptr<const TlsContext>& previous);
 

@@ -14,10 +14,10 @@
 
 namespace redlease::inline v0::detail {
 
-// Gives the servers and their sentinels these options. If any of them uses TLS, they all get one TlsLoader, and this
-// function blocks while the loader reads the files. Starting OpenSSL and parsing the system's certificates takes over a
-// second under a tight CPU limit, so it must be done before the timeout of a call begins. If it fails, the first
-// connection tries again and reports the error.
+// Copies these TLS options into the configuration of each server and of its sentinels. If any of them uses TLS, they
+// all get one TlsLoader, and this function blocks while the loader reads the files. Starting OpenSSL and parsing the
+// system's certificates takes over a second under a tight CPU limit, so it must be done before the timeout of a call
+// begins. If it fails, the first connection tries again and reports the error.
 REDLEASE_EXPORT void set_up_tls(std::span<ServerConfig> servers, const TlsOptions&);
 
 // The context with which one connection is made.
@@ -38,8 +38,9 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   // Loads the files if they have changed, on the calling thread.
   void load();
 
-  // Has a helper thread call load(), and returns the context for a connection to this server. If there is an earlier
-  // context, the wait takes at most a quarter of the time that is left. Errors: tls_failed, timed_out, cancelled.
+  // Has a helper thread call load(), and returns the context for a connection to this server. If a context was loaded
+  // earlier, this function waits for load() for at most a quarter of the time that is left, and then returns that
+  // earlier context. Errors: tls_failed, timed_out, cancelled.
   Task<Result<TlsChoice>> choose(Loop&, const ServerConfig&, const Cancellation&);
   // Records that a server has accepted a connection with this context, so that later changes to the files are
   // recognized as a rotation.

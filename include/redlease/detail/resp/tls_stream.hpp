@@ -57,11 +57,12 @@ class TlsStream final : public Stream {
 
   const std::unique_ptr<Stream> socket_;
   TlsSession ssl_;
-  BIO* in_;                    // encrypted bytes that were received from the socket
-  BIO* out_;                   // encrypted bytes that are to be sent to the socket
-  std::size_t flushed_{0};     // how many bytes of out_ the kernel has taken
-  std::size_t pending_{0};     // how many of the caller's bytes are encrypted in out_, but not yet reported as sent
-  std::size_t record_end_{0};  // where the record with those bytes ends in out_; a TLS alert may follow it
+  BIO* in_;                 // encrypted bytes that were received from the socket
+  BIO* out_;                // encrypted bytes that are to be sent to the socket
+  std::size_t flushed_{0};  // how many bytes of out_ the kernel has taken
+  std::size_t pending_{0};  // how many of the caller's bytes are encrypted in out_, but not yet reported as sent
+  // The position in out_ at which the TLS record with the pending_ bytes ends. A TLS alert may follow that record.
+  std::size_t record_end_{0};
   bool received_{false}, buffered_{false};
 };
 

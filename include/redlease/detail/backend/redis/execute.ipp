@@ -68,8 +68,8 @@ class Attempts {
     execution.asking = ask_ != nullptr;
     out.asking = execution.asking;
     // After a NOSCRIPT, the connection sends the script's text only once, with whichever request next calls that
-    // script. But a proxy may pass that request to a different server than this command, whose server then still lacks
-    // the script. So after a second NOSCRIPT, this command carries the text itself.
+    // script. But a proxy may pass that request to another server, so that the server with this command's key still
+    // lacks the script. So after a second NOSCRIPT, this command carries the text itself.
     out.by_text = noscript_replies_ > 1;
     out.single_key = single_key_;
     execution.counted_from = router_.lease_time();

@@ -65,7 +65,7 @@ class RedisBackend final : public Backend {
 
   const std::unique_ptr<Router> router_;
   const NodeConfig& config_;
-  Deadline next_probe_{Deadline::min()};       // when a waiter should next test whether scripts may call PUBLISH
+  Deadline next_probe_{Deadline::min()};  // when a waiter should next test whether scripts may call PUBLISH
   // Whether waiters subscribe with SSUBSCRIBE. They do so in a cluster, until a node refuses that command.
   bool shard_channels_{router_->has_slots()};
 };
