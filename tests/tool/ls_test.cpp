@@ -282,6 +282,13 @@ TEST_F(ToolLs, AListThatScrollsEndsWithASummary) {
   EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "most waiters", run({"ls"}).out) << "a pipe gets only the tables";
 }
 
+TEST_F(ToolLs, AReaderThatHasSeenEnoughIsNoError) {
+  hold("nightly");
+  const auto result = run_tool({"ls"}, {.url = server_.unix_url(), .closed_output = true});
+  EXPECT_EQ(result.exit, 0);
+  EXPECT_EQ(result.err, "");
+}
+
 TEST_F(ToolLs, ALeaseWithoutAFenceIsListedOrTheNoteSaysHow) {
   hold("fenced");
   const Lease plain = client_.acquire<Lease>("plain", {.ttl = Millis(600'000), .fenced = false});

@@ -122,7 +122,7 @@ std::string listing_text(Listing found, const LsArguments& given) {
   return text;
 }
 
-int list(const Context& context, const LsArguments& given) {
+int print_listing(const Context& context, const LsArguments& given) {
   const StopOnSignal signals;
   context.require_server();
   Listing found;
@@ -143,6 +143,10 @@ int list(const Context& context, const LsArguments& given) {
     if (!given.all && !glob_literal(given.pattern)) context.remark(unfenced_note);
   }
   return number(Exit::ok);
+}
+
+int list(const Context& context, const LsArguments& given) {
+  return run_while_read([&] { return print_listing(context, given); });
 }
 
 }  // namespace

@@ -105,12 +105,7 @@ int follow_leases(const Context& context, const WatchInput& given) {
 }
 
 int watch(const Context& context, const WatchInput& given) {
-  try {
-    return follow_leases(context, given);
-  } catch (const Failure& failure) {
-    if (failure.code == "no_reader") return number(Exit::ok);
-    throw;
-  }
+  return run_while_read([&] { return follow_leases(context, given); });
 }
 
 }  // namespace

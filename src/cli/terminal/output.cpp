@@ -75,6 +75,15 @@ void print(std::string_view text) {
                 fmt::format("could not write to standard output: {}", std::generic_category().message(error)));
 }
 
+int run_while_read(const std::function<int()>& command) {
+  try {
+    return command();
+  } catch (const Failure& failure) {
+    if (failure.code == "no_reader") return number(Exit::ok);
+    throw;
+  }
+}
+
 std::string_view without_tool_prefix(std::string_view text) noexcept {
   return text.starts_with(tool_prefix) ? text.substr(tool_prefix.size()) : text;
 }

@@ -1,6 +1,7 @@
 #pragma once
 // The functions with which all commands write to stdout and stderr. They do not buffer, and a reader that has stopped
 // cannot keep the tool from reacting to signals. Any thread may call them.
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -11,6 +12,10 @@ namespace redlease::cli {
 /// Writes to stdout. Throws Failure with the code "no_reader" if the pipe was closed, and "no_output" for other write
 /// errors. Thanks to this exception, `acquire` can release its lease if it could not print the owner token.
 void print(std::string_view);
+
+/// Runs a command that only shows something, and returns its exit status. If the reader closes the pipe, as `head` does
+/// when it has seen enough, that is no error, and the status is 0.
+int run_while_read(const std::function<int()>& command);
 
 /// Writes the whole text to a descriptor, and waits if the reader is slow. Returns 0 on success, or else errno. If a
 /// signal arrives while it waits, it throws a Failure whose message calls the output `name`.
