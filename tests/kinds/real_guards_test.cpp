@@ -1,6 +1,7 @@
 // The guards with a real cluster, and with real threads for ThreadSanitizer.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -36,12 +37,20 @@ TEST(RealGuards, NamesAtThreeNodesAndSharesSurviveSlotMigration) {
 
 TEST(RealGuards, LossesRaceWithWaitsAndReleases) {
   Client client("memory:");
+  // A guard starts again if its first name reaches max_hold before it has the second. So max_hold is as short as this
+  // machine allows: in an emulator, no guard would ever get both names within a millisecond.
+  const auto time_a_guard = [&] {
+    const auto begun = std::chrono::steady_clock::now();
+    (void)MultiLeaseGuard(client, {"0", "last"});
+    return std::chrono::ceil<Millis>(2 * (std::chrono::steady_clock::now() - begun));
+  };
+  const Millis max_hold = std::min({time_a_guard(), time_a_guard(), time_a_guard()});
   std::array<int, 2> turns{};  // only the slots protect them
   const auto take_turns = [&] {
     for (int turn = 0; turn < 50; ++turn) {
       std::atomic<int> losses{0};
       try {
-        const LeaseOptions brief{.wait = 2min, .max_hold = 1ms, .on_lost = [&](LossCause) { ++losses; }};
+        const LeaseOptions brief{.wait = 2min, .max_hold = max_hold, .on_lost = [&](LossCause) { ++losses; }};
         const MultiLeaseGuard guard{client, {std::to_string(turn % 3), "last"}, brief};
         while (turn % 2 == 0 && !guard.stop_token().stop_requested()) std::this_thread::sleep_for(100us);
       } catch (const AcquireError& error) {

@@ -53,7 +53,9 @@ TEST_F(ManualClockAdvance, RenewalAtAServerHasItsReply) {
 TEST_F(ManualClockAdvance, FailedRenewalsEndInALoss) {
   RedisServer server;
   const Client at_server(server.url(), {.clock = &clock});
-  const LeaseGuard guard(at_server, "job", {.ttl = 30s, .wait = 1h, .op_timeout = 200ms});
+  // Only the renewals get the short timeout. If the acquire timed out, its retry would wait for this clock for ever.
+  Lease lease = at_server.acquire<Lease>("job", {.ttl = 30s, .op_timeout = 10s});
+  const LeaseGuard guard(at_server, std::move(lease), {.ttl = 30s, .op_timeout = 200ms});
   server.kill();
   for (int i = 0; i < 6; ++i) clock.advance(5s);
   EXPECT_TRUE(guard.stop_token().stop_requested());
