@@ -33,7 +33,7 @@ TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
 
   options.tls.server_name = "elsewhere.example";
   Client strict(quorum_of(urls), options);
-  EXPECT_FALSE(strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)}).lease());
+  EXPECT_FALSE(strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)}).lease().has_value());
   options.tls.verify_name = false;
   Client lenient(quorum_of(urls), options);
   EXPECT_TRUE(lenient.try_acquire<Lease>("other", long_timeout).lease());
