@@ -33,10 +33,12 @@ TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
 
   options.tls.server_name = "elsewhere.example";
   Client strict(quorum_of(urls), options);
-  EXPECT_FALSE(strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)}).lease().has_value());
+  const auto refused = strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)});
+  EXPECT_NE(refused.outcome(), AcquireOutcome::acquired);
   options.tls.verify_name = false;
   Client lenient(quorum_of(urls), options);
-  EXPECT_TRUE(lenient.try_acquire<Lease>("other", long_timeout).lease());
+  const auto granted = lenient.try_acquire<Lease>("other", long_timeout);
+  EXPECT_EQ(granted.outcome(), AcquireOutcome::acquired);
 }
 
 }  // namespace
