@@ -15,7 +15,7 @@ void take_leases(const redlease::Client& client, bool fenced, int count) {
   redlease::LeaseOptions options = patient;
   options.fenced = fenced;
   for (int i = 0; i < count; ++i) {
-    redlease::Lease lease = client.acquire<redlease::Lease>("order:42", options);
+    auto lease = client.acquire<redlease::Lease>("order:42", options);
     bench::require(lease.release() == redlease::ReleaseOutcome::released, "a release failed");
   }
 }
@@ -28,7 +28,7 @@ void take_permits(const redlease::Client& client, int holders, int count) {
 }
 
 void try_held_lease(const redlease::Client& client, int count) {
-  const redlease::Lease held = client.acquire<redlease::Lease>("order:42", patient);
+  const auto held = client.acquire<redlease::Lease>("order:42", patient);
   for (int i = 0; i < count; ++i) {
     const auto result = client.try_acquire<redlease::Lease>("order:42", patient);
     bench::require(result.outcome() == redlease::AcquireOutcome::busy, "a held lease was not busy");
@@ -36,7 +36,7 @@ void try_held_lease(const redlease::Client& client, int count) {
 }
 
 void renew_lease(const redlease::Client& client, int count) {
-  redlease::Lease lease = client.acquire<redlease::Lease>("order:42", patient);
+  auto lease = client.acquire<redlease::Lease>("order:42", patient);
   for (int i = 0; i < count; ++i) bench::require(lease.renew() == redlease::RenewOutcome::renewed, "a renewal failed");
 }
 

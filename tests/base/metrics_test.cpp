@@ -251,8 +251,8 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
   }
   metrics.on_event({.kind = Kind::connected, .server = std::string(10'000, 'x')});
   const MetricsSnapshot s = metrics.snapshot();
-  EXPECT_EQ(s.connected, 4 * 20 * rounds + 1);
-  EXPECT_EQ(s.connect_failed, 4 * 20 * rounds);
+  EXPECT_EQ(s.connected, rounds * 4 * 20 + 1);
+  EXPECT_EQ(s.connect_failed, rounds * 4 * 20);
   ASSERT_EQ(s.servers.size(), 32U) << "no more have a place";
   std::set<std::string> names;
   for (const MetricsSnapshot::ServerConnects& each : s.servers) {

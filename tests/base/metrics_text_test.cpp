@@ -70,7 +70,7 @@ std::string some_text(std::string_view labels = {}) {
 }
 
 TEST(Promtool, PromtoolAcceptsMetricsText) {
-  EXPECT_EQ(promtool("metrics <", some_text("task=\"report\",of=\"a\"")), 0);
+  EXPECT_EQ(promtool("metrics <", some_text(R"(task="report",of="a")")), 0);
   EXPECT_EQ(promtool("metrics <", some_text()), 0);
   EXPECT_EQ(promtool("metrics <", Metrics().to_prometheus()), 0);
   EXPECT_NE(promtool("metrics <", some_text() + "redlease_acquires_total 5\n# TYPE redlease_acquires_total gauge\n"), 0)
@@ -110,7 +110,7 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
 
 // The node exporter drops a number that two files have under the same name and labels.
 TEST(MetricsText, LabelledJobsShareNoSeries) {
-  const std::string text = some_text("task=\"report\",of=\"a\"");
+  const std::string text = some_text(R"(task="report",of="a")");
   const auto samples = all_of(text, "\n(redlease_[^\n]+)"), plain = all_of(some_text(), "\n(redlease_[^\n]+)");
   ASSERT_EQ(samples.size(), plain.size());
   for (std::size_t i = 0; i < samples.size(); ++i) {

@@ -42,7 +42,7 @@ TEST_F(ClusterNodes, HandOverStaysInItsShardAndFollowsItsSlot) {
   };
   const std::string before = broadcasts();
   const Client client(cluster.url());
-  Lease holder = client.acquire<Lease>(key, limited(10s));
+  auto holder = client.acquire<Lease>(key, limited(10s));
   auto waiter =
       std::async(std::launch::async, [&] { return client.try_acquire<Lease>(key, {.wait = 1min, .op_timeout = 10s}); });
   EXPECT_TRUE(eventually([&] { return shard_channels(first).elements.size() == 1; }, 20s));

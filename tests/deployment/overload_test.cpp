@@ -114,7 +114,7 @@ TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
   arrivals.run(0, 20s);
   ASSERT_GE(arrivals.outcomes[AcquireOutcome::unknown], 30);
   const std::uint64_t handshakes = 6 * (usage().connections - before.connections);
-  EXPECT_LE(usage().commands - before.commands, 2 * 40 + handshakes);
+  EXPECT_LE(usage().commands - before.commands, 2UL * 40 + handshakes);
   EXPECT_LE(usage().script_texts, before.script_texts + 1) << "one text serves all withdrawals";
   EXPECT_EQ(leases_left(), 0U);
 }

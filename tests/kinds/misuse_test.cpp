@@ -114,7 +114,7 @@ TEST_F(WithoutALease, MovedFromGuardIsEmpty) {
 }
 
 TEST_F(WithoutALease, MovedFromLeaseIsEmpty) {
-  Lease lease = client.acquire<Lease>("job");
+  auto lease = client.acquire<Lease>("job");
   const Lease taken = std::move(lease);
   EXPECT_FALSE(lease.held() || lease.loss() || lease.fencing_token());
   EXPECT_EQ(lease.key().str() + lease.token().str(), "");

@@ -32,7 +32,7 @@ TEST_P(ShortestCall, TryAcquireGivesAGuardThatIsRenewed) {
 }
 
 TEST_P(ShortestCall, TryAcquireWaitsAndCanBeStopped) {
-  const Lease expiring = other.acquire<Lease>("job", {.ttl = 2s});
+  const auto expiring = other.acquire<Lease>("job", {.ttl = 2s});
   const auto waited = client.try_acquire("job", {.wait = 10s});
   EXPECT_TRUE(waited) << waited.error().detail;
 
@@ -153,7 +153,7 @@ TEST_F(NaturalCall, GuardHoldsAllNamesOfARange) {
 }
 
 TEST_F(NaturalCall, JobWaitsForever) {
-  const Lease expiring = other.acquire<Lease>("job", {.ttl = 2s});
+  const auto expiring = other.acquire<Lease>("job", {.ttl = 2s});
   const auto job = [](const LeaseGuard&, const RunRecord&) {};
   EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, {.wait = forever}, job).outcome, OnceOutcome::succeeded);
 }

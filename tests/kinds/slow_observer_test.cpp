@@ -72,7 +72,7 @@ TEST_F(SlowObserverAtOneServer, LossWhileItBlocksIsReportedAfterTheGrant) {
 }
 
 TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
-  Lease giver = other.acquire<Lease>("report");
+  auto giver = other.acquire<Lease>("report");
   giver.abandon();
   const Client observed{url, {.observer = std::make_shared<BlocksOnce>(Event::Kind::renewed)}};
   EXPECT_THROW((void)LeaseGuard(observed, observed.adopt("report", giver.token()), {.ttl = 1s}), LeaseLost);

@@ -36,7 +36,7 @@ TEST_P(Unfenced, FencedAndUnfencedCallersExcludeEachOtherAndHandOver) {
       history += fenced ? "]" : ")";
     });
   };
-  Lease first = client.acquire<Lease>("cache", {.fenced = false});
+  auto first = client.acquire<Lease>("cache", {.fenced = false});
   EXPECT_FALSE(first.fencing_token());
   const auto refused = other.try_acquire<Lease>("cache", {.fenced = false});
   ASSERT_NE(refused.busy(), nullptr);
@@ -49,7 +49,7 @@ TEST_P(Unfenced, FencedAndUnfencedCallersExcludeEachOtherAndHandOver) {
 }
 
 TEST_P(Unfenced, LeaseCanBeAdopted) {
-  Lease giver = client.acquire<Lease>("cache", {.fenced = false});
+  auto giver = client.acquire<Lease>("cache", {.fenced = false});
   giver.abandon();
   Lease taker = other.adopt("cache", giver.token(), {.fenced = false});
   EXPECT_EQ(taker.renew(), RenewOutcome::renewed);
@@ -155,7 +155,7 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
   EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "cache", plain); }), "fenced = false"));
   EXPECT_TRUE(says(refused([&] { (void)run_once(client, "cache", {.period = 1h}, plain, work); }), "fenced = false"));
   EXPECT_TRUE(commands.empty());
-  Lease lease = client.acquire<Lease>("cache", plain);
+  auto lease = client.acquire<Lease>("cache", plain);
   EXPECT_TRUE(says(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }), "fenced = false"));
 }
 
@@ -172,7 +172,7 @@ TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
     sim::after(5s, [&] { cluster.finish_migration(); });
   });
   const Deadline begun = LeaseClock::now();
-  const Lease lease = store.client.acquire<Lease>("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
+  const auto lease = store.client.acquire<Lease>("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
   cluster.primary(source).redis().observe(nullptr);
 
   ASSERT_GE(LeaseClock::now() - begun, 5s);

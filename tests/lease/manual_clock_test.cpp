@@ -54,7 +54,7 @@ TEST_F(ManualClockAdvance, FailedRenewalsEndInALoss) {
   RedisServer server;
   const Client at_server(server.url(), {.clock = &clock});
   // Only the renewals get the short timeout. If the acquire timed out, its retry would wait for this clock for ever.
-  Lease lease = at_server.acquire<Lease>("job", {.ttl = 30s, .op_timeout = 10s});
+  auto lease = at_server.acquire<Lease>("job", {.ttl = 30s, .op_timeout = 10s});
   const LeaseGuard guard(at_server, std::move(lease), {.ttl = 30s, .op_timeout = 200ms});
   server.kill();
   for (int i = 0; i < 6; ++i) clock.advance(5s);

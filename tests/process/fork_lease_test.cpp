@@ -78,6 +78,7 @@ TEST_F(ForkedLease, ChildGuardCannotTakeOverInheritedLease) {
     Client own(server.url());
     for (Client* of : {&client, &own}) {
       try {
+        // NOLINTNEXTLINE(bugprone-use-after-move): a constructor that throws leaves the lease where it was
         const LeaseGuard guard(*of, std::move(lease), lasting);
         require(false, "the child took it over");
       } catch (const LeaseLost& lost) {

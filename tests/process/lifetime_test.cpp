@@ -70,7 +70,7 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
     server.resume();
     // Replaced connections are kept until they have answered.
     constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe
-    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_files() <= before + 2 * per_loop; }))
+    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_files() <= before + 2L * per_loop; }))
         << open_files() - before << " descriptors";
   }
   EXPECT_EQ(open_files(), before);

@@ -53,9 +53,9 @@ TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   std::vector<std::string> said;
   for (const MonitorLine& line : by_script(monitor)) {
     if (line.name() == "SET") writes.push_back("SET " + line.argv.at(1));
-    if (line.name() == "DEL") writes.push_back("DEL");
+    if (line.name() == "DEL") writes.emplace_back("DEL");
     if (line.name() == "PUBLISH") {
-      writes.push_back("PUBLISH");
+      writes.emplace_back("PUBLISH");
       said = line.argv;
     }
   }

@@ -13,7 +13,7 @@ class QueueReserve : public QueueTest {
   // A store whose user may do everything with keys, but for what the rules take away.
   BlockingStore limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
     std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + secret, "~*", "+@all"};
-    if (truth.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.push_back("&*");  // not Redis 6.0
+    if (truth.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");  // not Redis 6.0
     command.insert(command.end(), rules.begin(), rules.end());
     if (truth.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
     return BlockingStore("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port()),

@@ -31,7 +31,9 @@ class QuorumWaiting : public ::testing::Test {
   // A release returns at the majority. One that a slow server did not answer is repeated 1.1 s later, with the next
   // request, and so only while the Client lives.
   bool finish_releases(Client& client) {
-    const auto all_are_done = [&] { return page.entries() == static_cast<std::uint64_t>(waiters * turns); };
+    const auto all_are_done = [&] {
+      return page.entries() == static_cast<std::uint64_t>(waiters) * static_cast<std::uint64_t>(turns);
+    };
     return eventually(all_are_done, Millis(60'000)) &&
            eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); });
   }

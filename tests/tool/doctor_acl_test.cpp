@@ -81,7 +81,7 @@ class DoctorUsers : public ::testing::Test {
 TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
   make_user(raw_, "~other:*", everything());
   const Examined before = examine(url_, {"--prefix", "a*[b]:"});
-  expect_found(before, "acl.lease", "fail", "~a\\*\\[b\\]:*");
+  expect_found(before, "acl.lease", "fail", R"(~a\*\[b\]:*)");
   EXPECT_EQ(before.status("acl.queue"), "unknown");
   EXPECT_EQ(before.status("acl.fenced_set"), "unknown");
   EXPECT_EQ(before.status("lease.cycle"), "unknown");

@@ -291,7 +291,7 @@ TEST_F(ToolLs, AReaderThatHasSeenEnoughIsNoError) {
 
 TEST_F(ToolLs, ALeaseWithoutAFenceIsListedOrTheNoteSaysHow) {
   hold("fenced");
-  const Lease plain = client_.acquire<Lease>("plain", {.ttl = Millis(600'000), .fenced = false});
+  const auto plain = client_.acquire<Lease>("plain", {.ttl = Millis(600'000), .fenced = false});
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "without a fence may be missing here; ls --all", run({"ls"}).err);
   EXPECT_EQ(run({"ls", "--all"}).err, "");
   EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"fenced", "plain"}));

@@ -68,7 +68,7 @@ TEST_F(ToolShow, AFreeKeyIsFreeAndAForeignOneIsHeld) {
 
 TEST_F(ToolShow, AFreeNameTellsItsLastHolder) {
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "last held not recently", run({"show", "nightly"}).out);
-  Lease lease = client_.acquire<Lease>("nightly", long_);
+  auto lease = client_.acquire<Lease>("nightly", long_);
   const Json held = json_of({"show", "nightly", "--json"});
   EXPECT_EQ(held.at("last_holder"), nullptr);
   lease.release();

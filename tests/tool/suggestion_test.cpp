@@ -60,7 +60,7 @@ TEST(ShellWord, QuotedWordReachesCommandUnchanged) {
   std::string all;
   for (int c = 1; c < 256; ++c) all += static_cast<char>(c);
   for (const std::string& word :
-       std::vector<std::string>{"plain-word_1.2:3/4@5", "", "two words", "it's", "$HOME `id` \"!!\" \\", "*?[a]~#",
+       std::vector<std::string>{"plain-word_1.2:3/4@5", "", "two words", "it's", R"($HOME `id` "!!" \)", "*?[a]~#",
                                 "über", "line\nbreak", "\x1b[31m", "-x", "a\\033", all}) {
     const std::string quoted = cli::shell_word(word);
     EXPECT_EQ(quoted.find('\n'), quoted.npos);

@@ -14,10 +14,10 @@ class ConnectionRateCheck {
  public:
   explicit ConnectionRateCheck(const Scenario& scenario) {
     std::size_t links = 3;                            // calls, renewals and subscriptions
-    if (scenario.acks > 0) links += 2 * 8;            // WAIT blocks its connection, in each of the two loops
+    if (scenario.acks > 0) links += 2UL * 8;          // WAIT blocks its connection, in each of the two loops
     if (scenario.is(Topology::cluster)) links += 2;   // each loop reads the slot map
     if (scenario.is(Topology::sentinel)) links += 1;  // each link asks the sentinels, and so does their watcher
-    limit_ = 10 * 2 * links;                          // an attempt connects again if its handshake was cut
+    limit_ = links * 2 * 10;                          // an attempt connects again if its handshake was cut
   }
 
   void operator()(const Host& client, const std::string& address) {

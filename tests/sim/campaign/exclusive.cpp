@@ -66,8 +66,12 @@ struct Attempt {
       const Call releasing = worker.begin(call.key);
       const bool awaited = one_in(2);
       call.record("is released asynchronously");
-      if (awaited) leases->release(*std::move(guard), [](ReleaseOutcome) {});
-      awaited ? loop.run_one() : guard.reset();
+      if (awaited) {
+        leases->release(*std::move(guard), [](ReleaseOutcome) {});
+        loop.run_one();
+      } else {
+        guard.reset();
+      }
       releasing.expect_within(awaited ? options.op_timeout_or_default() : 0ms, "an asynchronous release");
     }
     leases.reset();

@@ -186,6 +186,7 @@ void StreamSocket::close() {
 void StreamSocket::close_all(const Host& host, Host::Peers peers) {
   const auto sockets = network().sockets;
   // The newest first, so that a listener does not close its backlog aloud.
+  // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
   for (auto entry = sockets.rbegin(); entry != sockets.rend(); ++entry) {
     StreamSocket& socket = *entry->second;
     if (&socket.host_ != &host) continue;
