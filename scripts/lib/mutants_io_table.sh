@@ -568,7 +568,7 @@ mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp 
 mutant 'distance is not load' resp/admission.hpp 's/trusts_optimistic(in_flight, left) ?/false ?/' \
   topology_test Topology/DistantServers.BurstIsGranted/quorum
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
-  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum
+  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
 mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
   topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
 mutant 'a request that cannot wait for the next step is sent' resp/admission.hpp 's/ || left < 2 \* distance_//' \

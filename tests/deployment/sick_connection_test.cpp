@@ -146,13 +146,18 @@ TEST_F(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
 
 // The last request, which would leave the queue, is refused. A withdrawal takes the last round trip of the wait.
 TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
-  std::jthread waiter([&](const std::stop_token& stop) { (void)client.try_acquire<Lease>("job", {.wait = 2s}, stop); });
-  sleep_for(1s);
-  servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "1"});
-  sleep_for(850ms);
-  const Stopwatch watch;
-  waiter = {};
-  EXPECT_LE(watch.elapsed(), 60ms);
+  for (Millis stop_at = 1'500ms; stop_at <= 2'400ms; stop_at += 50ms) {
+    std::jthread waiter(
+        [&](const std::stop_token& stop) { (void)client.try_acquire<Lease>("job", {.wait = 2s}, stop); });
+    sleep_for(1s);
+    servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+    sleep_for(stop_at - 1s);
+    const Stopwatch watch;
+    waiter = {};
+    EXPECT_LE(watch.elapsed(), 60ms) << stop_at.count();
+    servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "0"});
+    sleep_for(5s);
+  }
 }
 
 // The former primary refuses writes, since its replica has left it. It never learns that it was replaced.

@@ -167,9 +167,13 @@ TEST_F(ReplicasFirst, WaiterSubscribesAtThePrimary) {
 
 TEST_F(ReplicasFirst, CallEndsWhenEveryAddressHasRefusedIt) {
   demote(server);
-  const Error error = error_of(client.try_acquire<Lease>("job", limited(60s, 10min)));
+  RawClient replica(first.unix_url());
+  const auto connections = [&] { return std::stol(replica.info("total_connections_received")); };
+  const auto before = connections();
+  const Error error = error_of(client.try_acquire<Lease>("job", limited(20s, 10min)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "READONLY")) << error.detail;
+  EXPECT_LE(connections() - before, 2) << "the call went round the addresses again and again";
 }
 
 TEST_F(Dns, EveryAddressOfANameIsASentinel) {
