@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -75,15 +76,20 @@ TEST_F(ForkedLease, LeaseIsInertInChildAndUntouchedInParent) {
 TEST_F(ForkedLease, ChildGuardCannotTakeOverInheritedLease) {
   Lease lease = acquire(client, "parents");
   expect_well_in_child([&] {
-    Client own(server.url());
-    for (Client* of : {&client, &own}) {
-      try {
-        // NOLINTNEXTLINE(bugprone-use-after-move): a constructor that throws leaves the lease where it was
-        const LeaseGuard guard(*of, std::move(lease), lasting);
-        require(false, "the child took it over");
-      } catch (const LeaseLost& lost) {
-        require(of != &client || std::string(lost.what()).find(of_the_parent) != std::string::npos, lost.what());
-      }
+    try {
+      const LeaseGuard guard(client, std::move(lease), lasting);
+      require(false, "the child took it over with the inherited Client");
+    } catch (const LeaseLost& lost) {
+      require(std::string(lost.what()).find(of_the_parent) != std::string::npos, lost.what());
+    }
+  });
+  expect_well_in_child([&] {
+    const Client own(server.url());
+    try {
+      const LeaseGuard guard(own, std::move(lease), lasting);
+      require(false, "the child took it over with a Client of its own");
+    } catch (const std::invalid_argument& refusal) {
+      require(std::string(refusal.what()).find("another Client's") != std::string::npos, refusal.what());
     }
   });
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
