@@ -14,7 +14,7 @@ class BlockingAcquire : public OverBothWays {
  protected:
   void hold(Millis ttl) { truth.command({"SET", key, "another", "PX", std::to_string(ttl.count())}); }
 
-  static LeaseOptions long_wait(Duration wait, std::optional<Millis> op_timeout = {}) {
+  static LeaseOptions long_wait(std::chrono::nanoseconds wait, std::optional<Millis> op_timeout = {}) {
     return {.ttl = 30s, .wait = wait, .op_timeout = op_timeout};
   }
 
@@ -78,7 +78,7 @@ TEST_P(BlockingAcquire, NegativeWaitIsOneTry) {
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, long_wait(-1s))), AcquireOutcome::acquired);
   hold(60s);
   const Stopwatch watch;
-  busy_of(client.try_acquire<Lease>(key, long_wait(Duration::min())));
+  busy_of(client.try_acquire<Lease>(key, long_wait(std::chrono::nanoseconds::min())));
   EXPECT_LE(watch.elapsed_ms(), 2ms);
 }
 
