@@ -156,7 +156,7 @@ TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
     waiter = {};
     EXPECT_LE(watch.elapsed(), 60ms) << stop_at.count();
     servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "0"});
-    sleep_for(5s);
+    sleep_for(5s);  // gives the refused withdrawal time to be repeated before the next round begins
   }
 }
 

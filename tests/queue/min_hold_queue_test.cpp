@@ -19,7 +19,7 @@ class MinHoldQueue : public QueueTest {
     const auto notification = waiter.receive();
     ASSERT_TRUE(notification) << "not told to ask";
     EXPECT_EQ(notification->fence, FencingToken{}) << "granted";
-    const Queued queued = only<Queued>(waiter.ask());
+    const auto queued = only<Queued>(waiter.ask());
     EXPECT_TRUE(queued.busy.released);
     EXPECT_FALSE(queued.position.foreign);
     EXPECT_LE(queued.position.remaining.value_or(1h), at_most);

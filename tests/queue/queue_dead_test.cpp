@@ -167,7 +167,7 @@ TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
   plant_dead(maximum);
   TestWaiter a(store, key, "a");
   a.subscribe();
-  const Queued queued = only<Queued>(a.ask());
+  const auto queued = only<Queued>(a.ask());
   EXPECT_EQ(queued.position.remaining, 0ms);
   EXPECT_EQ(queued.position.ahead, 0U);
   only<Granted>(a.ask());

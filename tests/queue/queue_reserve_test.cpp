@@ -28,7 +28,7 @@ class QueueReserve : public QueueTest {
   // Which makes it whole.
   void expect_whole_after_asking(TestWaiter& waiter, Millis ttl) {
     const std::uint64_t reserved = fence();
-    const Granted granted = only<Granted>(waiter.ask());
+    const auto granted = only<Granted>(waiter.ask());
     EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), reserved);
     EXPECT_EQ(fence(), reserved);
     EXPECT_EQ(holder(), waiter.token());
@@ -66,7 +66,7 @@ class QueueReserve : public QueueTest {
 TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
   hold();
   TestWaiter a(store, key, "a", 120s);
-  const Queued queued = only<Queued>(a.ask(QueueMode::reserve));
+  const auto queued = only<Queued>(a.ask(QueueMode::reserve));
   EXPECT_EQ(queued.position.ahead, 0U);
   EXPECT_TRUE(queued.position.subscribed) << "there is nothing to be received";
   Monitor monitor(server.url());
@@ -102,7 +102,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   const std::uint64_t unused = fence();
   truth.command({"PEXPIRE", key, "1"});  // sooner than it would
   ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
-  const Granted granted = only<Granted>(b.ask());
+  const auto granted = only<Granted>(b.ask());
   EXPECT_GT(static_cast<std::uint64_t>(granted.fence), unused);
 }
 

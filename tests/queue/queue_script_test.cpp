@@ -124,7 +124,7 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   b.enqueue();
   truth.del(key);
   c.subscribe();
-  const Queued queued = only<Queued>(c.ask());  // its first request
+  const auto queued = only<Queued>(c.ask());  // its first request
   EXPECT_EQ(queued.position.ahead, 1U);
   EXPECT_EQ(queued.busy.holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());
@@ -141,7 +141,7 @@ TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
   c.enqueue();
   truth.del(key);
   Monitor monitor(server.url());
-  const Granted granted = only<Granted>(a.ask());
+  const auto granted = only<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
   EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), fence());
   const Tokens rest{b.token(), c.token()};
@@ -163,7 +163,7 @@ TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
   TestWaiter a(store, key, "a");
   a.enqueue();
   release();
-  const Granted granted = only<Granted>(a.ask());
+  const auto granted = only<Granted>(a.ask());
   const auto grant = a.receive();
   ASSERT_TRUE(grant);
   EXPECT_EQ(grant->fence, granted.fence);

@@ -15,6 +15,7 @@ namespace {
 
 constexpr int waiters = 8;
 constexpr int turns = 7;
+constexpr std::uint64_t all_turns = std::uint64_t{waiters} * turns;
 constexpr Millis hold{5};
 
 class QuorumWaiting : public ::testing::Test {
@@ -31,15 +32,13 @@ class QuorumWaiting : public ::testing::Test {
   // A release returns at the majority. One that a slow server did not answer is repeated 1.1 s later, with the next
   // request, and so only while the Client lives.
   bool finish_releases(Client& client) {
-    const auto all_are_done = [&] {
-      return page.entries() == static_cast<std::uint64_t>(waiters) * static_cast<std::uint64_t>(turns);
-    };
+    const auto all_are_done = [&] { return page.entries() == all_turns; };
     return eventually(all_are_done, Millis(60'000)) &&
            eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); });
   }
 
   void expect_turns() {
-    EXPECT_EQ(page.entries(), static_cast<std::uint64_t>(waiters * turns));
+    EXPECT_EQ(page.entries(), all_turns);
     EXPECT_EQ(page.violations(), 0U);
     expect_nothing_left();
   }
