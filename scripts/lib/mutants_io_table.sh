@@ -630,6 +630,12 @@ mutant 'a stale lease at a quarantined server does not end a renewed one' backen
 mutant 'a quarantined server does not refuse a release' backend/quorum/quorum_release.ipp \
   's/const bool minority = .*/const bool minority = false;/' \
   quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
+mutant 'a hung server does not delay the retry of a release at another' backend/quorum/quorum_release.ipp '/^    queue_retries(/d' \
+  quorum_test QuorumReleaseRetry.HungServerDoesNotDelayTheRetryAtAnother
+mutant 'a quorum retries a release that may have overtaken a renewal' backend/quorum/quorum_release.ipp '/if (may_have_overtaken(/d' \
+  quorum_test QuorumReleaseRetry.KeyThatARenewalRestoresJustAfterTheReleaseIsRemovedAtOnce
+mutant 'a quorum repeats a release once no earlier request can arrive' backend/quorum/quorum_release.ipp '/if (may_overtake)/d' \
+  quorum_test QuorumSplit.AcquireThatArrivesAfterItsReleaseIsReleasedAgain
 mutant 'a quorum reads the fence of a lease that another Client acquired' backend/quorum/quorum_renew.ipp \
   '/co_return co_await adopt(/d' \
   quorum_test_real QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease

@@ -1,8 +1,8 @@
 redlease_test(quorum_test
   VIRTUAL_TIME
     quorum_client_test.cpp quorum_faults_test.cpp quorum_guard_test.cpp quorum_limits_test.cpp quorum_local_queue_test.cpp
-    quorum_quarantine_test.cpp quorum_renewal_test.cpp quorum_split_test.cpp quorum_suite_test.cpp quorum_tls_test.cpp
-    quorum_votes_test.cpp quorum_waiting_test.cpp
+    quorum_quarantine_test.cpp quorum_release_test.cpp quorum_renewal_test.cpp quorum_split_test.cpp quorum_suite_test.cpp
+    quorum_tls_test.cpp quorum_votes_test.cpp quorum_waiting_test.cpp
   REAL_TIME
     # What real servers do.
     QuorumOfThree/* QuorumOverTls.* *.ServersThatForgetTheScripts* *.AServerThatSyncsEachChange*

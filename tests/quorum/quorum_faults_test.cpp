@@ -147,12 +147,7 @@ TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
     contend(Millis(10));
   }
   for (const std::string key : {"job-0", "job-1"}) {
-    EXPECT_TRUE(eventually(
-        [&] {
-          (void)client.ping();  // with the next call goes what is still to be released
-          return servers.holding(key, "") == servers.size();
-        },
-        Millis(15'000)))
+    EXPECT_TRUE(eventually([&] { return servers.holding(key, "") == servers.size(); }, Millis(15'000)))
         << key << " is left at " << servers.size() - servers.holding(key, "") << " servers";
   }
 }

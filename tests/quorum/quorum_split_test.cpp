@@ -89,6 +89,7 @@ TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   ASSERT_TRUE(eventually([&] { return client.ping().has_value() && proxy.connections() > 1; }));
   std::this_thread::sleep_for(20ms);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  std::this_thread::sleep_for(20ms);                 // the release is retried at once
   (void)lease_of(client.try_acquire<Lease>("job"));  // the server forgets that the first token is revoked
   std::this_thread::sleep_for(2s);
   proxy.heal();

@@ -22,19 +22,20 @@ class QuorumWaiting : public ::testing::Test {
  protected:
   void take_turns(Client& client) {
     for (int i = 0; i < turns; ++i) {
-      const LeaseGuard guard(client, "turn", {.wait = Millis(30'000), .op_timeout = Millis(10'000)});
+      const LeaseGuard guard(client, "turn", {.ttl = Millis(60'000), .wait = Millis(30'000), .op_timeout = op_timeout});
       page.enter();
       std::this_thread::sleep_for(hold);
       page.leave();
     }
   }
 
-  // A release returns at the majority. One that a slow server did not answer is repeated 1.1 s later, with the next
-  // request, and so only while the Client lives.
-  bool finish_releases(Client& client) {
+  // A release returns at the majority. The Client retries it at the other servers, so it must live until they are free.
+  // That is usually at once. But a delayed renewal can restore the key for up to one op_timeout, and only the release
+  // after that time is final. Our limit is still far below the ttl, so a key that nobody removes fails the test.
+  bool finish_releases() {
     const auto all_are_done = [&] { return page.entries() == all_turns; };
-    return eventually(all_are_done, Millis(60'000)) &&
-           eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); });
+    const auto all_are_free = [&] { return servers.holding("turn", "") == servers.size(); };
+    return eventually(all_are_done, Millis(60'000)) && eventually(all_are_free, op_timeout + Millis(5'000));
   }
 
   void expect_turns() {
@@ -53,6 +54,7 @@ class QuorumWaiting : public ::testing::Test {
     }
   }
 
+  static constexpr Millis op_timeout{10'000};
   QuorumServers servers;
   SharedPage page;
 };
@@ -61,7 +63,7 @@ TEST_F(QuorumWaiting, ProcessesAllGetTheirTurns) {
   const auto statuses = run_children(waiters, [&](int) {
     Client client(servers.url(), without_quarantine());
     take_turns(client);
-    (void)finish_releases(client);  // the parent checks the servers
+    (void)finish_releases();  // the parent checks the servers
   });
   EXPECT_EQ(statuses, std::vector<int>(waiters, 0));
   expect_turns();
@@ -72,7 +74,7 @@ TEST_F(QuorumWaiting, ThreadsAllGetTheirTurns) {
   std::vector<std::jthread> threads;
   for (int i = 0; i < waiters; ++i) threads.emplace_back([&] { EXPECT_NO_THROW(take_turns(client)); });
   threads.clear();
-  EXPECT_TRUE(finish_releases(client));
+  EXPECT_TRUE(finish_releases());
   expect_turns();
 }
 

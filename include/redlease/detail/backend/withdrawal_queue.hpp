@@ -45,7 +45,7 @@ class WithdrawalQueue {
 
   // Adds a withdrawal. If its token has requests in doubt on a known connection, the withdrawal is sent after them on
   // that connection before this function returns.
-  void add(PendingWithdrawal, Deadline not_before = Deadline::min());
+  void add(PendingWithdrawal);
   // Makes every withdrawal due now, and lets each end at its first success, although a delayed acquire could still
   // arrive after it. A Client that is being destroyed needs this, because it cannot wait for long.
   void hurry();
@@ -56,8 +56,8 @@ class WithdrawalQueue {
     PendingWithdrawal withdrawal;
     Backoff backoff{Millis(50), Millis(5'000)};
   };
-  // The withdrawals, sorted by the time when they are due. New ones normally have Deadline::min(), so they go before
-  // all retries.
+  // The withdrawals, sorted by the time when they are due. New ones have Deadline::min(), so they go before all
+  // retries.
   using Waiting = std::multimap<Deadline, Entry>;
 
   Task<void> run();

@@ -8,7 +8,7 @@
 
 namespace redlease::inline v0::detail {
 
-void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
+void WithdrawalQueue::add(PendingWithdrawal withdrawal) {
   if (waiting_.size() >= max_size) {
     handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
     return;
@@ -17,7 +17,7 @@ void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
   // max_in_flight. There cannot be too many such withdrawals: each follows an acquire, and the connection has already
   // limited the number of acquires in flight.
   const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
-  const auto added = waiting_.emplace(not_before, Entry{std::move(withdrawal)});
+  const auto added = waiting_.emplace(Deadline::min(), Entry{std::move(withdrawal)});
   if (follows_requests) {
     requests_.spawn(send(waiting_.extract(added)));
   } else {

@@ -94,6 +94,7 @@ class QuorumBackend final : public Backend {
   // limits how long the release is retried.
   void post_release(QuorumRelease, ServerSet, Deadline expires_by);
   Task<void> finish_release(std::unique_ptr<Release>, Deadline expires_by);
+  void queue_retries(Release&, Deadline expires_by);
   bool has_replied_since(std::string_view key, Deadline) override;
 
   const std::shared_ptr<Quorum> quorum_;

@@ -55,8 +55,8 @@ struct QuorumBackend::Release {
     if (!nothing_left(released.outcome)) return released;
     unconfirmed &= ~only(result.index);
     // An earlier acquire or renewal that arrives after this release could create the key again. If that is possible,
-    // the release is repeated once the earlier request's deadline has passed. The release also revokes the token, but
-    // that alone is too weak, because a server remembers only the token that was revoked last.
+    // the release must be repeated. The release also revokes the token, but that alone is too weak: a server remembers
+    // only the token that was revoked last, and revokes none while another client has the key.
     if (may_have_overtaken(result)) unconfirmed |= only(result.index);
     return released;
   }
@@ -69,7 +69,8 @@ struct QuorumBackend::Release {
 
   const QuorumRelease release;
   const Millis retention;
-  ServerSet unconfirmed;  // the servers at which the key may still exist, or be created again
+  // The servers at which the key may still exist or be created again, and for which no retry is queued yet.
+  ServerSet unconfirmed;
   FanOut requests;
 };
 
@@ -156,27 +157,39 @@ void QuorumBackend::post_release(QuorumRelease what, ServerSet holders, Deadline
   releases_.spawn(finish_release(std::move(release), expires_by));
 }
 
-// Waits for the remaining replies to a release, and then queues a retry for each server that has not confirmed it. If
-// an earlier request to that server got no reply, it could still arrive and create the key, so the retry waits until
-// that request has expired.
+// Waits for the remaining replies to a release, and has it retried at each server that does not confirm it. The retries
+// are queued before each wait, so that a hung server does not delay them at the other servers.
 Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadline expires_by) {
-  const QuorumRelease& what = release->release;
-  const Deadline refused_after =
-      std::min<Deadline>(what.unanswered.refused_after, loop().cached_now() + assumed_max_delay);
   for (;;) {
+    queue_retries(*release, expires_by);
     FanOut::Result* const result = co_await release->requests.next();
     if (result == nullptr) break;
     (void)release->on_result(*result, ReleaseKind::withdraw);
   }
+  // A request that has timed out yields no result, so its server may not have a retry yet.
+  queue_retries(*release, expires_by);
+}
+
+// Queues a retry for each server whose request has ended without confirming the release.
+//
+// The retry is due at once, because the key may be at that server now, where it takes a vote from the next holder. If
+// an earlier acquire or renewal got no reply from the server, it could still arrive after the retry and create the key.
+// The queue then sends the release once more at `refused_after`, when the server no longer accepts that request.
+void QuorumBackend::queue_retries(Release& release, Deadline expires_by) {
+  const QuorumRelease& what = release.release;
+  const Deadline refused_after =
+      std::min<Deadline>(what.unanswered.refused_after, loop().cached_now() + assumed_max_delay);
   for (std::size_t i = 0; i < servers_.size(); ++i) {
-    if ((release->unconfirmed & only(i)) == 0) continue;
-    const bool may_overtake = (what.unanswered.servers & only(i)) != 0;
+    if ((release.unconfirmed & only(i)) == 0 || release.requests.is_pending(i)) continue;
+    release.unconfirmed &= ~only(i);
     PendingWithdrawal withdrawal{.key = what.key,
                                  .token = what.token,
                                  .op_timeout = background_timeout,
                                  .expires_by = deadline_after(expires_by, assumed_max_delay),
                                  .min_hold = what.min_hold};
-    deferred_[i].queue.add(std::move(withdrawal), may_overtake ? refused_after : Deadline::min());
+    const bool may_overtake = (what.unanswered.servers & only(i)) != 0;
+    if (may_overtake) withdrawal.in_doubt_requests.refused_after = refused_after;
+    deferred_[i].queue.add(std::move(withdrawal));
   }
 }
 
