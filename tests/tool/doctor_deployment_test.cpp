@@ -140,7 +140,7 @@ const std::vector<Bad>& bad_deployments() {
        {"--prefix", "billing:"},
        "keys.expiry",
        "warn",
-       "1: billing:old",
+       "1 key without an expiry: billing:old",
        {},
        2},
       {"AKeyThatNeverExpiresAndIsAShellsLine",
@@ -149,7 +149,7 @@ const std::vector<Bad>& bad_deployments() {
        {"--prefix", "bill ing:"},
        "keys.expiry",
        "warn",
-       "1: bill ing:x",
+       "1 key without an expiry: bill ing:x",
        {},
        2},
       {"ALeaseThatNeverExpires",
@@ -162,20 +162,21 @@ const std::vector<Bad>& bad_deployments() {
        {},
        "keys.expiry",
        "warn",
-       "1: old",
+       "1 key without an expiry: old",
        {},
        2},
       {"AFenceAheadOfTheClock",
        {},
        [](RedisServer&, RawClient& raw) {
          const auto ahead = (std::stoll(raw.command({"TIME"}).elements.at(0).text) + 12) << 20;
-         raw.command(
-             {"SET", "k:{k}lease:meta", "v1 " + std::to_string(ahead) + " token 1 host:1 label", "PX", "100000"});
+         const std::string meta = "v1 " + std::to_string(ahead) + " token 1 host:1 label";
+         raw.command({"SET", "a:{a}lease:meta", meta, "PX", "100000"});
+         raw.command({"SET", "b:{b}lease:meta", meta, "PX", "100000"});
        },
        {},
        "keys.fences",
        "warn",
-       "1, by up to",
+       "ahead of the clock: a, b",
        {},
        0},
   };

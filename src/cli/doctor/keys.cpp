@@ -12,6 +12,7 @@
 #include "cli/doctor/probe.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/leases/lease_scan.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {
@@ -108,11 +109,12 @@ Verdict expiry(Probe& probe) {
   if (endless.empty() && !scanned->complete) return unknown(std::string(cut_short));
   if (endless.empty()) {
     const auto looked_at = static_cast<std::int64_t>(scanned->names.size());
-    return ok(all ? fmt::format("none; {} under the prefix", counted(looked_at, "key"))
-                  : fmt::format("none; {} checked (other keys only with --prefix)", counted(looked_at, "lease")));
+    if (all) return ok(fmt::format("none without an expiry; {} checked", counted(looked_at, "possible lease")));
+    return ok(
+        fmt::format("none without an expiry; {} checked (other keys only with --prefix)", counted(looked_at, "lease")));
   }
   const bool was_leased = names.contains(helper_name(endless.front(), meta_suffix));
-  return warn(fmt::format("{}: {}", endless.size(), some_of(endless)),
+  return warn(fmt::format("{} without an expiry: {}", counted(std::ssize(endless), "key"), some_of(endless)),
               "a lease without an expiry stays held forever if its holder dies",
               removal_advice(probe.context(), endless.front(), was_leased));
 }
@@ -135,17 +137,16 @@ Verdict fences(Probe& probe) {
     if (!reply.text.starts_with("v1 ")) continue;  // a meta key's value begins with "v1 <fence>" (docs/protocol.md)
     const auto fence = to_integer(reply.text.substr(3, reply.text.find(' ', 3) - 3));
     if (!fence || *fence <= clock) continue;
-    ahead.push_back(scanned->names[i].substr(0, scanned->names[i].rfind(meta_suffix)));
+    ahead.push_back(lease_of_helper(scanned->names[i]).value_or(scanned->names[i]));
     highest = std::max(highest, *fence);
   }
   if (ahead.empty()) {
-    return scanned->complete
-               ? ok(fmt::format("none; {} checked", counted(static_cast<std::int64_t>(metas->size()), "fence")))
-               : unknown(std::string(cut_short));
+    if (!scanned->complete) return unknown(std::string(cut_short));
+    return ok(fmt::format("none ahead of the clock; {} checked", counted(std::ssize(*metas), "fence")));
   }
   const Millis by{((highest - clock) / (1 << 20) + 1) * 1'000};
   return warn(
-      fmt::format("{}, by up to {}: {}", ahead.size(), show(by), some_of(ahead)),
+      fmt::format("{} up to {} ahead of the clock: {}", counted(std::ssize(ahead), "fence"), show(by), some_of(ahead)),
       "the server's clock was set back, or a fence_floor was too high. Fences still grow. But if the server loses its "
       "data before its clock has caught up, new fences are lower, and the resource refuses new holders",
       fmt::format("correct the clock, and keep the data for another {} (durability.persistence); after data loss, "

@@ -144,14 +144,6 @@ std::optional<std::string> lease_of(std::string_view key, std::string_view suffi
   return std::nullopt;
 }
 
-// Returns the lease K that a helper key such as K:lease:meta or K:{K}lease:meta belongs to, or nothing for other keys.
-std::optional<std::string> lease_of_helper(std::string_view key) {
-  for (const std::string_view suffix : {meta_suffix, queue_suffix, seen_suffix, once_suffix}) {
-    if (auto name = lease_of(key, suffix)) return name;
-  }
-  return std::nullopt;
-}
-
 using Page = std::function<void(std::vector<Look>)>;
 
 void scan_server(const Context& context, const std::string& pattern, KeyFilter wanted, const std::stop_token& stop,
@@ -196,6 +188,13 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
 }
 
 }  // namespace
+
+std::optional<std::string> lease_of_helper(std::string_view key) {
+  for (const std::string_view suffix : {meta_suffix, queue_suffix, seen_suffix, once_suffix}) {
+    if (auto name = lease_of(key, suffix)) return name;
+  }
+  return std::nullopt;
+}
 
 void scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
                  const std::stop_token& stop, const Page& found) {

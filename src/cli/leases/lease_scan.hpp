@@ -42,6 +42,9 @@ std::vector<Look> look_at(Client&, const std::vector<std::string>& names, const 
 void scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
                  const std::function<void(std::vector<Look>)>& page);
 
+/// Returns the lease K that a helper key such as K:lease:meta or K:{K}lease:meta belongs to, or nothing for other keys.
+std::optional<std::string> lease_of_helper(std::string_view key);
+
 /// Whether the lease's holder uses this library and has a fence. Only such a holder records when it acquired the lease.
 inline bool is_ours(const LeaseInfo& info) {
   return !info.holders.empty() && info.holders.front().held_for.has_value();
