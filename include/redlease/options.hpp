@@ -114,6 +114,9 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a
   /// copy of the function, which lives until the guard is destroyed and any call of it has returned. The option is
   /// invalid for a Lease, because nothing watches a Lease for a loss.
+  ///
+  /// Releasing or destroying the guard cancels a call that has not begun. So if the work notices the loss first and
+  /// ends at once, this function may not be called. An Observer sees every loss.
   std::function<void(LossCause)> on_lost{};
 };
 
