@@ -80,12 +80,14 @@ TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {
     const Deadline acquired{1h};
     Deadline meta_expires = acquired + ttl + 2 * retention;
     Deadline deadline = acquired + ttl;
+    MetaCoverage meta{deadline};
     int refreshes = 0;
     for (Deadline now = acquired + ttl / 3; now < acquired + 100h; now += ttl / 3) {
       RenewRequest request{"k", "t", ttl};
-      request.set_age(FencingToken{1}, acquired, deadline, now);
+      request.beyond_meta = meta.exceeded_by(now + ttl);
       if (refreshes_meta(request, retention)) {
         ++refreshes;
+        meta.expiry = now + ttl;
         meta_expires = now + ttl + 2 * retention;
       }
       deadline = now + ttl;

@@ -12,8 +12,13 @@ end
 local function grant_share(lease, request, retention_ms, now_us)
   local totals = lease.totals
   local key_ttl_ms = request.ttl_ms
-  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
-  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
   if not fence then return nil, reason end
 
   -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.

@@ -43,16 +43,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -64,6 +66,6 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end

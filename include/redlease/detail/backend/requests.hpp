@@ -31,7 +31,8 @@ struct Granted {
   Deadline counted_from{};  // the holder counts its ttl from this time, which was read before the request left
   // Whether some servers of a quorum lack the lease's key. An early renewal may create the key at those servers.
   bool partial{false};
-  std::uint32_t slot{0};  // the index of the permit, if this is a single permit of a semaphore
+  std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
+  bool handed_over{false};  // another client's request has made this grant, with that client's fence_retention
 };
 
 // Describes the acquire requests of one owner token that were sent but got no reply. The server may have executed them
@@ -70,6 +71,20 @@ struct Renewal {
   Deadline counted_from{};              // if the lease was renewed, the time from which its new ttl counts
   Error error{};                        // the reason, if the outcome is `unknown` or `unavailable`
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
+  bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
+};
+
+// What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease.
+struct MetaCoverage {
+  // Returns how far a new expiry of the lease lies beyond the one that `meta` was given time for.
+  LeaseClock::duration exceeded_by(Deadline new_expiry) const noexcept {
+    if (expiry == Deadline::min()) return LeaseClock::duration::max();
+    return time_left(new_expiry, expiry);
+  }
+
+  // The expiry that the lease had when this Client last wrote or extended `meta`. It is Deadline::min() if only another
+  // Client has done so, whose fence_retention may be shorter, and Deadline::max() if the lease needs no `meta`.
+  Deadline expiry{Deadline::max()};
 };
 
 struct RenewRequest {
@@ -85,18 +100,9 @@ struct RenewRequest {
   // slower servers. The callback runs a second time, with `partial` set, if one of the slower servers lacks the lease
   // and the first call did not have `partial` set.
   FunctionRef<void(const Renewal&)> on_majority{};
-  // The age of the lease now, and its age at the latest confirmed renewal. RedisBackend decides from these when to
-  // extend the helper key `meta`, which stores the fence. Both stay 0 for a lease without a fence.
-  LeaseClock::duration held_for{};
-  LeaseClock::duration confirmed_after{};
-
-  // Sets held_for and confirmed_after. `deadline` is the lease's current deadline, so the latest confirmed renewal was
-  // sent about one ttl before it.
-  void set_age(FencingToken fence, Deadline acquired, Deadline deadline, Deadline now) noexcept {
-    if (fence == FencingToken{}) return;
-    held_for = time_left(now, acquired);
-    confirmed_after = time_left(deadline - ttl, acquired);
-  }
+  // The result of MetaCoverage::exceeded_by() for this renewal. RedisBackend decides from it whether to extend the
+  // helper key `meta` too.
+  LeaseClock::duration beyond_meta{};
 };
 
 enum class ReleaseKind : std::uint8_t {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/background/loss_callback.hpp"
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
@@ -41,6 +42,7 @@ struct RenewedLease {
   FencingToken fence;
   Deadline acquired;
   Millis min_hold;
+  MetaCoverage meta;
 };
 
 // The guard owns its entry, and must call Renewer::unregister() before destroying it. While the entry is registered,
@@ -58,6 +60,7 @@ struct RenewalEntry {
         min_hold(lease.min_hold),
         deadline(first_plan.deadline()),
         plan(first_plan),
+        meta(lease.meta),
         loss_callback(std::move(callback)) {}
 
   bool has_min_hold() const noexcept { return min_hold > Millis(0); }
@@ -79,6 +82,7 @@ struct RenewalEntry {
   // The lease's index in Renewer::slots_, or no_slot while the lease is not registered.
   std::uint32_t slot{no_slot};
   RenewalPlan plan;
+  MetaCoverage meta;
   // The tasks of the renewals in flight. After a loss, it also holds the task that withdraws the owner token.
   TaskGroup renewals;
   // The error text of the latest renewal, or null if that renewal succeeded.

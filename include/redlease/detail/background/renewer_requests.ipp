@@ -41,14 +41,7 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{key_,
-                 token_,
-                 request.ttl,
-                 request.adopt,
-                 request.late_until,
-                 {},
-                 request.held_for,
-                 request.confirmed_after},
+        request_{key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta},
         cancellation_(std::move(cancellation)),
         result_(std::move(result)) {}
 
@@ -156,7 +149,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   // release. A plain renewal would then extend the key, whereas one with `adopt` recognises the release.
   const bool adopt = entry.has_min_hold();
   RenewRequest request{entry.key, entry.token, entry.plan.ttl(), adopt, loop_.cached_now() + left, on_result};
-  request.set_age(entry.fence, entry.acquired, entry.plan.deadline(), now);
+  request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
@@ -185,6 +178,7 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
       entry.failure.reset();
       report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
     }
+    if (renewal.kept_meta) entry.meta.expiry = renewal.counted_from + entry.plan.ttl();
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const LossCause cause = renewal.cause.value_or(LossCause::gone);

@@ -55,7 +55,8 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
              .label = lease.extras ? &lease.extras->label : nullptr,
              .fence = lease.public_fence().value_or(FencingToken{0}),
              .acquired = lease.acquired,
-             .min_hold = lease.context.min_hold},
+             .min_hold = lease.context.min_hold,
+             .meta = lease.meta},
             first_plan(lease, options), std::move(loss_callback)) {}
 
 LossCause GuardState::cause_at_deadline() const noexcept {

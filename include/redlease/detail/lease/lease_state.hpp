@@ -129,6 +129,7 @@ struct LeaseState {
   std::optional<LossCause> cause{};
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
+  MetaCoverage meta{};
   std::unique_ptr<Extras> extras{};
 
  private:

@@ -53,6 +53,7 @@ void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
 
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
     : context(std::move(of)), token(std::move(owner)), fenced(options.fenced) {
+  if (fenced) meta.expiry = Deadline::min();
   if (!options.label.empty() && core().observer) need_extras().label = options.label;
 }
 
@@ -121,7 +122,7 @@ RenewOutcome LeaseState::renew() noexcept {
   // from `meta` that the lease was released.
   const bool needs_meta = fenced && (adopted || context.min_hold > Millis(0));
   RenewRequest request{context.full_key(), token.str(), context.ttl, needs_meta};
-  if (!adopted) request.set_age(fence, acquired, deadline, begun);
+  request.beyond_meta = meta.exceeded_by(begun + request.ttl);
   const Cancellation cancellation{deadline_in(plan.next().at - begun), {}};
   Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, cancellation); });
   const Deadline answered = now();
@@ -143,6 +144,7 @@ RenewOutcome LeaseState::renew() noexcept {
     acquired = renewal.counted_from;
     fence = renewal.fence.value_or(FencingToken{0});
   }
+  if (renewal.kept_meta) meta.expiry = renewal.counted_from + request.ttl;
   phase = Phase::held;
   deadline = plan.deadline();
   if (answered >= deadline) return not_renewed("It was renewed, but the new deadline has passed already");

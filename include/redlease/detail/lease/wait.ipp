@@ -88,6 +88,7 @@ LeaseState Wait::take_lease() {
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
   lease.fence = granted.fence;
+  if (lease.fenced && !granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;
@@ -291,9 +292,10 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   if (notification.kind == Notification::Kind::hint) plan.on_hint(at + notification.delay);
   if (notification.kind != Notification::Kind::grant) return false;
   const std::optional<Deadline> counted_from = plan.on_grant(at, notification.server_time);
-  if (counted_from)
-    latest_ = Granted{.fence = notification.fence, .counted_from = *counted_from, .slot = notification.slot};
-  return counted_from.has_value();
+  if (!counted_from) return false;
+  latest_ = Granted{
+      .fence = notification.fence, .counted_from = *counted_from, .slot = notification.slot, .handed_over = true};
+  return true;
 }
 
 // Decides how long the caller waits for the reply to its withdrawal, and whether a stop request ends that wait. If the

@@ -24,7 +24,8 @@ struct ConnectionState {
   std::uint64_t id{0};
   Deadline opened_at{};
   ServerClock clock{};
-  // The Script::bit() of each script that got NOSCRIPT, and whose text has not been sent since.
+  // The Script::bit() of each script whose next call must carry its text, usually because it has got NOSCRIPT. This
+  // outranks cached_scripts, since a good reply to one script of a request puts all scripts of that request there.
   std::uint32_t missing_scripts{0};
   // The Script::bit() of each script that the server has run, or whose text was sent on this connection.
   std::uint32_t cached_scripts{0};

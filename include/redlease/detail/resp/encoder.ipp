@@ -16,7 +16,8 @@ void Encoder::script(const Script& which, std::size_t keys, std::initializer_lis
   if (asking) command({"ASKING"});
   const Decimal count(static_cast<std::int64_t>(keys));
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
-  const std::uint32_t missing = must_run ? ~connection.cached_scripts : connection.missing_scripts;
+  std::uint32_t missing = connection.missing_scripts;
+  if (must_run) missing |= ~connection.cached_scripts;
   if (by_text || (missing & which.bit()) != 0) {
     head = {"EVAL", which.source(), count};
     texts |= which.bit();

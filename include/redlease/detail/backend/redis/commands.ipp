@@ -43,11 +43,10 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// Extends the helper key `meta`, which stores the name's last fence. The script is sent in front of a renewal, and
-// nobody reads its reply. A NOSCRIPT would go unnoticed, so the script's text is sent unless the server is known to
-// have it.
+// Extends the helper key `meta`, which stores the name's last fence. The script is sent in front of a renewal, which is
+// not repeated if only this script gets NOSCRIPT. It is short and seldom needed, so it always carries its text.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
-  out.must_run = true;
+  out.connection.missing_scripts |= Scripts::keep_meta.bit();
   out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
 }
 
@@ -114,6 +113,7 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
   // Adopting a lease must return its fence. For a reader or a semaphore's holder, the fence is stored in the lease's
   // own key, so the ordinary renewal script returns it already.
   if (is_share_token(request.token)) {
+    out.must_run = true;
     encode_keep_meta(out, retention, request);
     out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
     return;

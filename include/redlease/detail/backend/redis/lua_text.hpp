@@ -148,16 +148,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -169,7 +171,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -701,8 +703,13 @@ end
 local function grant_share(lease, request, retention_ms, now_us)
   local totals = lease.totals
   local key_ttl_ms = request.ttl_ms
-  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
-  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
   if not fence then return nil, reason end
 
   -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
@@ -874,7 +881,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "2d94297b1ca6dd9abcd7833ce80eace5a07ccdfe";
+inline constexpr std::string_view common_break_sha = "53ca088761cdb15961f2f67e9dad64eb89512440";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1328,16 +1335,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -1349,7 +1358,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -1395,7 +1404,7 @@ if reason == 'revoked' then return {'gone', request_id} end
 if not fence then return {'no_fence_left', request_id} end
 return {'adopted', fence, request_id}
 )lua";
-inline constexpr std::string_view exclusive_adopt_sha = "71ff369eae9bff21653b5b19b5ed293b74e469d8";
+inline constexpr std::string_view exclusive_adopt_sha = "f69ecef5a2977a607eb78addff34a8a4d39320fc";
 
 inline constexpr std::string_view exclusive_free_script = R"lua(-- Deletes a lease that the caller holds, without looking at the queue. It is sent while a cluster moves the lease's
 -- slot, when only scripts with a single key can run. The first waiter finds the lease free with its next request.
@@ -1553,16 +1562,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -1574,7 +1585,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -1922,7 +1933,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "cd9bec36ea64d5af092681bbc12b1825482d7241";
+inline constexpr std::string_view queue_acquire_sha = "4d53f07b094449125f0ad413db68760116b482a5";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -2019,16 +2030,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -2040,7 +2053,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -2331,7 +2344,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "f22f434114fa210f373e059759a272267496d061";
+inline constexpr std::string_view queue_release_sha = "a17cf19e480ef2e5a8e9d9feb1bb5373e0b2407e";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -2426,16 +2439,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -2447,7 +2462,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -2534,7 +2549,7 @@ if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) t
 end
 return {'granted', fence, now_us, fence_time_us, request_id}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "28e1d3c224efa14b835f70a9c66e3397b00a1fc5";
+inline constexpr std::string_view quorum_acquire_sha = "b6bfd23e292f164370e2560ddf7d7d8b079d8480";
 
 inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
@@ -2624,16 +2639,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -2645,7 +2662,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -2734,7 +2751,7 @@ announce_free()
 expire_meta(owner, remaining_ms, retention_ms)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view quorum_break_sha = "6d3177cd8a7a94d49218bf93c96a4aa146e2e9c3";
+inline constexpr std::string_view quorum_break_sha = "8da3fcd2e030e946c8c03880363175260f73db61";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
 -- while the lease is still the caller's there, since two holders could otherwise get the same fence.
@@ -2825,16 +2842,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -2846,7 +2865,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -2871,7 +2890,7 @@ if remaining_ms >= 0 then redis.call('PEXPIRE', meta_key, digits(remaining_ms + 
 redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'KEEPTTL')
 return {'stored', fence, request_id}
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "b3b7cbef079f3de87bd2c0a49ce5f45e8a2c80bb";
+inline constexpr std::string_view quorum_raise_sha = "3d51c0aa3e79c8e80192ef272f9b6062b1e9e545";
 
 inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a lease at one server of a quorum.
 --
@@ -2966,16 +2985,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -2987,7 +3008,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -3069,7 +3090,7 @@ redis.call('DEL', key)
 if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
 return {'released', request_id}
 )lua";
-inline constexpr std::string_view quorum_release_sha = "a5c78ecad44f067d9f0ef91e1a6902db0f6634e8";
+inline constexpr std::string_view quorum_release_sha = "387022878c2deb5d3df997c1f8d82a7f2ede7ae6";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
 --
@@ -3166,16 +3187,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -3187,7 +3210,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -3247,7 +3270,7 @@ write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "1e87c3eebbca3c345f090bdd8c687c0b6b44d5e2";
+inline constexpr std::string_view quorum_renew_sha = "e0e236a58c8f22692e85cdb738430ccfc7dc524d";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
@@ -3389,16 +3412,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -3410,7 +3435,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -3981,8 +4006,13 @@ end
 local function grant_share(lease, request, retention_ms, now_us)
   local totals = lease.totals
   local key_ttl_ms = request.ttl_ms
-  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
-  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
   if not fence then return nil, reason end
 
   -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
@@ -4167,7 +4197,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "a03fbff4b306bb819cc8e83e427bac912b2722f3";
+inline constexpr std::string_view shares_acquire_sha = "3dba97e9a1784be5c775440ea1ae82ac748c25ad";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -4257,16 +4287,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -4278,7 +4310,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -4551,8 +4583,13 @@ end
 local function grant_share(lease, request, retention_ms, now_us)
   local totals = lease.totals
   local key_ttl_ms = request.ttl_ms
-  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
-  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
   if not fence then return nil, reason end
 
   -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
@@ -4614,7 +4651,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "bc5a42947731bcf33b977e6c95e1beb63681d982";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "3405dc990ddc5ae5340fd181d994dd656fc23247";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the free permits with its next request.
@@ -4997,16 +5034,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -5018,7 +5057,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -5535,8 +5574,13 @@ end
 local function grant_share(lease, request, retention_ms, now_us)
   local totals = lease.totals
   local key_ttl_ms = request.ttl_ms
-  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
-  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
   if not fence then return nil, reason end
 
   -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
@@ -5690,7 +5734,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "fee65b25d185611c91f8997fce5d95e4cfb7ca19";
+inline constexpr std::string_view shares_release_sha = "e3dd795d2cd843655650c1d381a8bc468d4be283";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -5781,16 +5825,18 @@ end
 
 -- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
 -- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
-local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
   local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
   redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
 
 -- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
 -- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
-local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
   if not last_fence then
     -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
     local text = redis.pcall('GET', meta_key)
@@ -5802,7 +5848,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
   local fence = next_fence(last_fence, request.fence_floor, now_us)
   if not fence then return nil, 'no_fence_left' end
   local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
-  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
   return fence
 end
 
@@ -6099,7 +6145,7 @@ if lease.totals.holders == 0 then
 end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_release_uncontended_sha = "3d90dc900966be43924d655b3051aadafd316f88";
+inline constexpr std::string_view shares_release_uncontended_sha = "e2617ffe19ea97db9651a82d42a649f421650e5d";
 
 inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
 --

@@ -10,12 +10,10 @@ namespace redlease::inline v0::detail {
 // must outlive the lease by `retention`. Each extension makes it outlive the lease by twice `retention`, so most
 // renewals need not extend it.
 //
-// The lease's age is divided into periods of `retention / 2`. The result is true until a renewal has been confirmed in
-// the current period. The periods are short enough that `meta` survives even if one extension fails, as it does while a
-// cluster moves the key's slot.
+// The extension is due when half of the spare `retention` is used up. If it fails, as it may while a cluster moves the
+// key's slot, the other half leaves time for the following renewals to repeat it.
 constexpr bool refreshes_meta(const RenewRequest& request, Millis retention) noexcept {
-  const LeaseClock::duration period = retention / 2;
-  return request.held_for / period > request.confirmed_after / period;
+  return request.beyond_meta > retention / 2;
 }
 
 }  // namespace redlease::inline v0::detail

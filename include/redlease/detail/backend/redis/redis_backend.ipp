@@ -148,15 +148,21 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
       encode_renew(out, config_.retention, request);
     }
   };
+  bool kept_meta = false;
+  const auto note_kept_meta = [&kept_meta](const Reply& reply) {
+    if (matches(reply, "kept")) kept_meta = true;
+  };
   const Command command{.key = request.key,
                         .encode = encode,
                         .priority = Link::Priority::renewal,
                         .idempotent = true,
                         .late_until = request.late_until,
-                        .single_key_from = Deadline::min()};
+                        .single_key_from = Deadline::min(),
+                        .on_reply = note_kept_meta};
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
+  renewal.kept_meta = kept_meta;
   recycle_reply(execution);
 
   // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
