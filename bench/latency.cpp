@@ -78,6 +78,17 @@ void lone_delayed_cycle(State& state) {
 }
 BENCHMARK(lone_delayed_cycle)->Iterations(3);
 
+// A guard of 100 free names beside a guard of one, if the server is 1 ms away.
+void several_names(State& state) {
+  const DelayedServer delayed;
+  const Client client(delayed.proxy.url());
+  std::vector<LeaseKey> names;
+  for (std::size_t i = 0; i < 100; ++i) names.emplace_back(key_name(i));
+  measure_medians(state, {{"one name", [&](std::size_t) { const redlease::LeaseGuard guard(client, names.front()); }},
+                          {"100 names", [&](std::size_t) { const redlease::MultiLeaseGuard guard(client, names); }}});
+}
+BENCHMARK(several_names)->Iterations(1);
+
 // Writes each request to all servers, and reads until `majority` have replied to it.
 class QuorumReplay {
  public:

@@ -66,6 +66,8 @@ times = table(["time: lower is better", *columns], [
     compare("one cycle of a `LeaseGuard`", duration, cycle["guard"], "replay", cycle["replay"]),
     compare("a guard, 1 ms delay", duration, far["guard"], "plain lock", far["plain lock"]),
     compare("the same with `await_release = false`", duration, far["queued release"], "plain lock", far["plain lock"]),
+    compare("a guard of 100 names, 1 ms delay", duration, values("several_names", "100 names"), "a guard of one name",
+            values("several_names", "one name")),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
       for n, sides in enumerate(quorum)),
     compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),

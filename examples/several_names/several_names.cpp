@@ -20,7 +20,7 @@ int main(int argc, char** argv) try {
     std::cout << from << " -" << amount << " with fence " << both.fencing_token("lock:" + from) << std::endl;
     std::cout << to << " +" << amount << " with fence " << both.fencing_token("lock:" + to) << std::endl;
   }
-} catch (const std::exception& error) {  // The server is unreachable, an account stayed busy, or FROM equals TO.
+} catch (const std::exception& error) {  // The server is unreachable, or an account stayed busy.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

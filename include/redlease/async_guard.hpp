@@ -45,7 +45,7 @@ struct AsyncOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h.
   Millis ttl{30'000};
   /// How long the acquire keeps trying, such as `5s` or `forever`. Zero or less means one try.
-  std::chrono::nanoseconds wait{0};
+  std::chrono::duration<double, std::milli> wait{0};
   /// The timeout of one request, connecting included; 1 ms to ttl/3. By default ttl/3, but at most 1 s, or 3 s with
   /// ClientOptions::on_disk.
   std::optional<Millis> op_timeout{};

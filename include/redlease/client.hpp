@@ -99,6 +99,9 @@ class REDLEASE_EXPORT Client {
   /// missing. It returns at once if Error::is_final(). The first attempt always gets a whole op_timeout. Waiters are
   /// served in the order in which they came, except at a quorum.
   ///
+  /// A lease that is freed within the wait is acquired, so the last request is sent when the wait ends, and the call
+  /// returns a round trip later. That request times out after 50 ms and two round trips.
+  ///
   /// At the end of the wait, the outcome is `unknown` if the last request may have been executed, `busy` if the last
   /// reply was busy, and `unavailable` otherwise. A stop request ends the wait within 50 ms, or 60 ms if the server
   /// does not reply. The outcome is then `unavailable` with Errc::cancelled if nothing is left on the server, and

@@ -36,9 +36,11 @@ struct GuardState;
 /// lease, as long as fewer than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a
 /// callback calls fork(), the child must end in exec or _exit.
 ///
-/// Releasing or destroying a guard follows the rule of std::stop_callback: it waits for an on_lost that is running on
-/// another thread. So that on_lost must not wait for the releasing thread. For example, the on_lost of two guards must
-/// not destroy each other's guard.
+/// If a guard was lost, on_lost has run when its release or its destructor returns, and it never runs later. The
+/// release waits for a call that is running on another thread, and otherwise makes the call itself. So on_lost must not
+/// wait for the releasing thread, or lock a mutex that this thread holds. For example, the on_lost of two guards must
+/// not destroy each other's guard. If only the server's reply to a release shows the loss, and nobody waits for that
+/// reply (LeaseOptions::await_release), only the observers are told.
 ///
 /// **Threads.** All const members may be called from several threads at once. Moving, releasing and destroying must not
 /// overlap with any other call. In a forked child nothing is held.
@@ -149,6 +151,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   friend struct detail::GuardState;
   struct FailedTry;
   explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;
+  void end_leases() noexcept;
 
   std::unique_ptr<detail::GuardState> first_;  // a list, with one state for each name
   std::unique_ptr<const FailedTry> failed_try_;

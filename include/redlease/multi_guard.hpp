@@ -26,8 +26,8 @@ std::vector<LeaseKey> keys_of(Range&& names) {
 
 }  // namespace detail
 
-/// Returns the target for the exclusive leases of all these names. Throws std::invalid_argument for no name, and for
-/// the same name twice.
+/// Returns the target for the exclusive leases of all these names. A name that is given twice is acquired once.
+/// Throws std::invalid_argument if there is no name.
 REDLEASE_EXPORT Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys);
 /// Returns the target for the exclusive leases of any range of names, such as a std::set of std::string, or a view.
 template <detail::RangeOfNames Range>
@@ -46,10 +46,13 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 ///
 ///     const MultiLeaseGuard both{client, {"lock:account:7", "lock:account:3"}, {.wait = 5s}};
 ///
-/// The names are acquired one by one in sorted order, so two such guards cannot deadlock. They may be in different
-/// cluster slots. Earlier names are held and renewed during the wait for later ones. If an earlier name is lost during
-/// that wait, all names are released, and the acquire starts again if there is time left. If a name is lost after the
-/// acquire, the others stay held until the release.
+/// The first name in sorted order is acquired alone, and the others are then tried in a pipeline, so free names take
+/// two round trips, and one more for each further 512. They may be in different cluster slots. If a name is busy, the
+/// call releases the names behind it and waits for that one, so two such guards cannot deadlock.
+///
+/// Earlier names are held and renewed during the wait for later ones. If an earlier name is lost during that wait, all
+/// names are released, and the acquire starts again if there is time left. If a name is lost after the acquire, the
+/// others stay held until the release.
 ///
 /// LeaseOptions::wait applies to all names together. Names that remain when it ends are still tried once each, within
 /// one op_timeout for them all. The release also has one op_timeout for all names. on_lost is called for the first

@@ -62,9 +62,7 @@ struct Event {
   unsigned attempts{};
   std::uint64_t count{};        ///< for `dropped`: how many events were not reported
   const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
-  /// For `lost`: how the lease was lost. The event of a release has it too if the lease was lost. There, `deadline` or
-  /// `max_hold` means that a `lost` event was reported before, and `gone` or `taken` means that the release itself has
-  /// found the loss.
+  /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
 };
 

@@ -62,10 +62,9 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
   /// (ClientOptions::drift).
   Millis ttl{30'000};
-  /// How long an acquire keeps trying, such as `5s`, `deadline - now` or `forever`. Zero or less means one try. That is
-  /// the default, except for run_as_leader. For no limit write `forever`, not the `max()` of a coarser duration, which
-  /// would overflow when it is converted.
-  std::chrono::nanoseconds wait{0};
+  /// How long an acquire keeps trying, such as `5s`, `1.5s` or `deadline - now`. `forever` and the `max()` of any
+  /// duration mean no limit. Zero or less means one try, which is the default, except for run_as_leader.
+  std::chrono::duration<double, std::milli> wait{0};
   /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
   /// with ClientOptions::on_disk.
   std::optional<Millis> op_timeout{};
@@ -114,9 +113,6 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a
   /// copy of the function, which lives until the guard is destroyed and any call of it has returned. The option is
   /// invalid for a Lease, because nothing watches a Lease for a loss.
-  ///
-  /// Releasing or destroying the guard cancels a call that has not begun. So if the work notices the loss first and
-  /// ends at once, this function may not be called. An Observer sees every loss.
   std::function<void(LossCause)> on_lost{};
 };
 

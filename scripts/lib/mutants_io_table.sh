@@ -112,6 +112,16 @@ script 'only the holder is released by release.lua' release "/return {'taken'/d"
   script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
 script 'release.lua leaves a lease with waiters alone' release "/return {'waiters'/d" \
   script_rules_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
+script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_ttl_ms then/d' \
+  guards_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
+mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/ && !granted.handed_over//' \
+  guards_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
+mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
+  guards_test PausedWaiter.LongTtlDoesNotBlockTheName/server
+mutant 'a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d' \
+  guards_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
+mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
+  lease_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
 script 'renewals keep meta alive' common/keep_meta "/'PEXPIRE'/d" \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
 script 'no fence above 2^53 - 2 is granted' acquire '/if fence > MAX_FENCE/d' \
@@ -238,7 +248,7 @@ script 'shares: a waiter behind a blocked one does not poll' shares/acquire "s/h
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: no slot is held twice' lib/totals "s/with_digit(block, index, '1')/with_digit(block, index, '0')/" \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
-script 'shares: fences grow if meta is lost' lib/grant_share 's/now_us, totals.fence)/now_us)/' \
+script 'shares: fences grow if meta is lost' lib/grant_share 's/now_us, totals.fence,/now_us, nil,/' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: meta outlives the longest share' lib/grant_share 's/issue_fence(request, key_ttl_ms/issue_fence(request, request.ttl_ms/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
@@ -250,7 +260,7 @@ script 'shares: each expires on its own' lib/totals 's/if remaining_ms < 0 then/
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a sweep runs only when it is due' lib/totals 's/ms_until_sweep(totals, now_us) < 0/true/' \
   script_rules_test ShareRules.SweepOfManyHoldersWaitsALittle
-script 'shares: the key lasts as long as the longest' lib/grant_share '/then key_ttl_ms = covering_ttl_ms/d' \
+script 'shares: the key lasts as long as the longest' lib/grant_share '/key_ttl_ms = covering_ttl_ms/d' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a renewal revives nothing' lib/extend_share '/if remaining_ms < 0/d' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
@@ -546,7 +556,7 @@ mutant 'the slot of a socket that a fork closed is not given to another socket' 
 mutant 'a socket is shut down before it is closed' os/fork.ipp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
   process_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
 mutant 'a child does not renew the lease of its parent' lease/lease_state.ipp \
-  '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
+  '/State::renew(Millis/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 mutant 'a child does not release the lease of its parent' lease/lease_state.ipp \
   '/State::begin_release(ReleasedBy/,/^}/s/context.in_forked_child() || //' \
@@ -733,7 +743,7 @@ resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 
 resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3
-mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.late_until, *{}/Deadline::min(), {}/' \
+mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/late{request.late_until/late{Deadline::min()/' \
   topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/brief > max_leave_after_stop/false/' \
   topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
@@ -758,7 +768,7 @@ script "a result does not overwrite another run's record" common/record "s/^if r
   simulate single
 script 'a stale fence writes no value' fenced/set "/return {'stale'/d" \
   simulate single
-mutant 'a wait does not end early' plan/wait_plan.ipp 's/deadline_after(config_.give_up, -reply_slack_)/deadline_after(config_.give_up, -5 * reply_slack_)/' \
+mutant 'a wait does not end early' plan/wait_plan.ipp 's/if (over_) return/if (over_ || (asked_ \&\& deadline_after(now, 50 * reply_slack_) >= config_.give_up)) return/' \
   simulate single
 mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate single
 mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single

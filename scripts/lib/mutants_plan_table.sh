@@ -115,8 +115,8 @@ rounds 'a later answer does not extend a contended attempt' 's/straggler_deadlin
 
 waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*//' \
   WaiterSendsFirstRequestEvenPastDeadline
-waits 'a waiter without time for a second request takes no place in the queue' 's/last_request_at() > config_.start/true/' \
-  VeryShortWaitSendsOneRequestWithoutQueueing
+waits 'a single try takes no place in the queue' 's/config_.give_up > config_.start/true/' \
+  OnlyAWaitOfZeroTakesNoPlaceInTheQueue
 waits 'a waiter opens no subscription if the store has no queue' 's/!first || !config_.queue/!first/' \
   WaiterWithoutQueuePollsAndDoesNotSubscribe
 waits 'a waiter that polls makes longer and longer pauses' \
@@ -166,21 +166,21 @@ waits 'a waiter asks again after a failed request' \
   BackoffGrowsAfterFailuresUntilServerReplies
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
   BackoffGrowsAfterFailuresUntilServerReplies
-waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= last_request_at()) return.*//' \
-  TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
-waits 'the last request leaves time for two round trips' 's/delay_allowance + 2 \* std::clamp.*/delay_allowance;/' \
-  TheLastRequestLeavesTimeForTwoRoundTrips
+waits 'the last request is sent at the end of the wait' 's/if (now >= config_.give_up) return.*//' \
+  TheLastRequestIsSentAtTheEndAndLeavesTheQueue
+waits 'the message of a grant may take two round trips' 's/delay_allowance + 2 \* std::clamp.*/delay_allowance;/' \
+  LateGrantMessageIsDistrusted
 waits 'a waiter stops opening a subscription when its last request is due' \
-  's/std::min(last_request_at(), deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
+  's/std::min(config_.give_up, deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
   WaiterStopsSubscribingWhenLastRequestIsDue
 waits 'the last request leaves the queue' 's/{Step::ask, QueueMode::last, {}}/{Step::ask, how(), {}}/' \
-  TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
-waits 'a waiter gives up if the lease is busy at its last request' '/::on_busy/,/^}/s/over_ = near_end(now);//' \
-  TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
-waits 'a waiter gives up if its last request fails' '/::on_failure/,/^}/s/over_ = near_end(now);//' \
+  TheLastRequestIsSentAtTheEndAndLeavesTheQueue
+waits 'a waiter gives up if the lease is busy at its last request' '/::on_busy/,/^}/s/over_ = .*//' \
+  TheLastRequestIsSentAtTheEndAndLeavesTheQueue
+waits 'a waiter gives up if its last request fails' '/::on_failure/,/^}/s/over_ = .*//' \
   AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue
-waits 'a waiter gives up when its time is over' 's/if (now >= config_.give_up).*//' \
-  TimedOutWaiterGivesUpAndMayStillBeQueued
+waits 'a waiter gives up when its time is over' 's/over_ = position.sent.*//' \
+  OnlyOneRequestIsSentAfterTheEnd
 waits 'a waiter that lost its subscription opens a new one before it asks' \
   '/if (subscription_ == SubscriptionState::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' WaiterResubscribesBeforeNextRequest
 waits 'a waiter that cannot open a subscription asks at once' 's/if (!polling) ask_at_.*//' \

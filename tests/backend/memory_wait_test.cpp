@@ -175,11 +175,11 @@ TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
   std::array<int, 2> acquired{};
   for (int i = 0; i < 200; ++i) {
     Lease lease = taken(client, key, long_wait());
-    // Every other one ends by its deadline, whose last request is sent 20 ms before it.
+    // Every other one ends by its deadline.
     const bool by_stop = i % 2 == 0;
     std::jthread waiter([&](const std::stop_token& stop) {
       const AcquireOutcome outcome =
-          outcome_of(client.try_acquire<Lease>(key, long_wait(by_stop ? forever : 22ms), stop));
+          outcome_of(client.try_acquire<Lease>(key, long_wait(by_stop ? forever : 2ms), stop));
       EXPECT_NE(outcome, AcquireOutcome::unknown);
       acquired.at(by_stop) += outcome == AcquireOutcome::acquired;
     });

@@ -115,11 +115,10 @@ TEST_F(LoggerRepeats, LossesAndRunsAreNeverCounted) {
   const Error error{Errc::lost, "it is gone"};
   for (int i = 0; i < 2; ++i) {
     logger->on_event({.kind = Event::Kind::lost, .error = &error, .loss = LossCause::deadline});
-    logger->on_event({.kind = Event::Kind::release_failed, .error = &error, .loss = LossCause::taken});
-    logger->on_event({.kind = Event::Kind::release_failed, .error = &error});
+    logger->on_event({.kind = Event::Kind::lost, .error = &error, .loss = LossCause::taken});
     logger->on_event({.kind = Event::Kind::run_interrupted, .error = &error});
   }
-  EXPECT_EQ(lines.size(), 8U);
+  EXPECT_EQ(lines.size(), 6U);
 }
 
 TEST_F(LoggerRepeats, OutageGivesFewWarningsAndEachLossSaysWhy) {

@@ -101,10 +101,10 @@ TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
 }
 
 TEST_F(LoggerTest, EachLossIsAnErrorOnce) {
-  for (const LossCause found_by_release : {LossCause::gone, LossCause::taken})
-    EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = found_by_release}), Level::error);
-  for (const LossCause reported_before : {LossCause::deadline, LossCause::max_hold})
-    EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = reported_before}), Level::debug);
+  for (const LossCause cause : {LossCause::gone, LossCause::taken, LossCause::deadline, LossCause::max_hold}) {
+    EXPECT_EQ(level_of({.kind = Kind::lost, .loss = cause}), Level::error);
+    EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = cause}), Level::debug);
+  }
 }
 
 TEST_F(LoggerTest, StoppedWaitIsNoWarning) {

@@ -274,10 +274,11 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   EXPECT_EQ(metrics.snapshot().held, 5U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 1U);
   metrics.on_event({.kind = Kind::abandoned, .held = 1s});
+  metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::taken});
   metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .held = 1s, .loss = LossCause::taken});
   EXPECT_EQ(metrics.snapshot().held, 3U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 3U);
-  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .loss = LossCause::gone});  // adopted, never renewed
+  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms});  // adopted, never renewed
   const MetricsSnapshot s = metrics.snapshot();
   EXPECT_EQ(s.held, 3U);
   EXPECT_EQ(s.lost_by_deadline, 1U);

@@ -31,7 +31,9 @@ void acquires(const Client& client, const std::stop_token& stop) {
 void times(LeaseOptions& options, std::chrono::steady_clock::time_point deadline) {
   const auto left = deadline - std::chrono::steady_clock::now();
   options = {.wait = left};
-  options.wait = std::min(options.wait, left);
+  if (left < options.wait) options.wait = left;
+  options = {.wait = 1.5s};
+  options = {.wait = std::chrono::seconds::max()};
   options.ttl = std::min(options.ttl, 500ms);
   options.wait = forever;
 }

@@ -22,11 +22,16 @@ using std::this_thread::sleep_for;
 
 struct Store {
   explicit Store(const std::string& kind)
-      : servers({.topology = topology_of(kind), .subnet = fmt::format("10.7.{}.", ++instances)}),
+      : servers({.topology = topology_of(kind), .subnet = next_subnet()}),
         url(kind == "memory" ? "memory:kinds"
                              : fmt::format("{}{}", kind == "quorum" ? "quorum:" : "", fmt::join(servers.urls(), ","))) {
   }
 
+  static std::string next_subnet() {
+    static int count = 0;
+    ++count;
+    return fmt::format("10.{}.{}.", 7 + count / 256, count % 256);
+  }
   static sim::Topology topology_of(const std::string& kind) {
     if (kind == "sentinel") return sim::Topology::sentinel;
     if (kind == "cluster") return sim::Topology::cluster;
@@ -45,7 +50,6 @@ struct Store {
     return thread;
   }
 
-  static inline int instances = 0;
   sim::Deployment servers;
   const std::string url;
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};

@@ -137,9 +137,9 @@ TEST_F(ElectionAtServer, PausedLeaderBeginsNoStepUnderItsSuccessor) {
   }
 }
 
-TEST_F(ElectionAtServer, ExplicitWaitOfZeroIsOneTry) {
+TEST_F(ElectionAtServer, WaitThatIsOverAlreadyIsOneTry) {
   int terms = 0;
-  const auto lead = [&] { run_as_leader(client, "leader", {.wait = 1ms}, {}, [&](const LeaseGuard&) { ++terms; }); };
+  const auto lead = [&] { run_as_leader(client, "leader", {.wait = -1ms}, {}, [&](const LeaseGuard&) { ++terms; }); };
   lead();
   const LeaseGuard holder{other, "leader"};
   EXPECT_EQ(thrown_by(lead).outcome(), AcquireOutcome::busy);

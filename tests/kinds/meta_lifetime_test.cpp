@@ -66,6 +66,12 @@ TEST_F(MetaLifetime, GuardThatTookOverWithALongerTtl) {
   expect_meta_outlasts_lease();
 }
 
+TEST_F(MetaLifetime, LeaseThatWasRenewedWithALongerTtl) {
+  Lease lease = client.acquire<Lease>("job");
+  ASSERT_EQ(lease.renew(24h), RenewOutcome::renewed);
+  expect_meta_outlasts_lease();
+}
+
 TEST_F(MetaLifetime, ReaderThatIsJoinedByOneWithAShorterRetention) {
   const SharedLeaseGuard reader{client, "job"};
   forgetful.acquire(shared_lease("job")).release();

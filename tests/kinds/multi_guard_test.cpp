@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "kinds/fixture.hpp"
+#include "redlease/testing/fault_proxy.hpp"
 #include "support/any_guard.hpp"
 
 namespace redlease::kinds_test {
@@ -155,6 +156,70 @@ std::vector<LeaseKey> many_names(int count) {
   return names;
 }
 
+TEST_P(SeveralNames, NameThatIsGivenTwiceIsAcquiredOnce) {
+  const auto cart = client.acquire(multi_lease("b", "a", "b"));
+  EXPECT_EQ(cart.grants().size(), 2U);
+}
+
+TEST_P(SeveralNames, WaiterHoldsNoNameBehindTheBusyOne) {
+  LeaseGuard holder{other, "c"};
+  const auto waiter = start([&] {
+    const auto all = client.acquire(multi_lease("a", "b", "c", "d", "e"), {.wait = 5s, .min_hold = 20s});
+    std::string names;
+    for (const Guard::Grant& grant : all.grants()) names += grant.key.str();
+    EXPECT_EQ(names, "abcde");
+  });
+  EXPECT_TRUE(info("a").held && info("b").held);
+  EXPECT_FALSE(info("d").held || info("e").held);
+  holder.release();
+}
+
+TEST_P(SeveralNames, OneOfTwoTriesForTheSameFreeNamesWins) {
+  const auto names = multi_lease(many_names(10));
+  for (int round = 0; round < 20; ++round) {
+    BasicAcquireResult<MultiLeaseGuard> mine, theirs;
+    sleep_for(10ms);
+    std::jthread rival([&] { theirs = other.try_acquire(names); });
+    mine = client.try_acquire(names);
+    rival.join();
+    EXPECT_NE(static_cast<bool>(mine), static_cast<bool>(theirs));
+  }
+}
+
+TEST(SeveralNamesFaults, FreeNamesTakeTwoRoundTrips) {
+  Store store("server");
+  FaultProxy proxy(store.url);
+  proxy.delay(10ms);
+  const Client distant(proxy.url());
+  distant.acquire("connect").release();
+  const auto begin = sim::now();
+  const auto all = distant.try_acquire(multi_lease(many_names(100)));
+  EXPECT_TRUE(all) << all.error().detail;
+  EXPECT_LT(sim::now() - begin, 60ms);
+}
+
+TEST(SeveralNamesFaults, MoreNamesThanOnePipelineHoldsAreAcquired) {
+  Store store("server");
+  FaultProxy proxy(store.url);
+  proxy.delay(1ms);
+  const auto all = Client(proxy.url()).acquire(multi_lease(many_names(1'200)));
+  EXPECT_EQ(all.grants().size(), 1'200U);
+}
+
+TEST(SeveralNamesFaults, UnansweredTryBehindAFailedOneMakesTheOutcomeUnknown) {
+  Store cluster("cluster");
+  const auto names = multi_lease("a", "b", "c");
+  cluster.client.acquire(names).release();
+  cluster.servers.primary(cluster.servers.shard_of("b")).kill();
+  sleep_for(1s);
+  sim::Host& hung = cluster.servers.primary(cluster.servers.shard_of("c")).host();
+  hung.pause();
+  EXPECT_EQ(testing_support::outcome_of(cluster.client.try_acquire(names)), AcquireOutcome::unknown);
+  hung.resume();
+  sleep_for(5s);
+  EXPECT_FALSE(cluster.info("a").held || cluster.info("c").held);
+}
+
 TEST(SeveralNamesFaults, OneTimeoutCoversTheReleaseOfAllNames) {
   for (const bool by_destructor : {false, true}) {
     Store cluster("cluster");
@@ -185,12 +250,12 @@ TEST(SeveralNamesFaults, OneTimeoutCoversTheLastGuardAndItsClient) {
 TEST(SeveralNamesFaults, OneTimeoutCoversTheTriesOfAllNames) {
   struct SlowGrants : Observer {
     void on_event(const Event& event) noexcept override {
-      if (event.kind == Event::Kind::acquired) sleep_for(300ms);
+      if (event.kind == Event::Kind::acquired) sleep_for(3ms);
     }
   };
   const Client client("memory:", {.observer = std::make_shared<SlowGrants>()});
   const auto begin = sim::now();
-  EXPECT_EQ(testing_support::code_of(client.try_acquire(multi_lease(many_names(20)), {})), Errc::timed_out);
+  EXPECT_EQ(testing_support::code_of(client.try_acquire(multi_lease(many_names(2'000)), {})), Errc::timed_out);
   EXPECT_LT(sim::now() - begin, 2s);
   EXPECT_FALSE(client.inspect("0").value().held);
 }

@@ -158,7 +158,6 @@ TEST(Kinds, UnsoundRequestsAreRefusedBeforeAnythingIsSent) {
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 0}); }), "at least 1"));
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 3}); }), "more permits"));
   EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a", {.min_hold = 1s}); }), "min_hold"));
-  EXPECT_TRUE(says(refused([&] { (void)MultiLeaseGuard(client, {"a", "b", "a"}); }), "twice"));
   EXPECT_TRUE(says(refused([&] { (void)MultiLeaseGuard(client, {}); }), "at least one name"));
   sleep_for(1s);
   EXPECT_EQ(quorum.metrics->snapshot().connected, 0U);

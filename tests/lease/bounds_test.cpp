@@ -184,9 +184,10 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
 TEST(BoundaryValues, ExtremeLimitsDoNotOverflow) {
   RedisServer& server = shared_server();
   Client client(server.unix_url());
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = std::chrono::nanoseconds::max()})),
+  const std::string key = fresh_key();
+  taken(client, key, {.ttl = 2s}).abandon();
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, {.wait = std::chrono::seconds::max()})),
             AcquireOutcome::acquired);
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = forever - 1ms})), AcquireOutcome::acquired);
   LeaseOptions options;
   options.max_hold = Millis::max();
   const LeaseGuard guard(client, fresh_key(), options);

@@ -65,7 +65,8 @@ TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
   EXPECT_EQ(seen.held, 0);
   EXPECT_EQ(seen.hold_time.count, 2U);
   EXPECT_EQ(seen.release_failed, 2U);
-  EXPECT_EQ(seen.lost_gone, 1U) << "the other may only have expired, when its work was over";
+  EXPECT_EQ(seen.lost_gone, 1U);
+  EXPECT_EQ(seen.lost_by_deadline, 1U) << "the other may only have expired";
 }
 
 // The holder looks at the clock, and before it goes on, the Renewer learns that the lease is gone, and the deadline
@@ -111,6 +112,20 @@ TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("key", {.ttl = 10s, .op_timeout = 3s})), AcquireOutcome::unavailable);
   EXPECT_NE(withdrawn, Deadline{});
   EXPECT_LE(withdrawn, asked);
+}
+
+TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
+  int acquires = 0;
+  spy.behind = [&](std::string_view verb) {
+    if (verb == "acquire" && ++acquires <= 2) clock.advance(11s);
+  };
+  const Lease lease = lease_of(client.try_acquire<Lease>("key", {.ttl = 10s, .wait = 1min}));
+  EXPECT_TRUE(lease.held());
+  EXPECT_EQ(acquires, 3);
+  EXPECT_EQ(client.inspect("key").value().fence, lease.fencing_token());
+
+  take_for("acquire", 11s);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>("other", {.ttl = 10s, .wait = 30s})).code, Errc::timed_out);
 }
 
 TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {

@@ -85,7 +85,7 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   EXPECT_EQ(seen->absences, 1);
   EXPECT_EQ(seen->renewals, 3);
   EXPECT_EQ(seen->failed_renewals, 1);
-  EXPECT_EQ(seen->losses, 1);
+  EXPECT_EQ(seen->losses, 2) << "one was found by a renewal, and one by a release";
   EXPECT_EQ(seen->releases, 1);
   EXPECT_EQ(seen->failed_releases, 1);
   EXPECT_EQ(seen->waits, 1) << "an acquire without a wait is a try";

@@ -150,7 +150,7 @@ TEST(WaitPlan, ExtremeTimesSaturate) {
     early.on_queued(Deadline::min(), position_at({}));
     EXPECT_EQ(wants(early, Deadline::min()), "to listen");
     early.on_unsubscribed(Deadline::max());
-    EXPECT_EQ(wants(early, Deadline::max()), "to give up");
+    EXPECT_EQ(wants(early, Deadline::max()), "to ask for the last time");
     config.give_up = Deadline::min();
     WaitPlan never(config);
     never.on_failure(Deadline::min(), {});

@@ -80,17 +80,17 @@ TEST(WaitPlan, WaiterSendsFirstRequestEvenPastDeadline) {
   }
 }
 
-TEST(WaitPlan, VeryShortWaitSendsOneRequestWithoutQueueing) {
-  for (const Pause wait : {Pause(0), Pause(1ms), Pause(20ms)}) {
-    WaitPlan::Config config = long_wait();
-    config.give_up = start + wait;
-    config.subscribed = true;
-    WaitPlan plan(config);
-    EXPECT_EQ(wants(plan, start), "to ask once");
-    plan.on_busy(start, 5ms);
-    EXPECT_EQ(wants(plan, start), "to give up");
-    EXPECT_FALSE(plan.in_queue());
-  }
+TEST(WaitPlan, OnlyAWaitOfZeroTakesNoPlaceInTheQueue) {
+  WaitPlan::Config config = long_wait();
+  config.give_up = start;
+  config.subscribed = true;
+  WaitPlan plan(config);
+  EXPECT_EQ(wants(plan, start), "to ask once");
+  plan.on_busy(start, 5ms);
+  EXPECT_EQ(wants(plan, start), "to give up");
+  EXPECT_FALSE(plan.in_queue());
+  config.give_up = start + 1ms;
+  EXPECT_EQ(wants(WaitPlan(config), start), "to ask for a place");
 }
 
 TEST(WaitPlan, WaiterWithoutQueuePollsAndDoesNotSubscribe) {
@@ -254,31 +254,28 @@ TEST(WaitPlan, BackoffGrowsAfterFailuresUntilServerReplies) {
   EXPECT_LE(pause_of(plan, start), 13ms);
 }
 
-TEST(WaitPlan, TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue) {
+TEST(WaitPlan, TheLastRequestIsSentAtTheEndAndLeavesTheQueue) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     WaitPlan::Config config = long_wait(seed);
     config.give_up = start + 1'500ms;
     WaitPlan plan = in_line(config);
-    EXPECT_EQ(pause_of(plan, start), 1'480ms);
-    EXPECT_EQ(wants(plan, start + 1'480ms), "to ask for the last time");
+    EXPECT_EQ(pause_of(plan, start), 1'500ms);
+    EXPECT_EQ(wants(plan, start + 1'500ms), "to ask for the last time");
     EXPECT_TRUE(plan.in_queue()) << "until that is answered";
-    plan.on_busy(start + 1'481ms, 1h);
+    plan.on_busy(start + 1'501ms, 1h);
     EXPECT_FALSE(plan.in_queue());
-    EXPECT_EQ(wants(plan, start + 1'481ms), "to give up");
+    EXPECT_EQ(wants(plan, start + 1'501ms), "to give up");
   }
 }
 
-TEST(WaitPlan, TheLastRequestLeavesTimeForTwoRoundTrips) {
+TEST(WaitPlan, DistanceDoesNotShortenTheWait) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
   WaitPlan plan = in_line(config);
-  for (const auto& [trip, pause] : {std::pair{60ms, 1'360ms}, std::pair{24ms, 1'432ms}, std::pair{0ms, 1'480ms}}) {
+  for (const Pause trip : {Pause(0), Pause(60ms), Pause::max()}) {
     plan.on_round_trip(trip);
-    EXPECT_EQ(pause_of(plan, start), pause);
-    EXPECT_EQ(wants(plan, start + pause), "to ask for the last time");
+    EXPECT_EQ(pause_of(plan, start), 1'500ms);
   }
-  plan.on_round_trip(Pause::max());
-  EXPECT_EQ(wants(plan, start), "to ask for the last time") << "longer than the wait";
 }
 
 TEST(WaitPlan, WaiterStopsSubscribingWhenLastRequestIsDue) {
@@ -288,48 +285,48 @@ TEST(WaitPlan, WaiterStopsSubscribingWhenLastRequestIsDue) {
   plan.on_round_trip(60ms);
   plan.on_busy(start, 1h);
   ASSERT_EQ(wants(plan, start), "a subscription");
-  EXPECT_EQ(plan.next(start).until, start + 1'360ms);
+  EXPECT_EQ(plan.next(start).until, start + 1'500ms);
 }
 
 TEST(WaitPlan, AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
   WaitPlan plan = in_line(config);
-  plan.on_failure(start + 1'482ms, {});
-  EXPECT_EQ(wants(plan, start + 1'482ms), "to give up");
+  plan.on_failure(start + 1'502ms, {});
+  EXPECT_EQ(wants(plan, start + 1'502ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
 
-TEST(WaitPlan, TimedOutWaiterGivesUpAndMayStillBeQueued) {
+TEST(WaitPlan, OnlyOneRequestIsSentAfterTheEnd) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
-  const WaitPlan plan = in_line(config);
-  EXPECT_EQ(wants(plan, start + 1'499ms), "to ask for the last time");
-  EXPECT_EQ(wants(plan, start + 1'500ms), "to give up");
-  EXPECT_EQ(wants(plan, Deadline::max()), "to give up");
+  WaitPlan plan = in_line(config);
+  plan.on_queued(start + 1'510ms, position_at(1'490ms));
+  EXPECT_EQ(wants(plan, start + 1'510ms), "to ask for the last time");
+  plan.on_queued(start + 1'530ms, position_at(1'510ms));
+  EXPECT_EQ(wants(plan, start + 1'530ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
 
-TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSent20To22MsBeforeTheEnd) {
+TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSentAtTheEnd) {
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     const Deadline end = start + 700ms;
     WaitPlan plan(no_queue(seed, end));
     Deadline now = start, last = start;
     for (; plan.next(now).step != WaitPlan::Step::give_up; now += pause_of(plan, now)) {
       last = now;
-      ASSERT_LT(last, end);
+      ASSERT_LE(last, end);
       plan.on_busy(last, std::nullopt);
     }
-    EXPECT_LE(last, end - 20ms);
-    EXPECT_GE(last, end - 22ms) << "a lease that frees itself before the deadline must not be missed";
+    EXPECT_EQ(last, end) << "a lease that frees itself before the deadline must not be missed";
   }
 }
 
-TEST(WaitPlan, NoRequestIsSentIfReplyWouldBeTooLate) {
+TEST(WaitPlan, OnlyAFailureBeforeTheEndIsRetried) {
   for (const Pause left : {Pause(22ms), Pause(21ms), Pause(5ms), Pause(0), Pause(-1h)}) {
     WaitPlan plan(no_queue(9, start + 1h));
     plan.on_failure(start + 1h - left, {});
-    EXPECT_EQ(wants(plan, start + 1h - left), "to give up") << left.count();
+    EXPECT_EQ(wants(plan, start + 2h), left > 0ms ? "to ask for the last time" : "to give up") << left.count();
   }
 }
 

@@ -21,8 +21,8 @@ class SlowLink : public QueueFaults {
     for (auto& waiter : waiters) {
       const WaitEnd end = waiter.get();
       EXPECT_EQ(end.outcome, AcquireOutcome::busy);
-      EXPECT_LE(end.at, deadline);
-      EXPECT_GE(end.at, deadline - 20ms - 8 * each_way) << "it gave up too early";
+      EXPECT_LE(end.at, deadline + 2 * each_way + 2ms);
+      EXPECT_GE(end.at, deadline) << "it gave up too early";
     }
     EXPECT_EQ(queued(), 0);
   }
@@ -30,7 +30,7 @@ class SlowLink : public QueueFaults {
   FaultProxy proxy{server.url()};
 };
 
-TEST_F(SlowLink, WaitReturnsBusyWithinDeadline) {
+TEST_F(SlowLink, WaitReturnsBusyOneRoundTripAfterDeadline) {
   for (const Millis each_way : {12ms, 30ms}) expect_busy_at_deadline(Client(url_over(each_way)), each_way, 1);
 }
 

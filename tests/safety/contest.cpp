@@ -41,8 +41,9 @@ class Contender {
  private:
   void try_once() {
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
-    if (dice_.one_in(8)) options.wait = Millis(20);
-    const Deadline limit = deadline_in(std::max<LeaseClock::duration>(config_.op_timeout, options.wait));
+    const Millis wait(dice_.one_in(8) ? 20 : 0);
+    options.wait = wait;
+    const Deadline limit = deadline_in(wait + config_.op_timeout);
     auto result = client_.try_acquire<Lease>(config_.key, options);
     board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
     std::move(result).match([this](Lease lease) { hold(lease); },

@@ -102,6 +102,8 @@ TEST_F(ToolKinds, SeveralNamesAreAllOrNoneWithAFenceEach) {
   EXPECT_TRUE(
       says(ran, 0, fmt::format("nightly {} z [a,b] {}\n", to_integer(info().fence), to_integer(info("[a,b]").fence))));
   EXPECT_TRUE(says(call({"show", "nightly"}), 0, "last run"));
+  const auto twice = script(R"(echo "$REDLEASE_KEY_2 $REDLEASE_FENCE_2")", {"--also", "nightly"});
+  EXPECT_TRUE(says(twice, 0, fmt::format("nightly {}\n", to_integer(info().fence))));
   EXPECT_EQ(run({"/no/such/command"}, {"--also", "z", "--min-hold", "1m"}).exit, 127);
   const LeaseGuard other(client_, "z");
   EXPECT_TRUE(says(run({"true"}, {"--also", "z", "--min-hold", "1m"}), 75, "z is held by"));
@@ -127,7 +129,6 @@ TEST_F(ToolKinds, RefusalComesBeforeAnyRequest) {
                                               {{"--limit", "2", "--also", "b"}, "exclusively"},
                                               {{"--shared", "--min-hold", "1m"}, "--min-hold is for exclusive"},
                                               {{"--shared", "--once-per", "1d"}, "needs an exclusive lease"},
-                                              {{"--also", "nightly", "--once-per", "1d"}, "given twice"},
                                               {{"--limit", "2", quorum}, "admits too many"},
                                               {{"--shared", quorum}, "no queue"}};
   for (const auto& [options, reason] : cases) {

@@ -66,8 +66,9 @@ std::map<std::string, std::string> lease_variables(const Request& request, const
   const bool is_exclusive = request.target.share().kind == Share::Kind::exclusive;
   const char* const fence = is_exclusive ? "REDLEASE_FENCE" : "REDLEASE_SHARED_FENCE";
   std::map<std::string, std::string> out;
-  for (const Guard::Grant& grant : guard.grants()) {
-    const auto position = std::ranges::find(request.keys, grant.key) - request.keys.begin();
+  const std::vector<Guard::Grant> grants = guard.grants();
+  for (std::size_t position = 0; position < request.keys.size(); ++position) {
+    const Guard::Grant& grant = *std::ranges::find(grants, request.keys[position], &Guard::Grant::key);
     const std::string suffix = position == 0 ? "" : fmt::format("_{}", position + 1);
     out["REDLEASE_KEY" + suffix] = grant.key.str();
     out["REDLEASE_TOKEN" + suffix] = grant.token.str();

@@ -33,7 +33,7 @@ CLI::Option* add_duration(CLI::App& app, const std::string& names, Millis& into,
   return add(app, names, into, help, word);
 }
 
-CLI::Option* add_duration(CLI::App& app, const std::string& names, std::chrono::nanoseconds& into,
+CLI::Option* add_duration(CLI::App& app, const std::string& names, std::chrono::duration<double, std::milli>& into,
                           const std::string& help, std::string_view word) {
   return add(app, names, into, help, word);
 }

@@ -15,8 +15,8 @@ namespace redlease::cli {
 CLI::Option* add_duration(CLI::App&, const std::string& names, Millis& into, const std::string& help,
                           std::string_view word = {});
 
-CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::nanoseconds& into, const std::string& help,
-                          std::string_view word = {});
+CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::duration<double, std::milli>& into,
+                          const std::string& help, std::string_view word = {});
 
 CLI::Option* add_duration(CLI::App&, const std::string& names, std::optional<Millis>& into, const std::string& help);
 

@@ -9,7 +9,8 @@ namespace {
 
 // A waiter may have to leave the queue after its wait.
 Duration acquire_limit(const LeaseOptions& options) {
-  return std::max<Duration>(options.wait, options.op_timeout_or_default()) + options.op_timeout_or_default();
+  return std::max(std::chrono::ceil<Millis>(options.wait), options.op_timeout_or_default()) +
+         options.op_timeout_or_default();
 }
 
 // One call and what follows from its result.

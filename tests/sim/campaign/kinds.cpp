@@ -173,7 +173,8 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   }
   // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
   const auto on_return = [&] {
-    call.expect_within(options.wait + 4 * options.op_timeout_or_default(), "a guard's acquire");
+    call.expect_within(std::chrono::ceil<Millis>(options.wait) + 4 * options.op_timeout_or_default(),
+                       "a guard's acquire");
   };
   const std::string other = is_job ? world.shared_key() : call.key;
   try {

@@ -1,9 +1,10 @@
 #pragma once
 // A LossCallback holds the two ways in which the program learns that a lease is lost: the guard's stop token and the
 // on_lost function. The Renewer queues it when the work must stop or the lease is lost, and a thread of the Notifier
-// then calls it.
+// then calls it. If the guard is released before that, the releasing thread calls on_lost instead.
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -61,32 +62,43 @@ class LossCallback {
   void lose() noexcept {
     if (stop_first_) stop();
     runner_ = std::this_thread::get_id();
-    const bool was_cancelled = begun_or_cancelled_.exchange(true);
-    if (!was_cancelled) {
-      try {
-        on_lost_(cause_);
-      } catch (...) {
-        // An exception from on_lost is dropped, because this background thread has nobody to pass it to.
-      }
-    }
+    if (change(State::pending, State::called)) call_on_lost(cause_);
     runner_ = std::thread::id{};
     runner_.notify_all();
   }
 
-  // Makes sure that on_lost is not called any more, because the lease is being released. If on_lost is already running
-  // on another thread, this waits for it to return, as the destructor of a std::stop_callback does.
+  // Keeps the Notifier from calling on_lost, because the lease is being released. If on_lost is already running on
+  // another thread, this waits for it to return, as the destructor of a std::stop_callback does.
   void cancel() noexcept {
-    const bool has_begun = begun_or_cancelled_.exchange(true);
-    if (!has_begun) return;
+    change(State::pending, State::cancelled);
+    if (state_ != State::called) return;
     const std::thread::id runner = runner_;
     if (runner != std::thread::id{} && runner != std::this_thread::get_id()) runner_.wait(runner);
   }
 
+  // Calls on_lost on this thread, which releases the guard, unless it has been called before.
+  void lose_at_release(LossCause cause) noexcept {
+    cancel();
+    if (change(State::cancelled, State::called)) call_on_lost(cause);
+  }
+
  private:
+  enum class State : std::uint8_t { pending, cancelled, called };
+
+  bool change(State from, State to) noexcept { return state_.compare_exchange_strong(from, to); }
+
+  void call_on_lost(LossCause cause) const noexcept {
+    try {
+      on_lost_(cause);
+    } catch (...) {
+      // An exception from on_lost is dropped, because neither a background thread nor a release can pass it on.
+    }
+  }
+
   const std::function<void(LossCause)> on_lost_;
   std::stop_source stop_{std::nostopstate};
-  std::atomic<std::thread::id> runner_{};  // the thread that runs on_lost
-  std::atomic<bool> begun_or_cancelled_{false};
+  std::atomic<std::thread::id> runner_{};  // the Notifier's thread that runs on_lost
+  std::atomic<State> state_{State::pending};
   // Counts the calls of stop_for_release(). It need not be atomic, because only the thread that releases the guard uses
   // it.
   unsigned releases_begun_{0};

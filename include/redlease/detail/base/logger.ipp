@@ -65,11 +65,7 @@ EventRow event_row(Event::Kind kind) noexcept {
 }
 
 Logger::Level level_of(const Event& event) noexcept {
-  // If a release is the first to find that the lease was lost, no `lost` event follows. So the release's own event is
-  // logged as an error.
-  const bool found_loss = event.loss == LossCause::gone || event.loss == LossCause::taken;
-  if (found_loss) return Logger::Level::error;
-  // After any other loss, the `lost` event has already been logged as an error. An outage can end thousands of leases,
+  // After a loss, the `lost` event has already been logged as an error. An outage can end thousands of leases,
   // and a second warning for each of them would say nothing new.
   if (event.kind == Event::Kind::release_failed && event.loss) return Logger::Level::debug;
   // A program that stops its own wait needs no warning.
@@ -81,9 +77,6 @@ Logger::Level level_of(const Event& event) noexcept {
 // counts the repeats.
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
-  // If a lease expires while it is being released, this event is the only one that tells of the loss, so it is always
-  // logged in full.
-  if (event.error->code == Errc::lost && !event.loss) return false;
   using enum Event::Kind;
   constexpr std::array kinds{unknown, unavailable, renew_failed, release_failed, withdraw_failed, connect_failed};
   return std::ranges::find(kinds, event.kind) != kinds.end();

@@ -193,13 +193,11 @@ class LeaseTally {
 
   void add_release(Counter& outcome, const Event& event) noexcept {
     outcome.add();
-    // For these two causes, a `lost` event has already counted the loss and the end of the hold.
-    if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold) return;
+    if (event.loss) return;  // the `lost` event has counted the end of the hold
     // A lease from Client::adopt counts as held only from its first renewal. If it is released before that, `held` is 0
     // and there is no hold to end. We check `elapsed` too, because under a test clock that stands still, all durations
     // of an ordinary lease are 0 as well.
     if (event.held == 0ns && event.elapsed != 0ns) return;
-    if (event.loss) add_loss(*event.loss);  // nobody noticed the loss before the release
     end_hold(event);
   }
 

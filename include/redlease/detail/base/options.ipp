@@ -1,6 +1,7 @@
 #include "redlease/options.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 #include "redlease/detail/base/tls_support.hpp"
 
@@ -12,6 +13,7 @@ using namespace std::chrono_literals;
 // pass any value and a product could overflow.
 std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   if (o.ttl < 10ms || o.ttl > 24h) return "ttl must be between 10 ms and 24 h";
+  if (std::isnan(o.wait.count())) return "wait must be a duration, and this one is NaN";
   if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {
     return "op_timeout must be between 1 ms and a third of ttl";
   }

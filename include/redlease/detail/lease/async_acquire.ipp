@@ -110,7 +110,7 @@ class AcquireOperation final : public Dispatcher::Operation {
       if (std::optional<GuardResult> result = builder_->advance()) post_result(*std::move(result));
     };
     while (builder_) {
-      co_await builder_->acquire_name(dispatcher.queueing_delay());
+      co_await builder_->run_round(dispatcher.queueing_delay());
       co_await loop.on_caller(advance);
     }
     // Give the program's loop one ttl to take the guard, after which finish() releases a guard that was not taken.

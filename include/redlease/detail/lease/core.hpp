@@ -98,7 +98,8 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
 
 // LeaseOptions::wait in whole milliseconds, from zero to `forever`.
 inline Millis wait_limit(const LeaseOptions& options) noexcept {
-  return std::clamp(std::chrono::ceil<Millis>(options.wait), Millis(0), forever);
+  if (options.wait <= Millis(0)) return Millis(0);
+  return options.wait < forever ? std::chrono::ceil<Millis>(options.wait) : forever;
 }
 
 // Returns the options. Throws std::invalid_argument if they are invalid.

@@ -44,21 +44,22 @@ Guard::Guard(Guard&&) noexcept = default;
 
 Guard& Guard::operator=(Guard&& other) noexcept {
   if (&other == this) return *this;
-  // The work is stopped before the move, so that stop callbacks still find the old lease in this guard.
-  stop_work(*this);
-  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
-  first_ = std::move(other.first_);
+  // The old leases end before the new ones move in, so that the callbacks still find the old ones in this guard.
+  std::unique_ptr<GuardState> next = std::move(other.first_);
+  end_leases();
+  first_ = std::move(next);
   failed_try_ = std::move(other.failed_try_);
   return *this;
 }
 
-Guard::~Guard() {
+Guard::~Guard() { end_leases(); }
+
+void Guard::end_leases() noexcept {
+  if (!first_) return;
   stop_work(*this);
-  // Several names are released together here, so that they share one timeout. A single name is released by the
-  // destructor of its GuardState, in the loop below.
-  const bool has_several_names = first_ && first_->next;
-  if (has_several_names && !first_->queues_release && !first_->in_forked_child())
+  if (first_ && !first_->queues_release && !first_->in_forked_child())
     (void)release_all(*first_, ReleasedBy::destructor);
+  call_missed_on_lost(*this);
   while (first_) {
     std::unique_ptr<GuardState> name = std::move(first_);
     first_ = std::move(name->next);
@@ -150,7 +151,9 @@ ReleaseOutcome Guard::release() noexcept {
   if (!first_) return ReleaseOutcome::not_held;
   const bool released_by_callback = !stop_work(*this);
   if (released_by_callback) return ReleaseOutcome::not_held;
-  return release_all(*first_, ReleasedBy::call);
+  const ReleaseOutcome outcome = release_all(*first_, ReleasedBy::call);
+  call_missed_on_lost(*this);
+  return outcome;
 }
 
 ReleaseOutcome Guard::cancel() noexcept {

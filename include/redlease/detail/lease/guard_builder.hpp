@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <exception>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -21,9 +22,14 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 // them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
-// Acquires the names of a target one after the other, and gives a Guard with all of them or a failure. If an earlier
-// name is lost while it waits for a later one, it releases all and starts again, as long as the wait lasts. For each
-// name, the caller runs acquire_name() on the call loop, and then calls advance() without the loop's lock.
+// Acquires the names of a target, and gives a Guard with all of them or a failure. It works in rounds. For each round,
+// the caller runs run_round() on the call loop, and then calls advance() without the loop's lock.
+//
+// A round either waits for one name, or tries the following names once each, in a pipeline. The first name always has a
+// round to itself, which decides between two callers that want the same names. If a try fails, the names behind it are
+// released, and the next round waits for it. So a waiter holds only names that sort before the one that it waits for,
+// and waits cannot deadlock. If an earlier name is lost meanwhile, the builder releases all and starts again, as long
+// as the wait lasts.
 class GuardBuilder {
  public:
   enum class Front : std::uint8_t { blocking, async };
@@ -35,10 +41,10 @@ class GuardBuilder {
   // apply.
   ~GuardBuilder() { waive_min_hold(guard_); }
 
-  // Tries to acquire the next name, and starts its renewals if it is granted. `grace` is passed on to Wait::run.
-  Task<Unit> acquire_name(const LeaseClock::duration& grace);
-  // Handles the result of acquire_name(). Returns the result of the whole acquire, or nothing if acquire_name() must
-  // run again.
+  // Asks for the names of this round, and starts the renewals of those that are granted. `grace` is passed on to
+  // Wait::run.
+  Task<Unit> run_round(const LeaseClock::duration& grace);
+  // Handles the results of run_round(). Returns the result of the whole acquire, or nothing if another round must run.
   std::optional<BasicAcquireResult<Guard>> advance();
   // Acquires all names, and blocks until the result is known.
   BasicAcquireResult<Guard> block();
@@ -59,14 +65,32 @@ class GuardBuilder {
     // Set when all names are acquired, and cleared by the first loss. So on_lost is called at most once, and not for a
     // guard that is still incomplete.
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
+    std::size_t pipeline_size;  // how many names the next pipeline may try
   };
 
-  void wait_for_name(std::size_t index);
+  // One name of the current round.
+  struct Name {
+    Name(const GuardBuilder&, const LeaseKey&, Millis limit, std::stop_token);
+
+    // This is made before the wait, because copying on_lost runs the program's code, which must not happen under the
+    // loop's lock.
+    const std::shared_ptr<LossCallback> loss_callback;
+    Wait wait;
+    std::unique_ptr<GuardState> granted;
+  };
+
+  Task<Unit> acquire_name(Name&, const LeaseClock::duration& grace);
+  Task<Unit> run_pipeline(const LeaseClock::duration& grace);
+  Task<void> try_in_pipeline(Name&, const LeaseClock::duration& grace, Signal& ended);
+  void keep_granted_name(Name&);
+  std::optional<AcquireFailure> end_round();
+  void release_names_out_of_order();
+  void wait_for_next_name();
+  void try_next_names();
+  bool has_time_to_wait() const noexcept;
   bool start_again();
   std::optional<BasicAcquireResult<Guard>> on_failure(AcquireFailure);
   std::optional<BasicAcquireResult<Guard>> on_last_name();
-  void keep_granted_name();
-  void report_granted_name();
   std::shared_ptr<LossCallback> make_loss_callback() const;
   std::optional<Unavailable> earlier_loss() const;
 
@@ -77,13 +101,12 @@ class GuardBuilder {
   const Front front_;
   std::optional<SeveralNames> several_;
   Guard guard_{GuardState::make_guard(nullptr)};
-  GuardState* last_{nullptr};  // the last element in the list of `guard_`
+  // The guard has the first `index_` names of the target, and `last_` is the last of them. After a pipeline in which a
+  // try has failed, the guard's list goes on with the names that were granted behind that try.
+  GuardState* last_{nullptr};
   std::size_t index_{0};
-  std::optional<Wait> wait_;
-  // The loss callback for the name that is being acquired. It is made before the wait, because copying on_lost runs the
-  // program's code, which must not happen under the loop's lock.
-  std::shared_ptr<LossCallback> loss_callback_;
-  std::exception_ptr renewals_not_started_;  // what start_renewals() has thrown; advance() rethrows it
+  std::list<Name> round_;
+  std::exception_ptr exception_;  // what a name of this round has thrown; advance() rethrows it
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,9 +1,11 @@
-// Checking the arguments of an acquire, and acquiring a guard's names one after the other.
+// Checking the arguments of an acquire, and acquiring a guard's names.
 #include "redlease/detail/lease/guard_builder.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <new>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -13,6 +15,12 @@
 
 namespace redlease::inline v0::detail {
 namespace {
+
+// A pipeline tries at most as many names as a connection can have in flight. The tries behind a busy name are wasted,
+// so the next pipeline is only twice as long as the part of this one that was of use. Otherwise the number of requests
+// would grow with the square of the number of busy names.
+constexpr std::size_t max_pipeline_size = 512;
+constexpr std::size_t min_pipeline_size = 16;
 
 // Returns why a semaphore or a reader's lease cannot be acquired with these options, or an empty text if it can.
 std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseOptions& options) {
@@ -40,7 +48,12 @@ GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
     : caller(std::move(stop)),
       give_up(until),
       on_stop(caller, [this] { end_waits.request_stop(); }),
-      on_loss(lost.get_token(), [this] { end_waits.request_stop(); }) {}
+      on_loss(lost.get_token(), [this] { end_waits.request_stop(); }),
+      pipeline_size(max_pipeline_size) {}
+
+GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Millis limit, std::stop_token stop)
+    : loss_callback(builder.make_loss_callback()),
+      wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop)) {}
 
 GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target, const LeaseOptions& options,
                            Millis wait, const std::stop_token& stop, Front front)
@@ -54,57 +67,141 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
   // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that
   // destructor takes the call loop's lock.
   (void)core_->services.get();
-  loss_callback_ = make_loss_callback();
-  wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
+  round_.emplace_back(*this, key(), wait, several_ ? several_->end_waits.get_token() : stop);
 }
 
 BasicAcquireResult<Guard> GuardBuilder::block() {
   const LeaseClock::duration no_grace{};
   for (;;) {
-    core_->run([&](Backend&) { return acquire_name(no_grace); });
+    core_->run([&](Backend&) { return run_round(no_grace); });
     if (auto result = advance()) return *std::move(result);
   }
+}
+
+Task<Unit> GuardBuilder::run_round(const LeaseClock::duration& grace) {
+  return round_.size() == 1 ? acquire_name(round_.front(), grace) : run_pipeline(grace);
+}
+
+Task<Unit> GuardBuilder::run_pipeline(const LeaseClock::duration& grace) {
+  Caller* const caller = co_await CurrentCaller();
+  Signal ended(core_->backend().loop());
+  TaskGroup tries;
+  try {
+    for (Name& name : round_) tries.spawn(try_in_pipeline(name, grace, ended), caller);
+  } catch (const std::bad_alloc&) {
+    exception_ = std::current_exception();
+  }
+  while (!tries.empty()) co_await ended.wait();
+  co_return Unit{};
+}
+
+Task<void> GuardBuilder::try_in_pipeline(Name& name, const LeaseClock::duration& grace, Signal& ended) {
+  co_await acquire_name(name, grace);
+  ended.set();
 }
 
 // The renewals start here, as soon as the loop has read the grant. Starting them later, on the thread that made the
 // call, would be unsafe, because that thread first passes events to the observers. The Dispatcher's thread even does so
 // for all asynchronous calls. If an observer blocked for one ttl, for example by logging to a full pipe, the new lease
 // would expire before its first renewal.
-Task<Unit> GuardBuilder::acquire_name(const LeaseClock::duration& grace) {
-  co_await wait_->run(grace);
-  if (wait_->is_granted()) keep_granted_name();
+Task<Unit> GuardBuilder::acquire_name(Name& name, const LeaseClock::duration& grace) {
+  try {
+    co_await name.wait.run(grace);
+    if (name.wait.is_granted()) keep_granted_name(name);
+  } catch (...) {
+    exception_ = std::current_exception();
+  }
   co_return Unit{};
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
-  if (!wait_->is_granted()) {
-    AcquireFailure failure = wait_->take_failure();
-    wait_.reset();
-    return on_failure(std::move(failure));
+  const bool was_pipeline = round_.size() > 1;
+  const std::size_t index_before = index_;
+  std::optional<AcquireFailure> failure = end_round();
+  if (was_pipeline)
+    several_->pipeline_size = std::clamp(2 * (index_ - index_before), min_pipeline_size, max_pipeline_size);
+  if (failure) {
+    const bool may_wait = was_pipeline && !failure->reason.error.is_final() && has_time_to_wait();
+    if (!may_wait) return on_failure(*std::move(failure));
+    release_names_out_of_order();
+    wait_for_next_name();
+    return std::nullopt;
   }
-  report_granted_name();
-  wait_.reset();
   if (!several_) return std::move(guard_);
-  if (index_ + 1 == target_.size) return on_last_name();
+  if (index_ == target_.size) return on_last_name();
 
   // When the wait is over, each remaining name still gets one try. All those tries together have one op_timeout.
   const Millis op_timeout = last_->lease.context.op_timeout;
   if (core_->clock.now() >= deadline_after(several_->give_up, op_timeout)) {
     return Unavailable{
-        {Errc::timed_out,
-         fmt::format("acquire {} at {}: the time was over after {} of {} names, which are released. "
-                     "Raise LeaseOptions::wait or LeaseOptions::op_timeout",
-                     in_quotes(target_.keys[index_ + 1].str()), core_->server, index_ + 1, target_.size)}};
+        {Errc::timed_out, fmt::format("acquire {} at {}: the time was over after {} of {} names, which are released. "
+                                      "Raise LeaseOptions::wait or LeaseOptions::op_timeout",
+                                      in_quotes(key().str()), core_->server, index_, target_.size)}};
   }
-  wait_for_name(index_ + 1);
+  if (index_ + 1 == target_.size) {
+    wait_for_next_name();
+  } else {
+    try_next_names();
+  }
   return std::nullopt;
 }
 
-void GuardBuilder::wait_for_name(std::size_t index) {
-  index_ = index;
-  loss_callback_ = make_loss_callback();
+// Moves the granted names into the guard, and tells the observers of them. Returns the first failure, if there is one.
+std::optional<AcquireFailure> GuardBuilder::end_round() {
+  GuardState* tail = last_;
+  bool is_in_order = true;
+  for (Name& name : round_) {
+    if (!name.granted) {
+      is_in_order = false;
+      continue;
+    }
+    GuardState* const before = std::exchange(tail, name.granted.get());
+    if (before != nullptr) {
+      before->next = std::move(name.granted);
+    } else {
+      guard_ = GuardState::make_guard(std::move(name.granted));
+    }
+    if (is_in_order) {
+      last_ = tail;
+      ++index_;
+    }
+    // The observers hear of the grant even if its renewals could not start, since they will hear of its release.
+    name.wait.report_grant(tail->lease);
+    tail->renewer().announce(tail->entry);
+  }
+  if (exception_) std::rethrow_exception(exception_);
+
+  std::optional<AcquireFailure> first;
+  for (Name& name : round_) {
+    if (name.wait.is_granted()) continue;
+    AcquireFailure failure = name.wait.take_failure();
+    // The outcome `unavailable` promises that nothing is left on the server, so a later `unknown` replaces it.
+    const bool replaces =
+        first && first->outcome == AcquireOutcome::unavailable && failure.outcome == AcquireOutcome::unknown;
+    if (!first || replaces) first = std::move(failure);
+  }
+  round_.clear();
+  return first;
+}
+
+void GuardBuilder::release_names_out_of_order() {
+  const Guard behind = GuardState::make_guard(std::move(last_->next));  // its destructor releases them
+  waive_min_hold(behind);
+}
+
+void GuardBuilder::wait_for_next_name() {
   const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
-  wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
+  round_.emplace_back(*this, key(), left, several_->end_waits.get_token());
+}
+
+void GuardBuilder::try_next_names() {
+  const std::size_t end = std::min(index_ + several_->pipeline_size, target_.size);
+  for (std::size_t i = index_; i < end; ++i)
+    round_.emplace_back(*this, target_.keys[i], Millis(0), several_->end_waits.get_token());
+}
+
+bool GuardBuilder::has_time_to_wait() const noexcept {
+  return !several_->caller.stop_requested() && core_->clock.now() < several_->give_up;
 }
 
 // Releases the names acquired so far, and prepares to acquire the first one again. Returns false instead if the wait is
@@ -113,11 +210,12 @@ bool GuardBuilder::start_again() {
   waive_min_hold(guard_);
   guard_ = GuardState::make_guard(nullptr);
   last_ = nullptr;
+  if (!has_time_to_wait()) return false;
   const std::stop_token caller = several_->caller;
   const Deadline give_up = several_->give_up;
-  if (caller.stop_requested() || core_->clock.now() >= give_up) return false;
   several_.emplace(caller, give_up);
-  wait_for_name(0);
+  index_ = 0;
+  wait_for_next_name();
   return true;
 }
 
@@ -150,34 +248,17 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
   return *std::move(loss);
 }
 
-// Adds the granted name to the guard, and starts its renewals. This runs under the call loop's lock, so it must neither
+// Starts the renewals of a granted name. This runs under the call loop's lock, so it must neither
 // release a lease nor call the program's code. It takes the renewal loop's lock too. That cannot deadlock, because the
 // renewal loop never takes the call loop's lock.
-void GuardBuilder::keep_granted_name() {
+void GuardBuilder::keep_granted_name(Name& name) {
   // Unlike make_unique, `new` allocates before take_lease() runs. So if the allocation fails, the Wait still owns the
   // grant and withdraws it.
-  std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, loss_callback_));
-  name->queues_release = front_ == Front::async || !options_.await_release;
-  name->entry.is_announced = false;
-  GuardState* const before = std::exchange(last_, name.get());
-  if (before != nullptr) {
-    before->next = std::move(name);
-  } else {
-    guard_ = GuardState::make_guard(std::move(name));
-  }
-  try {
-    last_->start_renewals();
-  } catch (...) {
-    renewals_not_started_ = std::current_exception();
-  }
-}
-
-// The observers hear of the grant even if its renewals could not start, since they will hear of its release.
-void GuardBuilder::report_granted_name() {
-  loss_callback_.reset();
-  wait_->report_grant(last_->lease);
-  if (renewals_not_started_) std::rethrow_exception(renewals_not_started_);
-  last_->renewer().announce(last_->entry);
+  std::unique_ptr<GuardState> state(new GuardState(name.wait.take_lease(), options_, name.loss_callback));
+  state->queues_release = front_ == Front::async || !options_.await_release;
+  state->entry.is_announced = false;
+  name.granted = std::move(state);
+  name.granted->start_renewals();
 }
 
 std::shared_ptr<LossCallback> GuardBuilder::make_loss_callback() const {

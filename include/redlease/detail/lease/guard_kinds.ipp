@@ -105,10 +105,7 @@ Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
 Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys) {
   if (keys.empty()) throw std::invalid_argument("redlease: a guard needs at least one name");
   std::ranges::sort(keys);
-  if (const auto twice = std::ranges::adjacent_find(keys); twice != keys.end()) {
-    throw std::invalid_argument(
-        fmt::format("redlease: the name {} is given twice, and would wait for itself", in_quotes(twice->str())));
-  }
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   return Access::make_target<Target<MultiLeaseGuard>>(std::move(keys), Share{});
 }
 

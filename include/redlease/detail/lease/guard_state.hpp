@@ -55,6 +55,10 @@ struct GuardState {
 // have destroyed it.
 bool stop_work(const Guard&) noexcept;
 
+// If the guard is lost and its on_lost has not been called, calls it on this thread. After a pause of the process, the
+// work often notices a loss and releases the guard before any background thread has run. on_lost may destroy the guard.
+void call_missed_on_lost(const Guard&) noexcept;
+
 // Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
 // begun, so that another process can do it.
 void waive_min_hold(const Guard&) noexcept;

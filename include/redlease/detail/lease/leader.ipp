@@ -68,9 +68,7 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
         const bool was_interrupted = lead(*term, stop, work);
         if (!was_interrupted) return;
       } else if (!stop.stop_requested()) {
-        // Even a wait without a limit fails if its grant is read too late. The candidate then simply waits again.
-        const bool may_wait_again = options.wait >= forever && !term.error().is_final();
-        if (!may_wait_again) throw AcquireError(term.outcome(), term.error());
+        throw AcquireError(term.outcome(), term.error());
       }
       if (stop.stop_requested()) return;
     }

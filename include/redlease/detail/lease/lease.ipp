@@ -1,10 +1,14 @@
 // The members of the public class Lease. They handle a Lease that was moved from, and leave the rest to LeaseState.
 #include "redlease/lease.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
+#include <stdexcept>
 #include <utility>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/immortal.hpp"
 #include "redlease/detail/lease/lease_state.hpp"
 
@@ -63,7 +67,14 @@ std::optional<LossCause> Lease::loss() const noexcept { return state_ ? state_->
 
 const Error& Lease::last_error() const noexcept { return state_ ? state_->error() : no_error(); }
 
-RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew() : RenewOutcome::lost; }
+RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew(state_->context.ttl) : RenewOutcome::lost; }
+
+RenewOutcome Lease::renew(Millis ttl) {
+  if (const auto mistake = validate(LeaseOptions{.ttl = ttl}))
+    throw std::invalid_argument(fmt::format("redlease: renew {}: {}", in_quotes(key().str()), *mistake));
+  return state_ ? state_->renew(ttl) : RenewOutcome::lost;
+}
+
 ReleaseOutcome Lease::release() noexcept {
   return state_ ? state_->release(ReleasedBy::call) : ReleaseOutcome::not_held;
 }

@@ -44,6 +44,7 @@ struct LeaseContext {
   LeaseKey key;
   std::shared_ptr<const std::string> prefixed;  // the key with the Client's prefix; null if there is no prefix
   ShortMillis ttl, op_timeout, min_hold;
+  ShortMillis longest_ttl{ttl};  // the most that any request has asked for, as Lease::renew(ttl) may
   std::uint32_t generation{static_cast<std::uint32_t>(fork_generation())};
 };
 
@@ -103,7 +104,7 @@ struct LeaseState {
   // Fills in the event's key, fence, holder and label, and passes the event to the observer.
   void report(Event) const noexcept;
 
-  RenewOutcome renew() noexcept;
+  RenewOutcome renew(Millis ttl) noexcept;
   ReleaseOutcome release(ReleasedBy) noexcept;
   void abandon() noexcept;
 
@@ -135,6 +136,7 @@ struct LeaseState {
  private:
   void withdraw_after(const Releasing&);
   void lose(LossCause) noexcept;
+  void report_loss(Deadline at) const noexcept;
   RenewOutcome not_renewed(std::string_view why) noexcept;
   void remember(Error) noexcept;
 };

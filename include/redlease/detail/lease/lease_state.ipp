@@ -39,7 +39,7 @@ void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests
   const Deadline now = LeaseClock::now();
   const Deadline from =
       in_doubt_requests.refused_after == Deadline::max() ? now : std::max(now, in_doubt_requests.refused_after);
-  const Deadline expires_by = deadline_after(from, std::max(ttl, min_hold));
+  const Deadline expires_by = deadline_after(from, std::max({ttl, longest_ttl, min_hold}));
   core->services.get().withdrawals.add(
       {full_key(), token.str(), op_timeout, in_doubt_requests, expires_by, release_hold});
 }
@@ -91,9 +91,13 @@ void LeaseState::lose(LossCause why) noexcept {
   const bool was_held = phase == Phase::held;
   phase = Phase::lost;
   cause = why;
-  if (!was_held || loss_reported || !core().observer) return;
+  if (was_held) report_loss(at);
+}
+
+void LeaseState::report_loss(Deadline at) const noexcept {
+  if (loss_reported || !core().observer) return;
   const Error error = not_held_error();
-  report({.kind = Event::Kind::lost, .held = at - acquired, .error = &error, .loss = why});
+  report({.kind = Event::Kind::lost, .held = at - acquired, .error = &error, .loss = cause});
 }
 
 void LeaseState::remember(Error error) noexcept {
@@ -107,12 +111,12 @@ RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
   return RenewOutcome::lost;
 }
 
-RenewOutcome LeaseState::renew() noexcept {
+RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) return not_renewed({});
   const bool adopted = phase == Phase::adopted;
   const Deadline begun = now();
   const Deadline old_deadline = deadline;
-  RenewalPlan plan({.ttl = context.ttl, .margin = core().margin(context.ttl), .op_timeout = context.op_timeout},
+  RenewalPlan plan({.ttl = ttl, .margin = core().margin(ttl), .op_timeout = context.op_timeout},
                    adopted ? Deadline::max() : old_deadline, 0);
   if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
 
@@ -121,8 +125,9 @@ RenewOutcome LeaseState::renew() noexcept {
   // from it. And a lease with a min_hold keeps its key after the release, so a renewal that arrives late can tell only
   // from `meta` that the lease was released.
   const bool needs_meta = fenced && (adopted || context.min_hold > Millis(0));
-  RenewRequest request{context.full_key(), token.str(), context.ttl, needs_meta};
-  request.beyond_meta = meta.exceeded_by(begun + request.ttl);
+  RenewRequest request{context.full_key(), token.str(), ttl, needs_meta};
+  context.longest_ttl = std::max(context.longest_ttl, ShortMillis(ttl));
+  request.beyond_meta = meta.exceeded_by(begun + ttl);
   const Cancellation cancellation{deadline_in(plan.next().at - begun), {}};
   Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, cancellation); });
   const Deadline answered = now();
@@ -144,9 +149,9 @@ RenewOutcome LeaseState::renew() noexcept {
     acquired = renewal.counted_from;
     fence = renewal.fence.value_or(FencingToken{0});
   }
-  if (renewal.kept_meta) meta.expiry = renewal.counted_from + request.ttl;
+  if (renewal.kept_meta) meta.expiry = renewal.counted_from + ttl;
   phase = Phase::held;
-  deadline = plan.deadline();
+  deadline = std::max(old_deadline, plan.deadline());
   if (answered >= deadline) return not_renewed("It was renewed, but the new deadline has passed already");
   const auto slack = adopted ? LeaseClock::duration::zero() : old_deadline - answered;
   report({.kind = Event::Kind::renewed, .elapsed = answered - begun, .slack = slack});
@@ -235,15 +240,13 @@ ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
   }
   Event event{.kind = Event::Kind::released, .elapsed = answered - begun};
   if (was_held) event.held = std::min(begun, deadline) - acquired;
-  if (too_late) event.loss = cause;
   if (released.outcome == ReleaseOutcome::not_held && !too_late) {
     // After the deadline, a missing or taken key only shows that the lease has expired.
     cause = was_held && now() >= deadline ? LossCause::deadline : released.cause;
-    // The cause `deadline` is left out of the event. To an observer it would mean that a `lost` event has already been
-    // reported for this lease, and here none was.
-    if (cause != LossCause::deadline) event.loss = cause;
+    if (was_held && cause) report_loss(begun);
     released.error = not_held_error();
   }
+  if (was_held) event.loss = cause;
   remember(std::move(released.error));
   if (released.outcome != ReleaseOutcome::released) {
     event.kind = Event::Kind::release_failed;

@@ -25,7 +25,7 @@ class Wait {
 
   const LeaseContext& context() const noexcept { return context_; }
 
-  // Tries until the lease is granted or the wait is over. The last request may outlast the wait by `grace`, which
+  // Tries until the lease is granted or the wait is over. The last request gets the extra time `grace`, which
   // allows for the time that it may spend queued behind the requests of other asynchronous operations. `grace` changes
   // during the wait, so it is passed by reference.
   Task<Unit> run(const LeaseClock::duration& grace);
@@ -51,8 +51,11 @@ class Wait {
   Deadline deadline_of(const Granted&) const noexcept;
   bool may_wait() const noexcept { return give_up_ > begun_; }
 
+  Task<bool> wait_with_token(const LeaseClock::duration& grace);
+  void replace_token();
+  void withdraw_if_in_doubt() const;
   Task<void> await_turn(Waiter&);
-  LeaseClock::duration next_timeout(LeaseClock::duration grace) noexcept;
+  LeaseClock::duration next_timeout(const Waiter&, LeaseClock::duration grace) noexcept;
   Task<bool> on_not_granted(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);

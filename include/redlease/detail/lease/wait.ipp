@@ -21,6 +21,10 @@ namespace {
 // within 50 ms of the stop, even on a slow link.
 constexpr Millis max_leave_after_stop{40};
 
+// The time that a request at the end of a wait is allowed on top of its round trips. It covers delays in a busy process
+// or a healthy server, which must not turn the outcome `busy` into `unknown`.
+constexpr Millis last_reply_slack{50};
+
 // The time that a withdrawal is allowed on top of its round trips.
 constexpr Millis leave_slack{25};
 
@@ -102,12 +106,15 @@ void Wait::report_grant(const LeaseState& lease) const noexcept {
   lease.report({.kind = Event::Kind::acquired, .elapsed = grant_took_});
 }
 
-AcquireFailure Wait::take_failure() {
-  auto* const in_doubt = std::get_if<InDoubt>(&latest_);
-  if (in_doubt != nullptr || in_doubt_requests_.refused_after > left_at_)
+void Wait::withdraw_if_in_doubt() const {
+  if (std::holds_alternative<InDoubt>(latest_) || in_doubt_requests_.refused_after > left_at_)
     context_.withdraw_later(token_, in_doubt_requests_);
+}
+
+AcquireFailure Wait::take_failure() {
+  withdraw_if_in_doubt();
   is_taken_ = true;
-  if (in_doubt != nullptr)
+  if (const auto* const in_doubt = std::get_if<InDoubt>(&latest_))
     return {AcquireOutcome::unknown,
             {{Errc::unknown_outcome, with_sentence(in_doubt->error.detail, "It is withdrawn in the background")}}};
   if (auto* const busy = std::get_if<Busy>(&latest_))
@@ -124,6 +131,26 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
     co_await services->dispatcher.await_release(context_.full_key(), queued_before_, behind_release);
   }
 
+  for (;;) {
+    const bool grant_had_expired = co_await wait_with_token(grace);
+    if (!grant_had_expired || now() >= give_up_) co_return Unit{};
+    const auto replace = [this] { replace_token(); };
+    co_await backend_.loop().on_caller(replace);
+  }
+}
+
+// A token that has been released is never used again, because that release could arrive late and end the new lease.
+void Wait::replace_token() {
+  OwnerToken next = generate_token(share_);
+  withdraw_if_in_doubt();
+  token_ = std::move(next);
+  in_doubt_requests_ = {};
+  left_at_ = Deadline::min();
+}
+
+// Asks for the lease with the current token until there is a result. Returns true if that result is a grant which had
+// already expired when it was read.
+Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
   const AcquireRequest wanted{.key = context_.full_key(),
                               .token = token_.str(),
                               .ttl = std::max(context_.ttl, context_.min_hold),
@@ -154,7 +181,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
     if (next.step == WaitPlan::Step::give_up) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
-      const LeaseClock::duration timeout = next_timeout(grace);
+      const LeaseClock::duration timeout = next_timeout(waiter, grace);
       const Cancellation cancellation{backend_.loop().now() + timeout, stop_};
       const Task<WaitReply> request = backend_.acquire(waiter, next.how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();
@@ -180,10 +207,11 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
     }
   }
   if (const auto* const granted = std::get_if<Granted>(&latest_)) {
-    if (now() >= deadline_of(*granted)) co_await release_late_grant(waiter, grace);
-    co_return Unit{};
+    const bool has_expired = now() >= deadline_of(*granted);
+    if (has_expired) co_await release_late_grant(waiter, grace);
+    co_return has_expired;
   }
-  if (std::holds_alternative<InDoubt>(latest_)) co_return Unit{};
+  if (std::holds_alternative<InDoubt>(latest_)) co_return false;
 
   if (!done) {
     latest_ =
@@ -194,7 +222,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
   // got a queue entry, or the lease, after the latest reply.
   if (plan.in_queue() || in_doubt_requests_.refused_after != Deadline::min())
     co_await leave(waiter, done ? Leaving::gave_up : Leaving::stopped, grace);
-  co_return Unit{};
+  co_return false;
 }
 
 // Converts a wake-up time from the Client's clock to the loop's. If the program has supplied its own clock, that may
@@ -208,22 +236,23 @@ Deadline Wait::prepare_sleep(Waiter& waiter, Deadline at) const noexcept {
 }
 
 // A quorum has no queue on its servers, so the waiters of one Client take turns. This sleeps until it is this waiter's
-// turn. If the turn does not come, it returns shortly before the end of the wait, so that one request can still find
-// out who holds the lease.
+// turn. If the turn does not come, it returns at the end of the wait, and the waiter still sends one request.
 Task<void> Wait::await_turn(Waiter& waiter) {
-  const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known()));
-  while (!stop_.stop_requested() && now() < last) {
+  while (!stop_.stop_requested() && now() < give_up_) {
     const Deadline turn = backend_.turn_of(waiter);
     if (turn <= backend_.loop().now()) break;
-    co_await waiter.wakeup.wait(std::min(turn, prepare_sleep(waiter, last)), stop_);
+    co_await waiter.wakeup.wait(std::min(turn, prepare_sleep(waiter, give_up_)), stop_);
   }
 }
 
 // Counts a request, and returns its timeout. The first request may run until one op_timeout after the call began, even
-// if the wait is shorter. Later requests must end when the wait does.
-LeaseClock::duration Wait::next_timeout(LeaseClock::duration grace) noexcept {
+// if the wait is shorter. Later requests may outlast the wait only by the time that a healthy server needs to reply.
+LeaseClock::duration Wait::next_timeout(const Waiter& waiter, LeaseClock::duration grace) noexcept {
   const LeaseClock::duration whole = context_.op_timeout;
-  const auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
+  Deadline ends = give_up_;
+  if (may_wait())
+    ends = deadline_after(std::max(give_up_, step_begun_), last_reply_slack + 2 * waiter.round_trip.known());
+  const auto timeout = std::min(whole, deadline_after(ends, grace) - step_begun_);
   ++attempts_;
   if (attempts_ > 1) return timeout;
   // The first request gets a minimum of time even if it starts late. That minimum is at most half an op_timeout,

@@ -19,8 +19,7 @@ namespace redlease::inline v0::detail {
 // heartbeat tells the server that the waiter is alive, and finds a hand-over whose message was lost. If the backend has
 // no queue, the waiter polls instead.
 //
-// The last request is sent 20 ms and two round trips before the wait ends. If its reply came after the end, the outcome
-// of the call would be unknown. One round trip is for the request itself, and one for delays such as a busy connection.
+// The last request is sent when the wait ends, so that it finds a lease which was freed at any time during the wait.
 class WaitPlan {
  public:
   // The backoff for polling and retries starts at first_interval, and grows by a factor of 1.6. Each pause varies by a
@@ -102,12 +101,10 @@ class WaitPlan {
  private:
   void on_reply(Deadline now) noexcept;
   QueueMode how() const noexcept;
-  bool near_end(Deadline now) const noexcept;
   void on_subscriber_missing(Deadline now) noexcept;
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
   LeaseClock::duration next_backoff() noexcept;
   LeaseClock::duration after_timeout(Deadline now) noexcept;
-  Deadline last_request_at() const noexcept;
 
   enum class SubscriptionState : std::uint8_t {
     none,     // The waiter has not subscribed yet, or has lost its subscription.
@@ -141,7 +138,7 @@ class WaitPlan {
   bool in_queue_{false};
   bool asked_{false};  // The waiter has sent its first request.
   bool had_subscription_{false};
-  bool over_{false};    // No time is left for another request.
+  bool over_{false};    // The wait has ended, and the last request has its result.
   bool outage_{false};  // The most recent request failed.
 };
 

@@ -47,22 +47,14 @@ WaitPlan::WaitPlan(const Config& config) noexcept
       subscription_(config.subscribed ? SubscriptionState::up : SubscriptionState::none),
       had_subscription_(config.subscribed) {}
 
-Deadline WaitPlan::last_request_at() const noexcept {
-  return config_.give_up == Deadline::max() ? config_.give_up : deadline_after(config_.give_up, -reply_slack_);
-}
-
 void WaitPlan::on_round_trip(LeaseClock::duration trip) noexcept {
   reply_slack_ = delay_allowance + 2 * std::clamp<LeaseClock::duration>(trip, {}, longest_trip);
-}
-
-bool WaitPlan::near_end(Deadline now) const noexcept {
-  return deadline_after(now, key_expiry_margin) >= last_request_at();
 }
 
 // Chooses what the next request does if the lease is busy. A waiter joins the queue only once it has subscribed or has
 // fallen back to polling, because the server normally takes a waiter without a subscription for dead, and skips it.
 QueueMode WaitPlan::how() const noexcept {
-  const bool has_time_to_wait = last_request_at() > config_.start;
+  const bool has_time_to_wait = config_.give_up > config_.start;
   if (!config_.queue || !has_time_to_wait) return QueueMode::once;
   if (!contended_ && !in_queue_) return subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once;
   if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;
@@ -72,11 +64,10 @@ QueueMode WaitPlan::how() const noexcept {
 WaitPlan::Next WaitPlan::next(Deadline now) const noexcept {
   if (over_) return {Step::give_up, {}, {}};
   if (!asked_) return {Step::ask, how(), {}};
-  if (now >= config_.give_up) return {Step::give_up, {}, {}};
-  if (now >= last_request_at()) return {Step::ask, QueueMode::last, {}};
-  if (now >= subscribe_at_) return {Step::subscribe, {}, std::min(last_request_at(), deadline_after(now, heartbeat_))};
+  if (now >= config_.give_up) return {Step::ask, QueueMode::last, {}};
+  if (now >= subscribe_at_) return {Step::subscribe, {}, std::min(config_.give_up, deadline_after(now, heartbeat_))};
   if (now >= ask_at_) return {Step::ask, how(), {}};
-  return {Step::listen, {}, std::min({ask_at_, subscribe_at_, last_request_at()})};
+  return {Step::listen, {}, std::min({ask_at_, subscribe_at_, config_.give_up})};
 }
 
 void WaitPlan::on_reply(Deadline now) noexcept {
@@ -95,7 +86,7 @@ void WaitPlan::on_busy(Deadline now, std::optional<Millis> remaining) noexcept {
   on_reply(now);
   asked_ = true;
   in_queue_ = false;
-  over_ = near_end(now);
+  over_ = now >= config_.give_up;
   const bool first = !contended_;
   contended_ = true;
   LeaseClock::duration delay = next_backoff();
@@ -133,6 +124,8 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
   asked_ = true;
   contended_ = true;
   in_queue_ = true;
+  // A request that was sent before the end of the wait is followed by the last one, which leaves the queue.
+  over_ = position.sent >= config_.give_up;
   on_reply(now);
   if (subscription_ == SubscriptionState::up && !position.subscribed) {
     on_subscriber_missing(now);
@@ -175,7 +168,7 @@ void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
   no_subscriber_count_ = 0;
   const bool asked_to_queue = how() == QueueMode::queue || how() == QueueMode::reserve;
   if (failure.maybe_executed && asked_to_queue) in_queue_ = true;
-  over_ = near_end(now);
+  over_ = now >= config_.give_up;
   reference_.reset();
   ask_at_ = deadline_after(now, failure.timed_out ? after_timeout(now) : next_backoff());
 }

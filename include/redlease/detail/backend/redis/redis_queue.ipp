@@ -23,6 +23,13 @@ namespace {
 // sends each message to all nodes. So after one successful test, no waiter repeats the test for this long.
 constexpr Millis probe_interval{1'000};
 
+// A waiter may be frozen when the lease is handed over to it, and nobody can then work until that grant expires. So a
+// hand-over grants no more than the default ttl. A waiter that wants more gets a short reservation, and claims its ttl
+// with one more request.
+constexpr Millis max_handed_over_ttl{30'000};
+
+bool needs_reservation(const AcquireRequest& request) noexcept { return request.ttl > max_handed_over_ttl; }
+
 // Returns the end of a shard channel's name, which puts the channel into the same cluster slot as the lease.
 // src/lua/lib/notify.lua builds the same name.
 std::string shard_suffix(std::string_view key) { return ':' + helper_name(key, meta_suffix); }
@@ -40,9 +47,11 @@ class ChannelMailbox final : public Mailbox {
  public:
   // If replicas or the disk must confirm each grant (`acks`), the waiter may not use a lease just because a message
   // says that it was granted. The mailbox then only tells the waiter to send an acquire request, which waits for the
-  // confirmation.
+  // confirmation. It does the same if the grant is only a reservation.
   ChannelMailbox(Waiter& waiter, Channel channel, const Acks& acks)
-      : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(static_cast<bool>(acks)) {}
+      : subscription(std::move(channel), waiter.wakeup),
+        waiter_(waiter),
+        must_claim_(acks || needs_reservation(waiter.request)) {}
 
   // Another waiter may reuse the channel, unless this waiter is still in the queue or a delayed request may yet put it
   // there. In those cases the channel is unsubscribed, because a missing subscriber is how the server knows to skip the
@@ -66,7 +75,7 @@ class ChannelMailbox final : public Mailbox {
     waiter_.has_turn = true;
     if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
     waiter_.in_queue = false;  // the script that granted the lease has also removed the queue entry
-    return Notification{.kind = needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant,
+    return Notification{.kind = must_claim_ ? Notification::Kind::hint : Notification::Kind::grant,
                         .fence = grant.fence,
                         .server_time = grant.server_time,
                         .slot = grant.slot};
@@ -88,7 +97,7 @@ class ChannelMailbox final : public Mailbox {
 
  private:
   Waiter& waiter_;
-  const bool needs_acks_;
+  const bool must_claim_;
 };
 
 ChannelMailbox* channel_of(const Waiter& waiter) noexcept { return static_cast<ChannelMailbox*>(waiter.mailbox.get()); }
@@ -136,7 +145,10 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   const std::string_view channel_id = waiter.mailbox ? channel_of(waiter)->channel_id() : "-";
   if (how == QueueMode::queue || how == QueueMode::reserve) {
     waiter.in_queue = true;
-    QueueEntry::write(in_doubt_requests.queue_entry, waiter.request.token, waiter.request, lifetime, channel_id);
+    // The reservation is as long as that of a waiter which polls (src/lua/lib/hand_over.lua).
+    AcquireRequest handed_over = waiter.request;
+    if (needs_reservation(handed_over)) handed_over.ttl = lifetime / 2;
+    QueueEntry::write(in_doubt_requests.queue_entry, waiter.request.token, handed_over, lifetime, channel_id);
     const bool needs_probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
     attempt.queue = {.action = needs_probe ? Action::join_and_probe : Action::join,
                      .entry = in_doubt_requests.queue_entry,

@@ -1,0 +1,99 @@
+// Each loss is told once to on_lost and to the observers, even if the release comes before anything has noticed it.
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "kinds/fixture.hpp"
+#include "support/polled_clock.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using Causes = std::vector<LossCause>;
+
+struct LossEvents : Observer {
+  void on_event(const Event& event) noexcept override {
+    if (event.kind == Event::Kind::lost) causes.push_back(event.loss.value());
+  }
+  Causes causes;
+};
+
+struct LossAtRelease : OneServer {
+  void expect_told_once(LossCause cause, std::size_t names = 1) {
+    EXPECT_EQ(called, Causes{cause}) << "when the release has returned";
+    sleep_for(1s);
+    EXPECT_EQ(called, Causes{cause});
+    EXPECT_EQ(events->causes, Causes(names, cause));
+    EXPECT_EQ(metrics->snapshot().held, 0U);
+    called.clear();
+    events->causes.clear();
+  }
+
+  // Advancing this clock is like a pause of the process, after which the work is the first to run.
+  PolledClock clock;
+  Causes called;
+  const std::shared_ptr<LossEvents> events{std::make_shared<LossEvents>()};
+  const Client paused{url, {.observer = {events, metrics}, .clock = &clock}};
+  LeaseOptions options{.on_lost = [this](LossCause cause) { called.push_back(cause); }};
+};
+
+TEST_F(LossAtRelease, EachEndOfAGuardCallsOnLostAfterAPause) {
+  using End = std::function<void(std::optional<Guard>&)>;
+  const std::vector<End> ends{
+      [](auto& guard) { guard.reset(); },
+      [](auto& guard) { EXPECT_EQ(guard->release(), ReleaseOutcome::not_held); },
+      [&](auto& guard) { *guard = other.acquire("next"); },
+  };
+  for (const auto& target : {multi_lease("a"), multi_lease("a", "b")}) {
+    for (const bool await_release : {true, false}) {
+      for (const End& end : ends) {
+        options.await_release = await_release;
+        std::optional<Guard> guard = paused.acquire(target, options);
+        clock.advance(1min);
+        end(guard);
+        expect_told_once(LossCause::deadline, target.keys().size());
+      }
+    }
+  }
+}
+
+TEST_F(LossAtRelease, ReleaseThatFindsTheLossTellsOfIt) {
+  LeaseGuard gone{paused, "a", options};
+  break_lease("a");
+  EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
+  expect_told_once(LossCause::gone);
+
+  std::optional<Guard> taken = paused.acquire(multi_lease("a", "b"), options);
+  break_lease("b");
+  const LeaseGuard successor{other, "b"};
+  taken.reset();
+  expect_told_once(LossCause::taken);
+  EXPECT_EQ(metrics->snapshot().lost_gone, 1U);
+  EXPECT_EQ(metrics->snapshot().lost_taken, 1U);
+  EXPECT_EQ(metrics->snapshot().hold_time.count, 3U);
+}
+
+TEST_F(LossAtRelease, LossThatWasNoticedEarlierIsNotToldAgain) {
+  LeaseGuard guard{paused, "a", options};
+  clock.advance(1min);
+  sleep_for(1s);
+  guard.release();
+  expect_told_once(LossCause::deadline);
+}
+
+TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsBeingReleased) {
+  std::unique_ptr<LeaseGuard> guard;
+  options.on_lost = [&](LossCause cause) {
+    EXPECT_EQ(guard->loss(), cause);
+    guard.reset();
+    called.push_back(cause);
+  };
+  guard = std::make_unique<LeaseGuard>(paused, "a", options);
+  clock.advance(1min);
+  EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);
+  expect_told_once(LossCause::deadline);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

@@ -1,0 +1,64 @@
+// Lease::renew(ttl), for a holder that learns only later how long it needs.
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using RenewWithTtl = EachStore;
+INSTANTIATE_TEST_SUITE_P(, RenewWithTtl, all_stores, store_name);
+
+TEST_P(RenewWithTtl, LongerTtlAppliesOnceAndKeepsTheFence) {
+  Lease lease = client.acquire<Lease>("job", {.ttl = 10s});
+  ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
+  EXPECT_LE(lease.remaining(), 594s) << "the margin for drift grows with the ttl";
+  sleep_for(593s);
+  EXPECT_TRUE(lease.held());
+  EXPECT_EQ(info("job").holders.at(0).fence, lease.fencing_token());
+  ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
+  sleep_for(11s);
+  EXPECT_FALSE(lease.held() || info("job").held);
+  EXPECT_EQ(lease.renew(10min), RenewOutcome::lost);
+}
+
+TEST_P(RenewWithTtl, NoRenewalShortensTheLease) {
+  Lease lease = client.acquire<Lease>("job");
+  ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
+  const Deadline deadline = lease.deadline();
+  EXPECT_EQ(lease.renew(1s), RenewOutcome::renewed);
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+  EXPECT_EQ(lease.deadline(), deadline);
+  EXPECT_GT(info("job").remaining, 9min);
+}
+
+using RenewWithTtlAtServer = OneServer;
+
+TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {
+  Lease lease = client.acquire<Lease>("job");
+  for (const Millis ttl : {Millis(9), Millis(25h), Millis::max(), Millis::min()})
+    EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { lease.renew(ttl); }), "\"job\": ttl must be"));
+  EXPECT_TRUE(lease.held());
+}
+
+TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
+  Lease lease = client.acquire<Lease>("job", {.ttl = 3s});
+  ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
+  servers.primary().kill();
+  EXPECT_NE(lease.release(), ReleaseOutcome::released);
+  sleep_for(1min);
+  servers.primary().restart(sim::Node::Data::kept);
+  sleep_for(10s);
+  EXPECT_FALSE(info("job").held);
+  EXPECT_EQ(metrics->snapshot().withdrawn, 1U);
+}
+
+TEST(RenewWithTtlAtQuorum, TtlBeyondTheQuarantineIsRefused) {
+  const Store quorum("quorum");
+  sleep_for(2min);
+  Lease lease = Client(quorum.url).acquire<Lease>("job");
+  EXPECT_EQ(lease.renew(10min), RenewOutcome::unavailable);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "quarantine", lease.last_error().detail);
+  EXPECT_LT(lease.remaining(), 30s);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
