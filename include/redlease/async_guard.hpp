@@ -74,7 +74,7 @@ static_assert(std::is_trivially_destructible_v<AsyncOptions>);
 ///
 /// The destructor only queues the release, and that stays so if the guard is moved into a plain `Kind`. A later acquire
 /// of the same name by the same Client waits for that release. The destructor itself waits only if this guard was the
-/// last owner of its Client, so that the process does not exit before the release is sent.
+/// last owner of its Client. A normal exit of the process waits for the release too, for up to one op_timeout.
 template <std::derived_from<Guard> Kind>
 class [[nodiscard]] Async : public Kind {
  public:

@@ -101,10 +101,9 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// so the program waits for one round trip (the acquire) instead of two.
   ///
   /// The release is still sent at once. A later acquire of the name by the same Client is sent after the release, and
-  /// the Client's destructor waits for the release. What you give up is that the lease is free when the destructor
-  /// returns: for a moment, another Client or process may still find it busy. A process that ends at once without
-  /// destroying its Client, as by std::exit or exec, may even leave the lease until its ttl ends. Guard::release()
-  /// always waits, so call it before such an exit.
+  /// both the Client's destructor and a normal exit of the process wait for the release, for up to one op_timeout. What
+  /// you give up is that the lease is free when the destructor returns: for a moment, another Client or process may
+  /// still find it busy. Guard::release() always waits.
   ///
   /// False is invalid for a Lease.
   bool await_release{true};

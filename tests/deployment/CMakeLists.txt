@@ -5,7 +5,7 @@ redlease_test(deployment_test
   ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
 target_link_libraries(deployment_test PRIVATE redlease_wall_clocks)
 redlease_test(topology_test VIRTUAL_TIME
-  failover_test.cpp overload_test.cpp rotation_test.cpp sick_connection_test.cpp slow_network_test.cpp)
+  exit_time_test.cpp failover_test.cpp overload_test.cpp rotation_test.cpp sick_connection_test.cpp slow_network_test.cpp)
 redlease_test(recovery_test
   VIRTUAL_TIME credentials_test.cpp hand_over_test.cpp quorum_test.cpp
   REAL_TIME

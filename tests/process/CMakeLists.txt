@@ -1,5 +1,10 @@
 redlease_test(process_test
-  fork_lease_test.cpp fork_test.cpp inheritance_test.cpp lifetime_process_test.cpp lifetime_test.cpp)
+  exit_test.cpp fork_lease_test.cpp fork_test.cpp inheritance_test.cpp lifetime_process_test.cpp lifetime_test.cpp)
+add_executable(exiting_program exiting_program.cpp)
+target_include_directories(exiting_program PRIVATE ..)
+target_link_libraries(exiting_program PRIVATE redlease::under_test OpenSSL::SSL)
+add_dependencies(process_test exiting_program)
+target_compile_definitions(process_test PRIVATE REDLEASE_EXITING_PROGRAM="$<TARGET_FILE:exiting_program>")
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
   redlease_test(fork_load_test fork_load_test.cpp)
 endif()

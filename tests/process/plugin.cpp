@@ -26,3 +26,12 @@ extern "C" [[gnu::visibility("default")]] int plugin_runs_under_a_lease(const ch
     return -1;
   }
 }
+
+// Queues one release now, and leaves another to the unloading of the plug-in.
+extern "C" [[gnu::visibility("default")]] void plugin_queues_releases(const char* url) {
+  redlease::LeaseOptions queued = lasting;
+  queued.await_release = false;
+  client = std::make_unique<redlease::Client>(url);
+  static const redlease::LeaseGuard guard(*client, "static", queued);
+  const redlease::LeaseGuard local(*client, "local", queued);
+}

@@ -2,6 +2,7 @@
 #include <dlfcn.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <iterator>
 #include <stdexcept>
@@ -13,6 +14,7 @@
 #include "redlease/testing/redis_server.hpp"
 #include "support/children.hpp"
 #include "support/raw_client.hpp"
+#include "support/sanitized.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"
 
@@ -41,6 +43,9 @@ class Plugin {
   }
 
   int run(const std::string& url, const std::string& key) const { return run_(url.c_str(), key.c_str()); }
+  void queue_releases(const std::string& url) const {
+    reinterpret_cast<void (*)(const char*)>(::dlsym(handle_, "plugin_queues_releases"))(url.c_str());
+  }
 
  private:
   using Run = int(const char*, const char*) noexcept;
@@ -79,6 +84,19 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
   }
   EXPECT_EQ(entries("/proc/self/fd"), files);
   EXPECT_TRUE(eventually([&] { return entries("/proc/self/task") <= threads; }));
+}
+
+TEST_P(PluginLoading, UnloadingSendsQueuedReleasesAndLeavesNoExitHandler) {
+#ifdef REDLEASE_SANITIZED
+  GTEST_SKIP() << "ThreadSanitizer's atexit() forgets which shared object a handler belongs to";
+#endif
+  expect_well_in_child([&] {
+    Plugin(REDLEASE_TEST_PLUGIN, GetParam()).queue_releases(server.url());
+    require(!Plugin::is_loaded(REDLEASE_TEST_PLUGIN), "the plug-in is still loaded");
+    RawClient own(server.unix_url());
+    require(!own.exists("local") && !own.exists("static"), "a lease was not released");
+    std::exit(0);
+  });
 }
 
 INSTANTIATE_TEST_SUITE_P(Flags, PluginLoading,

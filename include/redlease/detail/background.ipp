@@ -1,5 +1,6 @@
 // The sources in background/.
 #include "redlease/detail/background/dispatcher.ipp"
+#include "redlease/detail/background/exit_delay.ipp"
 #include "redlease/detail/background/notifier.ipp"
 #include "redlease/detail/background/renewer.ipp"
 #include "redlease/detail/background/renewer_requests.ipp"

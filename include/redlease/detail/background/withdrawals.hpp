@@ -29,8 +29,8 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   // Tries the pending withdrawals without waiting for their backoff, waits for them for up to one op_timeout, and drops
   // those that remain. Returns the deadline of that wait, even if it ended sooner.
   Deadline close() noexcept;
-  // Makes a later close() stop waiting at this deadline. When the last guard's destructor also destroys the Client,
-  // this lets its release and close() share one op_timeout.
+  // Makes a later close() stop waiting at this deadline. If a release fails while the Client is being destroyed or
+  // the process exits, this lets that release and close() share one op_timeout.
   void close_by(Deadline) noexcept;
 
  private:

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "redlease/detail/background/exit_delay.hpp"
 #include "redlease/detail/lease/async.hpp"
 
 namespace redlease::inline v0::detail {
@@ -41,7 +42,10 @@ class ReleaseOperation final : public Dispatcher::Operation {
  public:
   ReleaseOperation(std::unique_ptr<GuardState> name, const LeaseState::Releasing& releasing,
                    std::shared_ptr<ReleaseGroup> group) noexcept
-      : name_(std::move(name)), releasing_(releasing), group_(std::move(group)) {
+      : exit_delay_(name->lease.context.op_timeout),
+        name_(std::move(name)),
+        releasing_(releasing),
+        group_(std::move(group)) {
     // run() overwrites this error, so it is reported only if the release could not run.
     releasing_.result.error = {Errc::not_ready, "no thread could be started for the release"};
   }
@@ -55,9 +59,21 @@ class ReleaseOperation final : public Dispatcher::Operation {
   void finish() noexcept override {
     const ReleaseOutcome outcome = name_->lease.end_release(releasing_);
     if (group_) group_->add(outcome);
+    if (!nothing_left(releasing_.result.outcome)) share_timeout_with_shutdown();
   }
 
  private:
+  // A failed release is repeated as a withdrawal, for which the Client's destructor waits. If that destructor or exit()
+  // has already waited for the release itself, a hung server must not cost a second op_timeout.
+  void share_timeout_with_shutdown() const noexcept {
+    Core& core = name_->lease.core();
+    const Deadline timeout_ends = releasing_.cancellation.deadline;
+    const bool was_attempted = timeout_ends != Deadline::max();
+    const bool was_awaited = core.is_shutting_down || ExitDelay::has_exit_begun();
+    if (was_attempted && was_awaited) core.services.get().withdrawals.close_by(timeout_ends);
+  }
+
+  const ExitDelay exit_delay_;  // declared first, so that exit() also waits for the destructors of the other members
   const std::unique_ptr<GuardState> name_;
   LeaseState::Releasing releasing_;
   const std::shared_ptr<ReleaseGroup> group_;  // null if a destructor has queued the release

@@ -7,7 +7,7 @@ namespace redlease::inline v0::detail {
 
 // Every call into OpenSSL must be made while the thread holds an OpensslUse. That protects the call from two events:
 //
-// - exit() makes OpenSSL free its state, while our threads and the program's static objects may still run.
+// - exit() can make OpenSSL free its state while our threads still run.
 // - fork() copies OpenSSL's locks as they are. If another thread holds one, it stays locked in the child for ever.
 //
 // exit() and fork() both wait until no thread holds an OpensslUse. A thread may hold several, but a task must not keep

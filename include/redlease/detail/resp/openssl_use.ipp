@@ -7,7 +7,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <cstdlib>
 #include <thread>
 
 #include "redlease/clock.hpp"
@@ -35,7 +34,6 @@ constexpr std::uint64_t one_fork = std::uint64_t{1} << 32;
 constinit std::atomic<int> threads_at_gate{0};
 
 constinit std::atomic<bool> openssl_closing{false};
-constinit std::atomic<bool> exit_handler_set{false};
 // Set if this process was forked while a thread was using OpenSSL. One of OpenSSL's locks may then stay locked for
 // ever.
 constinit std::atomic<bool> forked_inside_openssl{false};
@@ -73,10 +71,32 @@ void enter_openssl() noexcept {
   --threads_at_gate;
 }
 
-void drain_openssl_users() {
-  openssl_closing = true;
-  if (!forked_inside_openssl) (void)becomes_true(is_openssl_idle, max_exit_delay);
-}
+// Keeps OpenSSL usable until the program's static objects, which may own leases, have been destroyed.
+//
+// Whoever first uses OpenSSL makes it register an exit handler that frees its state. If that happens in main(), the
+// handler runs before the destructors of all global variables, and their releases cannot be sent. The first use may
+// well be the program's, so it would be too late to act when a Client is created.
+struct OpensslLifetime {
+  // This reads no configuration and loads no algorithms, so the program can still choose those.
+  OpensslLifetime() noexcept {
+#ifdef OPENSSL_INIT_NO_ATEXIT
+    // Registering OpenSSL's handler now would do as well, but would overrule a program that wants none.
+    ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+#else
+    ::OPENSSL_init_crypto(0, nullptr);
+#endif
+  }
+  // If OpenSSL was used before this library was loaded, it has its exit handler all the same, which runs after this
+  // destructor. Our threads must have left OpenSSL by then.
+  ~OpensslLifetime() {
+    openssl_closing = true;
+    if (!forked_inside_openssl) (void)becomes_true(is_openssl_idle, max_exit_delay);
+  }
+};
+
+// The priority makes this object older than ordinary global variables, and so it is destroyed after them. The first
+// priority, 101, is left to programs that replace OpenSSL's allocator, which is possible only before any other call.
+[[gnu::init_priority(102)]] const OpensslLifetime openssl_lifetime;
 
 // Runs before each fork, and waits until no thread is inside OpenSSL. That can take seconds if one is loading
 // certificates. Renewals need OpenSSL too and must not wait that long, so other threads are kept out only for short
@@ -128,8 +148,6 @@ OpensslUse::OpensslUse() noexcept {
   if (::OPENSSL_init_ssl(0, nullptr) != 1) return;
   usable_ = true;
   set_thread_cleanup(free_openssl_state_of_thread);
-  // Our exit handler is registered after OpenSSL's, so it runs before OpenSSL frees its state.
-  if (!exit_handler_set.exchange(true)) (void)std::atexit(drain_openssl_users);
 }
 
 OpensslUse::~OpensslUse() {

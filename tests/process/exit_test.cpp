@@ -1,0 +1,63 @@
+// A normal exit leaves no lease behind whose guard was destroyed, wherever the program keeps its Client.
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "backend/tls_redis_server.hpp"
+#include "in_child.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+// exiting_program.cpp interprets these.
+const std::vector<std::string> ways_to_end{
+    "global Client, return",
+    "global Client, exit",
+    "global Client, asynchronous, return",
+    "global Client, observer, return",
+    "static Client, return",
+    "leaked Client, return",
+    "leaked Client, asynchronous, exit",
+    "local Client, return",
+    "local Client, exit",
+    "global Client, global guard, return",
+    "global Client, global guard, awaited, return",
+    "global Client, global guard, awaited, own OpenSSL, return",
+    "leaked Client, global guard, asynchronous, return",
+    "local Client, global guard, own OpenSSL, exit",
+};
+
+// Each release takes a while to get through the proxy, so a program that does not wait for it ends too soon.
+void expect_no_lease_left(const std::string& scheme, std::uint16_t port, const ClientOptions& options) {
+  const auto url_of = [&](std::uint16_t at) { return scheme + "://127.0.0.1:" + std::to_string(at); };
+  FaultProxy proxy("redis://127.0.0.1:" + std::to_string(port));
+  proxy.on_new({.up = {.delay = Millis(20)}});
+  const std::string url = url_of(proxy.port());
+  const Client next(url_of(port), options);
+  for (const std::string& way : ways_to_end) {
+    SCOPED_TRACE(way);
+    expect_well_in_child([&] {
+      ::execl(REDLEASE_EXITING_PROGRAM, "exiting_program", url.c_str(), options.tls.ca_file.c_str(), way.c_str(),
+              nullptr);
+      require(false, "exec");
+    });
+    EXPECT_EQ(testing_support::outcome_of(next.try_acquire<Lease>(way, lasting)), AcquireOutcome::acquired);
+  }
+}
+
+TEST(NormalExit, SendsTheReleases) {
+  const RedisServer server;
+  expect_no_lease_left("redis", server.port(), {});
+}
+
+TEST(NormalExit, SendsTheReleasesOverTls) {
+  const testing_support::TlsRedisServer server;
+  expect_no_lease_left("rediss", server.port(), server.options());
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

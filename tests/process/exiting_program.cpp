@@ -1,0 +1,80 @@
+// A program that takes a lease and ends, for exit_test.cpp. A test cannot do that in a forked child, which has no
+// main() to return from, and whose globals and OpenSSL are set up already.
+//
+// usage: exiting_program URL CA_FILE NAME
+//
+// The lease's name also says where the Client and the guard live, and how the program ends.
+#include <openssl/ssl.h>
+
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "async/event_loop.hpp"
+#include "redlease/redlease.hpp"
+
+namespace {
+
+using namespace redlease;
+using namespace std::chrono_literals;
+
+// It is destroyed last, and so after a global Client.
+std::optional<LeaseGuard> global_guard;
+std::unique_ptr<Client> global_client;
+Client* volatile leaked_client = nullptr;
+
+// Like a logging library, it creates a static object on first use, and must not be called once that is destroyed.
+class ObserverWithStaticState final : public Observer {
+ public:
+  void on_event(const Event&) noexcept override {
+    static constinit bool is_destroyed = false;
+    struct State {
+      ~State() { is_destroyed = true; }
+    };
+    static const State state;
+    if (is_destroyed) std::abort();
+  }
+};
+
+}  // namespace
+
+int main(int count, char** words) {
+  if (count != 4) return 2;
+  const std::string url = words[1];
+  const std::string name = words[3];
+  const auto says = [&](std::string_view part) { return name.find(part) != name.npos; };
+
+  if (says("own OpenSSL")) ::OPENSSL_init_ssl(OPENSSL_INIT_LOAD_SSL_STRINGS, nullptr);
+  ClientOptions options;
+  options.tls.ca_file = words[2];
+  if (says("observer")) options.observer = {std::make_shared<ObserverWithStaticState>()};
+
+  std::optional<Client> local_client;
+  const Client* client = nullptr;
+  if (says("global Client")) {
+    global_client = std::make_unique<Client>(url, options);
+    client = global_client.get();
+  } else if (says("static Client")) {
+    static const Client static_client(url, options);
+    client = &static_client;
+  } else if (says("leaked Client")) {
+    leaked_client = new Client(url, options);
+    client = leaked_client;
+  } else {
+    client = &local_client.emplace(url, options);
+  }
+
+  std::optional<LeaseGuard> guard;
+  if (says("asynchronous")) {
+    guard.emplace(testing_support::AsyncCaller(*client).hold(name, {.ttl = 10min, .op_timeout = 20s}));
+  } else {
+    guard = client->acquire(name, {.ttl = 10min, .op_timeout = 20s, .await_release = says("awaited")});
+  }
+  if (says("global guard")) global_guard.swap(guard);
+  guard.reset();
+
+  if (says("exit")) std::exit(0);
+  return 0;
+}
