@@ -28,6 +28,22 @@ TEST(SlowNetwork, SlotLookupGetsTheOpTimeout) {
   EXPECT_TRUE(cluster.grants(client, 20s));
 }
 
+TEST(SlowNetwork, FirstTryAtADistantClusterNeedsOnlyOneSeed) {
+  SimulatedServers cluster(sim::Topology::cluster);
+  for (const sim::Node& node : cluster.nodes()) node.host().latency = 80ms;
+  Client client("redis+cluster://" + cluster.primary(1).address());
+  EXPECT_TRUE(cluster.grants(client, 1s));
+}
+
+TEST(SlowNetwork, FirstTryAtADistantClusterGetsPastAHungSeed) {
+  SimulatedServers cluster(sim::Topology::cluster);
+  (void)Client(cluster.url()).acquire(cluster.key_at(0));  // the server now has the scripts, which saves a round trip
+  for (const sim::Node& node : cluster.nodes()) node.host().latency = 80ms;
+  cluster.primary(1).host().pause();
+  Client client(fmt::format("redis+cluster://{},{}", cluster.primary(1).address(), cluster.primary(2).address()));
+  EXPECT_TRUE(cluster.grants(client, 1s));
+}
+
 TEST(SlowNetwork, SharedSubscriptionGetsTheOpTimeout) {
   const RedisServer server;
   FaultProxy network(server.url());

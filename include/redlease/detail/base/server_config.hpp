@@ -26,6 +26,9 @@ struct ServerConfig : Endpoint {
 
   std::string client_name{};    // the name for CLIENT SETNAME, which is not sent if this is empty
   bool checks_eviction{false};  // whether to ask for the server's eviction policy, in order to warn the observers
+  // Whether the handshake includes CLUSTER SLOTS. Each connection to a cluster's node begins with that command, and
+  // sending it separately would cost a round trip.
+  bool asks_for_slots{false};
   TlsOptions tls{};
   std::shared_ptr<TlsLoader> tls_loader{};              // loads the files of `tls`: see set_up_tls()
   std::shared_ptr<const TlsContext> tls_context{};      // the Dialer sets it for each connection with TLS

@@ -158,6 +158,9 @@ class Connection final : public Pollable {
   const LoginTicket& login() const noexcept { return login_; }
   void set_login(const LoginTicket& ticket) noexcept { login_ = ticket; }
 
+  // The handshake leaves the reply to CLUSTER SLOTS here, if ServerConfig::asks_for_slots is set.
+  Reply& slots_reply() noexcept { return slots_reply_; }
+
  private:
   friend class Request;
   struct InFlight {
@@ -197,6 +200,7 @@ class Connection final : public Pollable {
   ConnectionState state_;
   LoginTicket login_;
   ChosenAddress address_;
+  Reply slots_reply_;
   ReplyReader reader_;
   // Unlike the estimate in LatencyModel, this one also counts slow replies while many requests are in flight. So it
   // grows under load, and is_stalled() does not mistake a slow server for a dead one.

@@ -88,7 +88,7 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
   if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, cancellation);
   CredentialCache& cache = *endpoint.credential_cache;
   for (bool retry = false;; retry = true) {
-    begin_step("ClientOptions::credentials has given no login");
+    begin_step("ClientOptions::credentials gave no login");
     const auto login = co_await cache.get(loop_, endpoint, cancellation, retry);
     if (!login.has_value()) co_return login.error();
     const Credentials& credentials = login.value().credentials;
@@ -128,12 +128,17 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
     const bool is_unchecked = endpoint.checks_eviction && endpoint.display != checked_server_;
     const bool checks_eviction = !minimal && is_unchecked && loop_.wants_report(Event::Kind::eviction_risk);
     if (checks_eviction) handshake.ask_for_eviction_policy();
+    if (endpoint.asks_for_slots) {
+      connection.reader().raise_size_limits();
+      handshake.ask_for_slots(connection.slots_reply());
+    }
     std::optional<Error> error = co_await shake_hands(connection, handshake, cancellation);
     if (checks_eviction && (!error || handshake.closed_on_optional())) checked_server_ = endpoint.display;
     if (const std::optional<Error>& risk = handshake.eviction_risk())
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});
 
     if (!error && !connection.is_open()) co_return connection.error();
+    if (!error && endpoint.asks_for_slots) connection.reader().restore_size_limits();
     if (!error) co_return std::move(opened);
     if (handshake.closed_on_optional()) {
       minimal = true;

@@ -1,6 +1,7 @@
 #pragma once
-// Chooses the first commands on a new connection (AUTH, SELECT, CLIENT SETNAME, TIME, INFO), and interprets their
-// replies. It does no I/O: the Dialer sends the commands from its event loop, and passes the replies in.
+// Chooses the first commands on a new connection (AUTH, SELECT, CLIENT SETNAME, TIME, INFO, CLUSTER SLOTS), and
+// interprets their replies. It does no I/O: the Dialer sends the commands from its event loop, and passes the replies
+// in.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -26,6 +27,11 @@ class Handshake {
   // Adds INFO memory to the optional commands, whose reply decides what eviction_risk() returns. Call it before
   // append_next().
   void ask_for_eviction_policy() noexcept { add(Step::info); }
+  // Adds CLUSTER SLOTS, whose reply is stored in `reply` even if it is an error. Call it before append_next().
+  void ask_for_slots(Reply& reply) noexcept {
+    add(Step::slots);
+    slots_reply_ = &reply;
+  }
 
   // Appends the next commands to send, and returns the number of replies to expect. If that is 0, the handshake is
   // over, and refusal() says whether it has failed.
@@ -43,7 +49,7 @@ class Handshake {
   bool closed_on_optional() const noexcept { return closed_on_optional_; }
 
  private:
-  enum class Step : std::uint8_t { ping, auth, select, name, time, info };
+  enum class Step : std::uint8_t { ping, auth, select, name, time, info, slots };
 
   static bool is_optional(Step) noexcept;
   void add(Step step) noexcept { steps_[count_++] = step; }
@@ -52,11 +58,12 @@ class Handshake {
 
   const ServerConfig& to_;
   const Pace pace_;
-  std::array<Step, 6> steps_{};
+  std::array<Step, 7> steps_{};
   std::size_t count_{0}, sent_{0}, answered_{0};
   std::optional<Error> refusal_{};  // set by the first error reply that makes the connection unusable
   std::string reply_text_{};        // the text of the first error reply, for messages
   std::optional<Error> eviction_risk_{};
+  Reply* slots_reply_{nullptr};
   // Whether the server has really answered a command. A generic "ERR" does not count, because a proxy may send one to
   // every client before it closes the connection.
   bool has_replied_{false};

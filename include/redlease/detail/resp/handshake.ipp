@@ -81,11 +81,16 @@ void Handshake::append(std::string& frame, Step step) const {
     case Step::name: append_command(frame, {"CLIENT", "SETNAME", to_.client_name}); break;
     case Step::time: append_command(frame, {"TIME"}); break;
     case Step::info: append_command(frame, {"INFO", "memory"}); break;
+    case Step::slots: append_command(frame, {"CLUSTER", "SLOTS"}); break;
   }
 }
 
 bool Handshake::on_reply(const Reply& reply) {
   const Step step = steps_[answered_++];
+  if (step == Step::slots) {
+    *slots_reply_ = reply;
+    return false;
+  }
   if (!reply.is_error()) {
     has_replied_ = true;
     if (step == Step::info) eviction_risk_ = eviction_risk_in(reply.text, to_);
@@ -138,7 +143,7 @@ Error Handshake::on_closed(Error error) {
   // Only with one command at a time is it known which command made the server close.
   const bool closed_on_step = closed && has_replied_ && pace_ == Pace::one_by_one;
   closed_on_optional_ = closed_on_step && is_optional(step);
-  if (closed_on_step && !closed_on_optional_) {
+  if (closed_on_step && !closed_on_optional_ && step != Step::slots) {
     const std::string_view command = step == Step::select ? "SELECT" : "AUTH";
     const std::string_view url_part = step == Step::select ? "database" : "user";
     return {Errc::unsupported, fmt::format("{} closes the connection on {}; nothing was executed. Proxies do so with "

@@ -14,6 +14,7 @@ namespace {
 ServerConfig node_endpoint(const ServerConfig& seeds, std::string host, std::uint16_t port) {
   ServerConfig endpoint = seeds;
   endpoint.cluster.clear();
+  endpoint.asks_for_slots = true;
   endpoint.host = std::move(host);
   endpoint.port = port;
   endpoint.display = address_text(endpoint);

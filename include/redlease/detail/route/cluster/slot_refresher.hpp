@@ -10,8 +10,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Sends CLUSTER SLOTS, and returns the slot map. The map is empty if the user lacks the permission for that command. It
-// fails if the server is not in a cluster.
+// Takes the slot map that a new connection has received in its handshake. The map is empty if the user lacks the
+// permission for CLUSTER SLOTS. It fails if the server is not in a cluster.
 Task<Result<SlotMap>> read_slot_map(Connection&, const Cancellation&);
 
 // Fetches the slot map in the background, while callers go on using the previous one. Each loop has its own refresher,
@@ -31,13 +31,15 @@ class SlotRefresher {
   }
 
  private:
+  class Search;
+
   Task<void> run();
   Task<std::optional<Error>> fetch_from_any();
 
   Loop& loop_;
   ClusterTopology& topology_;
   BackgroundTimeout max_timeout_;
-  Millis first_timeout_;  // how long each node may take in the first pass over the nodes
+  Millis first_timeout_;  // how long each node is waited for in the first pass over the nodes
   ReconnectBackoff backoff_;
   Error error_;  // why the last refresh failed, or the errors that the running one has met so far
   Broadcast finished_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,10 +16,16 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// The time that one node gets to send the slot map starts at the minimum. While nodes time out, it grows to the
+// The time for which a refresh waits for one node starts at the minimum. While nodes time out, it grows to the
 // maximum, or further if a caller allows more.
 constexpr Millis min_fetch_timeout{300};
 constexpr Millis max_fetch_timeout{2'400};
+// A request may go on for this long, even if the refresh has turned to other nodes. Much more would do harm: the
+// addresses of a host name share this time, so one that is dead would use up all of a caller's default op_timeout.
+constexpr Millis min_request_time{900};
+// Callers are waiting for the first slot map, and it may take the replies of several nodes (see SeedVote). So the next
+// node is asked after this time already.
+constexpr Millis first_map_stagger{100};
 
 Error not_in_a_cluster(const Connection& connection, std::string_view command, std::string_view reply) {
   return {Errc::unsupported,
@@ -40,17 +47,14 @@ Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Cancellat
                               connection.server())};
 }
 
-Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline deadline) {
+Task<Result<SlotMap>> fetch_map(Dialer& dialer, Deadline deadline) {
   const Cancellation cancellation{deadline, {}};
-  ServerConfig only_for_slots = node;
-  only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
-  Dialer dialer(loop, std::move(only_for_slots));
   const Opened opened = co_await dialer.open(cancellation);
   if (!opened.has_value()) co_return opened.error();
   Result<SlotMap> map = co_await read_slot_map(*opened.value(), cancellation);
   if (!map.has_value()) co_return std::move(map);
   for (auto& listed : map.value().nodes) {
-    if (listed.second.host.empty()) listed.second.host = node.host;
+    if (listed.second.host.empty()) listed.second.host = dialer.endpoint().host;
   }
   co_return std::move(map);
 }
@@ -58,13 +62,7 @@ Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline d
 }  // namespace
 
 Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& cancellation) {
-  const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
-  connection.reader().raise_size_limits();
-  const auto replies = co_await connection.call(encode, cancellation);
-  if (!replies.has_value()) co_return replies.error();
-  connection.reader().restore_size_limits();
-
-  const Reply& reply = replies.value().front();
+  const Reply reply = std::exchange(connection.slots_reply(), {});
   const std::string& server = connection.server();
   std::optional<SlotMap> map = slot_map(reply);
   if (map && !map->ranges.empty()) co_return *std::move(map);
@@ -81,6 +79,103 @@ Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& 
   if (code != Errc::denied) co_return not_in_a_cluster(connection, "CLUSTER SLOTS", refusal);
   co_return co_await check_cluster_mode(connection, cancellation);
 }
+
+// The requests of one refresh. They are hedged: a request goes on after the refresh has turned to the next node, and
+// the first acceptable map wins. A node that is merely far away looks like a hung one at first, and if its request were
+// cancelled, so would be those to all other nodes.
+class SlotRefresher::Search {
+ public:
+  Search(Loop& loop, ClusterTopology& topology)
+      : loop_(loop), topology_(topology), vote_(topology.seeds().cluster), progress_(loop) {}
+
+  // Begins a pass over the nodes, in which each counts as slow after `timeout`.
+  void begin_pass(Millis timeout) {
+    timeout_ = timeout;
+    vote_ = SeedVote(topology_.seeds().cluster);
+    pass_.clear();
+  }
+
+  // Asks the node for its map, and waits for up to `patience`.
+  Task<void> ask(const ServerConfig& node, Millis patience) {
+    ServerConfig only_for_slots = node;
+    only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
+    Attempt& attempt = attempts_.emplace_back(loop_, std::move(only_for_slots));
+    pass_.push_back(&attempt);
+    requests_.spawn(run(attempt));
+    return wait_for(attempt, patience);
+  }
+
+  // Waits until each node of this pass has replied or counts as slow.
+  Task<void> finish_pass() {
+    for (const Attempt* const attempt : pass_) co_await wait_for(*attempt, timeout_);
+  }
+
+  // Once the topology has accepted a map, this says how long its request took.
+  std::optional<LeaseClock::duration> success() const noexcept { return success_; }
+  const SeedVote& vote() const noexcept { return vote_; }
+
+  bool has_slow_node() const {
+    return std::ranges::any_of(pass_, [this](const Attempt* each) { return error_of(*each).code == Errc::timed_out; });
+  }
+
+  // Combines the errors of this pass so far. The result has no code if there are none.
+  Error error() const {
+    Error all;
+    for (const Attempt* const attempt : pass_) {
+      const Error one = error_of(*attempt);
+      if (!one.code) continue;
+      if (all.code) all.detail += "; ";
+      all.detail += one.detail;
+      // If any node's error is temporary, the combined error is too, so that waiters keep trying.
+      if (!all.code || !is_final(one.code)) all.code = one.code;
+    }
+    return all;
+  }
+
+ private:
+  struct Attempt {
+    Attempt(Loop& loop, ServerConfig node) : dialer(loop, std::move(node)), begun(loop.now()) {}
+
+    Dialer dialer;
+    const Deadline begun;
+    std::optional<Error> error;
+  };
+
+  Task<void> run(Attempt& attempt) {
+    const Deadline deadline = attempt.begun + std::max(timeout_, min_request_time);
+    Result<SlotMap> map = co_await fetch_map(attempt.dialer, deadline);
+    if (success_) co_return;
+    if (map.has_value()) {
+      attempt.error = topology_.on_map(attempt.dialer.endpoint(), std::move(map).value(), vote_);
+    } else {
+      attempt.error = map.error();
+    }
+    if (!attempt.error) success_ = loop_.now() - attempt.begun;
+    progress_.set();
+  }
+
+  Task<void> wait_for(const Attempt& attempt, Millis patience) {
+    const Deadline until = attempt.begun + patience;
+    while (!success_ && !attempt.error && loop_.now() < until) co_await progress_.wait(until);
+  }
+
+  Error error_of(const Attempt& attempt) const {
+    if (attempt.error) return *attempt.error;
+    if (loop_.cached_now() < attempt.begun + timeout_) return {};
+    return {Errc::timed_out, fmt::format("{} did not send its slots in time, so nothing was executed: {}",
+                                         attempt.dialer.server(), attempt.dialer.step())};
+  }
+
+  Loop& loop_;
+  ClusterTopology& topology_;
+  Millis timeout_{};
+  SeedVote vote_;
+  std::optional<LeaseClock::duration> success_;
+  std::deque<Attempt> attempts_;
+  std::vector<const Attempt*> pass_;  // the attempts of the current pass
+  Signal progress_;
+  TaskGroup requests_;  // declared last, because its tasks use the other members
+};
 
 SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept
     : loop_(loop), topology_(topology), first_timeout_(min_fetch_timeout) {}
@@ -118,49 +213,46 @@ Task<void> SlotRefresher::run() {
 // with a longer timeout.
 Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   const std::vector<ServerConfig> nodes = topology_.sources();
+  if (nodes.empty()) co_return Error{Errc::connect_failed, "no node of the cluster has a usable address"};
   const bool first_map = !topology_.is_known();
   const auto max_timeout = [this] { return std::max(max_fetch_timeout, max_timeout_.get()); };
   Millis timeout = first_timeout_;
+  Search search(loop_, topology_);
+  // Callers that give up meanwhile report error_. Only the first pass updates it, since an unfinished later pass would
+  // cover fewer nodes.
+  const auto publish_errors = [&] {
+    Error so_far = search.error();
+    if (timeout == first_timeout_ && so_far.code) error_ = std::move(so_far);
+  };
   for (;;) {
-    SeedVote vote(topology_.seeds().cluster);
-    std::optional<Error> all;
-    bool slow = false;
+    search.begin_pass(timeout);
+    const Millis patience = first_map ? first_map_stagger : timeout;
     for (const ServerConfig& node : nodes) {
-      const Deadline begun = loop_.now();
-      Result<SlotMap> map = co_await fetch_map(loop_, node, begun + timeout);
-      std::optional<Error> error = map.has_value() ? topology_.on_map(node, std::move(map).value(), vote) : map.error();
-      if (!error) {
-        first_timeout_ =
-            std::clamp(std::chrono::ceil<Millis>(2 * (loop_.now() - begun)), min_fetch_timeout, max_timeout());
-        co_return std::nullopt;
-      }
-      slow = slow || error->code == Errc::timed_out;
-      if (all) {
-        all->detail += fmt::format("; {}", error->detail);
-        // If any node's error is temporary, the combined error is too, so that waiters keep trying.
-        if (!is_final(error->code)) all->code = error->code;
-      } else {
-        all = std::move(error);
-      }
-      // Callers that give up meanwhile report error_. Only the first pass updates it, since an unfinished later pass
-      // would cover fewer nodes.
-      if (timeout == first_timeout_) error_ = *all;
+      co_await search.ask(node, patience);
+      if (search.success()) break;
+      publish_errors();
     }
+    co_await search.finish_pass();
+    if (const auto took = search.success()) {
+      first_timeout_ = std::clamp(std::chrono::ceil<Millis>(2 * *took), min_fetch_timeout, max_timeout());
+      co_return std::nullopt;
+    }
+    publish_errors();
 
-    const bool last = !slow || timeout >= max_timeout();
+    const bool last = !search.has_slow_node() || timeout >= max_timeout();
     const SeedVote::Ballot* winner = nullptr;
     if (first_map) {
-      winner = vote.unopposed(/*more_may_reply=*/!last);
+      winner = search.vote().unopposed(/*more_may_reply=*/!last);
     } else if (last) {
       // No node of the cluster that we knew has sent a map. If most of the URL's nodes agree on another cluster, then
       // the cluster was set up anew. A new process would use the new cluster, so this process must use it too.
-      winner = vote.majority();
+      winner = search.vote().majority();
     }
     if (winner != nullptr) {
       topology_.adopt(winner->seed, winner->map);
       co_return std::nullopt;
     }
-    if (last) co_return all.value_or(Error{Errc::connect_failed, "no node of the cluster has a usable address"});
+    if (last) co_return search.error();
 
     timeout *= 2;
     // Callers are waiting for the first map, so after one short pass each node gets all the time that they allow.
