@@ -214,6 +214,34 @@ TEST_P(DistantServers, BurstIsGrantedSomeTimeAfterAStall) {
   EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
 }
 
+TEST_P(DistantServers, BurstIsGrantedAfterTheRoundTripHasGrown) {
+  set_round_trip(150ms);
+  warm_up();
+  for (const Millis round_trip : {180ms, 300ms}) {
+    set_round_trip(round_trip);
+    sleep_for(11s);
+    const Burst burst = try_at_once(400);
+    EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+    sleep_for(1s);  // for the releases
+  }
+}
+
+TEST_P(DistantServers, LongerRoundTripIsLearnedThoughTheClientIsNeverIdle) {
+  set_round_trip(50ms);
+  warm_up();
+  set_round_trip(180ms);
+  Arrivals arrivals{client};
+  arrivals.run(10, 11s);
+  const Burst burst = try_at_once(400);
+  EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+}
+
+TEST_P(DistantServers, FirstTryOfANewClientIsGranted) {
+  set_round_trip(160ms);
+  const auto result = client.try_acquire("job");
+  EXPECT_TRUE(result) << result.error().detail;
+}
+
 TEST_P(DistantServers, BurstOnANewConnectionIsGranted) {
   ASSERT_TRUE(client.ping().has_value());  // a cluster's slots are looked up, which takes several round trips
   for (sim::Node& node : servers.nodes()) node.restart(sim::Node::Data::lost);

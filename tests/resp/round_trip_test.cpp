@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "redlease/detail/resp/admission.hpp"
+
 namespace redlease {
 using namespace detail;
 namespace {
@@ -31,6 +33,19 @@ TEST(RoundTrip, RoundTripAdaptsToSlowerLink) {
   for (int i = 0; i < 16; ++i) trip.record(60ms);
   EXPECT_GT(trip.known(), 50ms);
   EXPECT_LE(trip.known(), 60ms);
+}
+
+TEST(LatencyModel, DistanceAgesOnlyOnceTheLoadIsOver) {
+  detail::LatencyModel model;
+  Deadline now{};
+  model.on_reply(Millis(1), 1, now);
+  for (int i = 0; i < 100; ++i) {
+    now += Millis(300);
+    model.on_reply(Millis(200), i % 2 == 0 ? 1 : 100, now);
+  }
+  EXPECT_EQ(model.distance(), Millis(1));
+  model.on_reply(Millis(200), 1, now + Millis(2'000));
+  EXPECT_EQ(model.distance(), Millis(200));
 }
 
 }  // namespace

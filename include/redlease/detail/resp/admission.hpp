@@ -32,10 +32,9 @@ struct RequestTime {
 // - The cautious prediction assumes that the whole latency is work. By Little's law, one request then costs that
 //   latency divided by the number of requests that were in flight. This never overloads a server, but on its own it
 //   would refuse bursts of requests to a server that is far away.
-// - The optimistic prediction assumes that the shortest latency which the connection has seen is the distance, and that
-//   only the rest is work. That is wrong if the server has been slow ever since the connection was opened. So the
-//   number of requests in flight is raised only step by step, as in TCP's slow start, and the model remembers how much
-//   work a request took when many were in flight.
+// - The optimistic prediction assumes that the shortest recent latency is the distance, and that only the rest is work.
+//   That is wrong if the server has been slow all that time. So the number of requests in flight is raised only step by
+//   step, as in TCP's slow start, and the model remembers how much work a request took when many were in flight.
 //
 // With a server that is near, the two are the same.
 class LatencyModel {
@@ -46,9 +45,9 @@ class LatencyModel {
 
   // Records how long a reply took. `depth` is the number of requests that were in flight just after its request was
   // sent.
-  void on_reply(LeaseClock::duration latency, std::size_t depth) noexcept {
-    const bool is_first = round_trip_.known() == LeaseClock::duration::zero();
-    if (is_first || latency < distance_) distance_ = latency;
+  void on_reply(LeaseClock::duration latency, std::size_t depth, Deadline now) noexcept {
+    if (depth >= min_window) loaded_at_ = now;
+    update_distance(latency, now);
     if (depth <= min_window || latency < round_trip_.known()) round_trip_.record(latency);
     max_depth_ = std::max(max_depth_, depth);
 
@@ -60,7 +59,7 @@ class LatencyModel {
 
   // Forgets the server's load. The Connection calls this after it has been idle for a while. Otherwise one stall of the
   // server would make the model refuse the next burst of requests, however much later that comes.
-  void on_long_idle() noexcept {
+  void forget_load() noexcept {
     work_per_request_ = remembered_work_ = {};
     max_depth_ = min_window;
   }
@@ -95,6 +94,23 @@ class LatencyModel {
   // It takes about this many fast replies to make the model forget a slow one.
   static constexpr LeaseClock::rep replies_to_forget = 256;
 
+  // The route to a server can become longer, so the shortest latency is measured anew after this time, as in BBR.
+  static constexpr Millis distance_lifetime{10'000};
+  // That has to wait until few requests have been in flight for this long. During an overload, the model would
+  // otherwise take the queue of its own requests for distance, and send even more.
+  static constexpr Millis time_to_drain{1'000};
+
+  void update_distance(LeaseClock::duration latency, Deadline now) noexcept {
+    const bool is_first = round_trip_.known() == LeaseClock::duration::zero();
+    const bool has_expired = now - distance_at_ >= distance_lifetime && now - loaded_at_ >= time_to_drain;
+    // The work was computed from the old distance. And the new one may include load, so it is trusted step by step.
+    if (has_expired) forget_load();
+    if (is_first || has_expired || latency <= distance_) {
+      distance_ = latency;
+      distance_at_ = now;
+    }
+  }
+
   LeaseClock::duration cautious_latency(std::size_t in_flight) const noexcept {
     return latency_per_request_ * static_cast<LeaseClock::rep>(in_flight);
   }
@@ -120,8 +136,10 @@ class LatencyModel {
     remembered_work_ = std::max(work_per_request_, faded);
   }
 
-  // The shortest latency so far. The model assumes that all of it is spent on the network.
+  // The shortest recent latency. The model assumes that all of it is spent on the network.
   LeaseClock::duration distance_{};
+  Deadline distance_at_{};  // when distance_ was measured
+  Deadline loaded_at_{};    // when the latest reply came whose `depth` was at least min_window
   // The latency with few requests in flight. Unlike distance_, it grows when other clients load the server.
   RoundTrip round_trip_;
   LeaseClock::duration latency_per_request_{}, work_per_request_{};  // computed from the latest reply

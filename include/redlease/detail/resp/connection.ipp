@@ -146,7 +146,7 @@ void Connection::send(Request& request) noexcept {
   request.response_.sent_at = loop().cached_now();
   request.response_.script_source = encoder.script_source;
   request.response_.refused_after = encoder.refused_after;
-  if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.on_long_idle();
+  if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.forget_load();
   if (was_idle) progress_at_ = loop().cached_now();
   overdue_at_ = std::min(overdue_at_, request.time_.deadline);
   schedule_flush(/*at_once=*/was_idle);
@@ -319,7 +319,7 @@ void Connection::on_reply(Reply& reply) {
   --entry.replies;
   if (entry.replies > 0) return;
 
-  latency_.on_reply(read_at_ - entry.sent_at, entry.depth);
+  latency_.on_reply(read_at_ - entry.sent_at, entry.depth, read_at_);
   texts_in_flight_ &= ~entry.texts;
   in_flight_.pop_front();
   ++completed_;
