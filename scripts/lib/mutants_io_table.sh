@@ -577,6 +577,12 @@ mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp 
   protocol_test SlowServer.WindowFollowsTheTimeout
 mutant 'distance is not load' resp/admission.hpp 's/trusts_optimistic(in_flight, left) ?/false ?/' \
   topology_test Topology/DistantServers.BurstIsGranted/quorum
+mutant 'the distance is measured anew' resp/admission.hpp 's/is_first || has_expired/is_first/' \
+  topology_test Topology/DistantServers.BurstIsGrantedAfterTheRoundTripHasGrown/quorum
+mutant 'a slow request for the slots goes on' route/cluster/slot_refresher.ipp 's/min_request_time{900}/min_request_time{0}/' \
+  topology_test SlowNetwork.FirstTryAtADistantClusterNeedsOnlyOneSeed
+mutant 'exit waits for the releases of static destructors' background/exit_delay.ipp '/delays.needs_handler = true/d' \
+  topology_test ExitTime.ReleaseThatAStaticDestructorQueuesIsAwaitedToo
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
   topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
 mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
