@@ -14,7 +14,7 @@ using redlease::AsyncResult;
 
 void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, bool fenced, Tally& tally) {
   leases.try_acquire(key, {.fenced = fenced}, [&, fenced](AsyncResult result) {
-    auto guard = std::move(result).guard();
+    auto guard = std::move(result).lease();
     if (!guard) return tally.add(false);
     leases.release(*std::move(guard), [&, fenced](redlease::ReleaseOutcome outcome) {
       tally.add(outcome == redlease::ReleaseOutcome::released);

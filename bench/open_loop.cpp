@@ -84,7 +84,7 @@ class AsyncCallers final : public OpenLoop::Callers {
     ++outcomes_.offered;
     leases_.try_acquire(key, {}, [this](redlease::AsyncResult result) {
       outcomes_.add(result.outcome());
-      if (auto guard = std::move(result).guard()) {
+      if (auto guard = std::move(result).lease()) {
         leases_.release(*std::move(guard), [this](redlease::ReleaseOutcome outcome) { outcomes_.add(outcome); });
       }
     });

@@ -99,7 +99,7 @@ class Worker {
       // If the lease was granted just as the shutdown began, destroying the result releases it.
       if (shutdown_.stop_requested()) return;
       if (result.outcome() != redlease::AcquireOutcome::acquired) std::cerr << result.error().detail << '\n';
-      feed.lease = std::move(result).guard();
+      feed.lease = std::move(result).lease();
     };
     leases_.try_acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
     feed.pending = true;

@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
-#include <mutex>
 #include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
@@ -35,9 +34,9 @@ int main(int argc, char** argv) try {
   for (int added = 0; added < 20;) {
     {
       // Use exactly the key that the other programs lock, including any prefix that their library adds.
-      const redlease::LeaseGuard lease{redis, "balance", std::try_to_lock, {.ttl = 30s}};
-      if (lease) {
-        lease.ensure_held();
+      const redlease::AcquireResult result = redis.try_acquire("balance", {.ttl = 30s});
+      if (!result.busy()) {
+        result->ensure_held();  // also throws if the acquire has failed
         add_one(path);
         ++added;
       }

@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <iostream>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <redlease/endpoint.hpp>
 #include <redlease/redlease.hpp>
@@ -83,8 +82,9 @@ int main() try {
   ask(server.get(), "SELECT %s", std::to_string(at.db));
   while (stopping == 0) {
     if (const auto customer = ask(server.get(), "SRANDMEMBER customers")) {
-      const redlease::LeaseGuard lease{redis, "customer:" + *customer, std::try_to_lock, {.ttl = 5s}};
-      if (lease && serve(server.get(), *customer, lease)) continue;
+      const redlease::AcquireResult result = redis.try_acquire("customer:" + *customer, {.ttl = 5s});
+      // If the acquire has failed for another reason than a busy lease, *result throws.
+      if (!result.busy() && serve(server.get(), *customer, *result)) continue;
     }
     std::this_thread::sleep_for(50ms);  // There are no jobs, or another consumer is serving this customer.
   }

@@ -7,7 +7,6 @@
 #include <fstream>
 #include <future>
 #include <iostream>
-#include <mutex>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -33,9 +32,11 @@ void work(redlease::Client& redis, const std::filesystem::path& folder, std::ato
           std::atomic<int>& made) {
   for (int picture = next++; picture < pictures; picture = next++) {
     const std::string name = std::to_string(picture) + ".thumbnail";
-    const redlease::LeaseGuard lease{redis, "render:" + name, std::try_to_lock, {.ttl = 30s}};
+    const redlease::AcquireResult result = redis.try_acquire("render:" + name, {.ttl = 30s});
+    if (result.busy()) continue;
+    const redlease::LeaseGuard& lease = *result;  // throws if the acquire has failed
     // Look for the file only while holding the lease. Otherwise another machine could finish it just after the check.
-    if (!lease || std::filesystem::exists(folder / name)) continue;
+    if (std::filesystem::exists(folder / name)) continue;
     render(folder / name, lease);
     ++made;
   }

@@ -3,7 +3,6 @@
 #include <cstdlib>
 #include <functional>
 #include <iostream>
-#include <mutex>
 #include <redlease/redlease.hpp>
 #include <redlease/testing/manual_clock.hpp>
 
@@ -11,8 +10,9 @@ using namespace std::chrono_literals;
 
 // The function under test. Returns how many letters it has sent.
 static int send_letters(const redlease::Client& redis, int letters, const std::function<void(int)>& send) {
-  const redlease::LeaseGuard lease{redis, "letters", std::try_to_lock, {.ttl = 30s}};
-  if (!lease) return 0;  // Another process is sending the letters.
+  const redlease::AcquireResult result = redis.try_acquire("letters", {.ttl = 30s});
+  if (result.busy()) return 0;                  // Another process is sending the letters.
+  const redlease::LeaseGuard& lease = *result;  // throws if the acquire has failed
   int sent = 0;
   while (sent < letters && lease.held()) send(++sent);
   return sent;

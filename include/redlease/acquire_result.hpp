@@ -12,7 +12,6 @@
 
 namespace redlease::inline v0 {
 
-class Lease;
 class LeaseGuard;
 
 #define REDLEASE_NEEDS_A_VARIABLE                                                                     \
@@ -47,7 +46,7 @@ struct Access;
 // that the Guard holds that kind of lease.
 struct OfKind {};
 
-// A std::optional that warns if a temporary one is asked whether it has a lease.
+// A std::optional that warns if a temporary one is asked whether it has a lease, or for a member of its lease.
 template <class Holder>
 class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<Holder> {
  public:
@@ -58,6 +57,10 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
   explicit operator bool() const& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE bool has_value() const&& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE explicit operator bool() const&& noexcept { return has_value(); }
+
+  Holder* operator->() & noexcept { return &**this; }
+  const Holder* operator->() const& noexcept { return &**this; }
+  REDLEASE_NEEDS_A_VARIABLE Holder* operator->() && noexcept { return &**this; }
 };
 
 }  // namespace detail
@@ -125,11 +128,6 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
     Holder* const holder = std::get_if<Holder>(&value_);
     if (holder == nullptr) return std::nullopt;
     return std::move(*holder);
-  }
-  /// Moves the guard out, into a std::optional that is empty if the outcome is not `acquired`. It is another name for
-  /// lease().
-  detail::OptionalHolder<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) {
-    return std::move(*this).lease();
   }
 
   /// Calls the handler for this outcome, and returns what it returns. The handler gets the holder, a Busy, an Unknown

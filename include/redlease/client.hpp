@@ -12,6 +12,7 @@
 #include "redlease/export.hpp"
 #include "redlease/guard.hpp"
 #include "redlease/lease.hpp"
+#include "redlease/lease_guard.hpp"
 #include "redlease/lease_info.hpp"
 #include "redlease/options.hpp"
 #include "redlease/target.hpp"
@@ -175,7 +176,3 @@ class REDLEASE_EXPORT Client {
 };
 
 }  // namespace redlease::inline v0
-
-// acquire() returns a LeaseGuard, so users of this header need that class too. It depends on Client, so it is included
-// last.
-#include "redlease/lease_guard.hpp"

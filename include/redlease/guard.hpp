@@ -1,10 +1,8 @@
 #pragma once
 // Guard, the base class of all guards. It has the members for checking that the leases are held, and for releasing
 // them.
-#include <concepts>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <vector>
@@ -51,11 +49,6 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, const LeaseOptions& options = {},
                       const std::stop_token& stop = {})
       : Guard(client, detail::view_of(target), options, stop) {}
-  /// Tries once, whatever LeaseOptions::wait says. If the target is busy, nothing is thrown: owns() is false, and
-  /// busy() says who holds it. The tag's type is deduced, so that `{}` as the third argument means the options.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, detail::view_of(target), tag, options) {}
 
   Guard(Guard&&) noexcept;  ///< leaves the other guard without leases; renewals go on
   /// Releases what was held before. `guard = LeaseGuard(client, key)` acquires the new lease before it releases the old
@@ -65,28 +58,24 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// LeaseOptions::await_release is false, or if the guard is from an asynchronous call.
   ~Guard();
 
-  /// Whether the leases were acquired and not released. It stays true when a lease is lost; held() tells that.
+  /// Whether the guard has been neither released nor moved from. To learn whether the work may go on, call held().
   bool owns() const& noexcept;
-  /// Whether the leases were acquired and not released, like owns(). It allows `if (LeaseGuard lease{client, "job",
-  /// std::try_to_lock}) work();`.
-  explicit operator bool() const& noexcept { return owns(); }
   /// Whether each lease is owned, not lost and before its deadline. It does not ask the server.
   bool held() const& noexcept;
 
   // A temporary guard releases its lease before the work begins. Give the guard a name.
   bool owns() const&& = delete;
-  explicit operator bool() const&& = delete;
   bool held() const&& = delete;
-  const Busy* busy() const&& = delete;
+  void ensure_held() const&& = delete;
   std::stop_token stop_token() const&& = delete;
 
   /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
-  void ensure_held() const;
+  void ensure_held() const&;
 
   /// Returns a stop token that tells the work to stop. The token is stopped whenever the guard does not hold its
-  /// leases: after a loss, after the release, after a failed std::try_to_lock, and in a forked child. With
-  /// LeaseOptions::stop_before, it stops that long before the deadline.
+  /// leases: after a loss, after the release, and in a forked child. With LeaseOptions::stop_before, it stops that long
+  /// before the deadline.
   ///
   /// Tokens that were taken earlier stop too, except in a forked child. When the guard is released or destroyed, they
   /// stop before the release is sent. Their stop callbacks then run on the releasing thread, as those of a std::jthread
@@ -94,20 +83,16 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   std::stop_token stop_token() const& noexcept;
 
   /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard
-  /// never owned a lease.
+  /// was moved from.
   Deadline deadline() const noexcept;
   /// How a lease was lost, if one was.
   std::optional<LossCause> loss() const noexcept;
 
-  /// The lease's name. With several names it is the first in sorted order, and after a failed std::try_to_lock it is
-  /// the one that was busy. It is empty after a move.
+  /// The lease's name. With several names it is the first in sorted order. It is empty after a move.
   const LeaseKey& key() const noexcept;
-  /// The owner token of key(), or an empty one if this guard never owned a lease. Do not hand it on, since this guard
+  /// The owner token of key(), or an empty one if this guard was moved from. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
   const OwnerToken& token() const noexcept;
-  /// Who holds the lease if the constructor with std::try_to_lock has found it busy, else null. The pointer lives as
-  /// long as this guard.
-  const Busy* busy() const& noexcept;
 
   /// The state of one name at one moment.
   struct Grant {
@@ -120,7 +105,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
     Deadline deadline;                  ///< until when the lease is held if no more renewal succeeds
     std::optional<LossCause> loss;      ///< how the lease was lost, if it was
   };
-  /// The state of each name, sorted by name. The list is empty if this guard never owned a lease.
+  /// The state of each name, sorted by name. The list is empty if this guard was moved from.
   std::vector<Grant> grants() const;
 
   /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. Before the first
@@ -133,25 +118,22 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Releases the leases like release(), but ignores LeaseOptions::min_hold. Call it if the work has not begun, so that
   /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
-  /// Why the release, or the constructor with std::try_to_lock, did not succeed. The error has no code if it did.
+  /// Why the release did not succeed. The error has no code if it did.
   const Error& last_error() const noexcept;
 
  protected:
   Guard(detail::OfKind, Guard&& other) noexcept : Guard(static_cast<Guard&&>(other)) {}
   Guard(const Client&, detail::TargetView, const LeaseOptions&, const std::stop_token&);
-  Guard(const Client&, detail::TargetView, std::try_to_lock_t, const LeaseOptions&);
-  // The fence of this name, or of key() for null. Throws LeaseLost if this guard never owned a lease,
+  // The fence of this name, or of key() for null. Throws LeaseLost if this guard was moved from,
   // std::invalid_argument for a name that it does not have, and std::logic_error if it is not fenced.
   std::uint64_t fence_of(const LeaseKey*) const;
 
  private:
   friend struct detail::Access;
   friend struct detail::GuardState;
-  struct FailedTry;
   explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;
 
   std::unique_ptr<detail::GuardState> first_;  // a list, with one state for each name
-  std::unique_ptr<const FailedTry> failed_try_;
 };
 
 }  // namespace redlease::inline v0

@@ -1,11 +1,8 @@
 #pragma once
 // LeaseGuard, the guard that Client::acquire returns for a name.
-#include <concepts>
-#include <mutex>
 #include <stop_token>
 #include <utility>
 
-#include "redlease/client.hpp"
 #include "redlease/export.hpp"
 #include "redlease/guard.hpp"
 #include "redlease/lease.hpp"
@@ -24,10 +21,6 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                            const std::stop_token& stop = {})
       : Guard(client, detail::TargetView{&key}, options, stop) {}
-  /// Tries once. If the lease is busy, nothing is thrown: owns() is false, and busy() says who holds it.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, detail::TargetView{&key}, tag, options) {}
 
   /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
   /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
@@ -45,7 +38,7 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// Lease is destroyed, which releases it unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
-  /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease, and
+  /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and
   /// std::logic_error if it was acquired with LeaseOptions::fenced = false.
   FencingToken fencing_token() const& { return FencingToken{fence_of(nullptr)}; }
   FencingToken fencing_token() const&& = delete;  // a temporary releases its lease before the work begins

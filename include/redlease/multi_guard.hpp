@@ -1,7 +1,6 @@
 #pragma once
 // MultiLeaseGuard and multi_lease(), for work that needs the leases of several names at once.
 #include <concepts>
-#include <mutex>
 #include <stop_token>
 #include <utility>
 #include <vector>
@@ -62,22 +61,13 @@ class [[nodiscard]] MultiLeaseGuard : public Guard {
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
       : Guard(client, detail::view_of(multi_lease(std::move(keys))), options, stop) {}
-  /// Tries each name once. If one is busy, nothing is thrown: owns() is false, and key() and busy() say which and why.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, Tag tag,
-                                const LeaseOptions& options = {})
-      : Guard(client, detail::view_of(multi_lease(std::move(keys))), tag, options) {}
   /// Acquires all names of any range, such as a std::set of std::string, or a view.
   template <detail::RangeOfNames Range>
   [[nodiscard]] MultiLeaseGuard(const Client& client, Range&& names, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
       : MultiLeaseGuard(client, detail::keys_of(names), options, stop) {}
-  /// Tries each name of any range once.
-  template <detail::RangeOfNames Range, std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] MultiLeaseGuard(const Client& client, Range&& names, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, detail::view_of(multi_lease(names)), tag, options) {}
 
-  /// The fence of one name. Throws LeaseLost if this guard never owned any, and std::invalid_argument for another name.
+  /// The fence of one name. Throws LeaseLost if this guard was moved from, and std::invalid_argument for another name.
   FencingToken fencing_token(const LeaseKey& key) const& { return FencingToken{fence_of(&key)}; }
   // A temporary releases its lease before the work begins.
   FencingToken fencing_token(const LeaseKey&) const&& = delete;

@@ -1,8 +1,6 @@
 #pragma once
 // Leases with several holders: semaphores and readers.
-#include <concepts>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <utility>
@@ -53,17 +51,12 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
   [[nodiscard]] SemaphoreGuard(const Client& client, const LeaseKey& key, SemaphoreOptions permits,
                                const LeaseOptions& options = {}, const std::stop_token& stop = {})
       : Guard(client, detail::view_of(semaphore(key, permits)), options, stop) {}
-  /// Tries once. If too few permits are free, nothing is thrown: owns() is false, and busy() says who holds them.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] SemaphoreGuard(const Client& client, const LeaseKey& key, SemaphoreOptions permits, Tag tag,
-                               const LeaseOptions& options = {})
-      : Guard(client, detail::view_of(semaphore(key, permits)), tag, options) {}
 
-  /// The slot, if this holder has exactly one permit. Throws LeaseLost if this guard never owned any.
+  /// The slot, if this holder has exactly one permit. Throws LeaseLost if this guard was moved from.
   std::optional<Slot> slot() const&;
   std::optional<Slot> slot() const&& = delete;  // a temporary releases its lease before the work begins
-  /// Identifies this grant. To protect a resource, use the fence of slot(). Throws LeaseLost if this guard never owned
-  /// a permit.
+  /// Identifies this grant. To protect a resource, use the fence of slot(). Throws LeaseLost if this guard was moved
+  /// from.
   SharedFence fencing_token() const& { return SharedFence{fence_of(nullptr)}; }
   SharedFence fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 
@@ -86,13 +79,9 @@ class [[nodiscard]] SharedLeaseGuard : public Guard {
   [[nodiscard]] SharedLeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                                  const std::stop_token& stop = {})
       : Guard(client, detail::view_of(shared_lease(key)), options, stop) {}
-  /// Tries once. If a writer holds or waits, nothing is thrown: owns() is false, and busy() says who holds the name.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] SharedLeaseGuard(const Client& client, const LeaseKey& key, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, detail::view_of(shared_lease(key)), tag, options) {}
 
   /// A number that is higher than the fence of each earlier writer, and lower than that of each later one. Throws
-  /// LeaseLost if this guard never owned a lease.
+  /// LeaseLost if this guard was moved from.
   SharedFence fencing_token() const& { return SharedFence{fence_of(nullptr)}; }
   SharedFence fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 

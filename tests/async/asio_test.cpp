@@ -16,7 +16,7 @@ TEST_F(AsioAcquire, TemporaryArgumentsAreSafe) {
     auto computed = co_await leases.async_try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key},
                                                       asio::use_awaitable);
     EXPECT_EQ(label(), "for " + key);
-    std::optional<AsyncGuard> guard = std::move(computed).guard();
+    std::optional<AsyncGuard> guard = std::move(computed).lease();
     co_await leases.async_release(std::move(*guard), asio::use_awaitable);
   });
   run();
@@ -43,7 +43,7 @@ TEST_F(AsioAcquire, InvalidArgumentsThrowFromTheCall) {
 }
 
 TEST_F(AsioAcquire, FutureNeedsNoRunningContext) {
-  std::optional<AsyncGuard> guard = leases.async_try_acquire(key, no_wait, asio::use_future).get().guard();
+  std::optional<AsyncGuard> guard = leases.async_try_acquire(key, no_wait, asio::use_future).get().lease();
   EXPECT_EQ(leases.async_release(std::move(guard).value(), asio::use_future).get(), ReleaseOutcome::released);
 }
 

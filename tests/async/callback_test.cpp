@@ -114,7 +114,7 @@ TEST_F(AsyncOwnership, StopAfterTheDecisionDeliversTheGrant) {
   const auto completion = loop.take();
   stop.request_stop();
   completion();
-  EXPECT_EQ(release(loop.await(result).guard().value()), ReleaseOutcome::released);
+  EXPECT_EQ(release(loop.await(result).lease().value()), ReleaseOutcome::released);
 }
 
 TEST_F(AsyncOwnership, HandlerThatThrowsReleases) {

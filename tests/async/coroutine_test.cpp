@@ -35,7 +35,7 @@ TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
     auto computed =
         co_await leases->try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, stop.get_token());
     EXPECT_EQ(label(), "for " + key);
-    std::optional<AsyncGuard> guard = std::move(computed).guard();
+    std::optional<AsyncGuard> guard = std::move(computed).lease();
     outcome = co_await leases->release(std::move(*guard));
   };
   const Coroutine coroutine = body();
@@ -47,11 +47,11 @@ TEST_F(AsyncCoroutine, TemporaryTargetsAreSafe) {
   std::optional<ReleaseOutcome> outcome;
   const auto body = [&]() -> Coroutine {
     auto permit = co_await leases->try_acquire(semaphore(key + "1", {.limit = 2}), {.ttl = 1h, .wait = 1h});
-    EXPECT_EQ(std::move(permit).guard().value().key().str(), key + "1");
+    EXPECT_EQ(std::move(permit).lease().value().key().str(), key + "1");
     auto reader = co_await leases->try_acquire(shared_lease(key + "2"), no_wait);
     EXPECT_EQ(reader.outcome(), AcquireOutcome::acquired);
     auto both = co_await leases->try_acquire(multi_lease(key + "", "order:4200000000000000000000"), no_wait);
-    outcome = co_await leases->release(std::move(both).guard().value());
+    outcome = co_await leases->release(std::move(both).lease().value());
   };
   const Coroutine coroutine = body();
   EXPECT_EQ(loop.await(outcome), ReleaseOutcome::released);

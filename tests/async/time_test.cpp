@@ -62,7 +62,7 @@ using AsyncTime = AsyncTest;
 TEST_F(AsyncTime, GrantIsRenewedOnItsWayToTheLoop) {
   leases->try_acquire(key, {.ttl = 3s}, into(result));
   std::this_thread::sleep_for(2900ms);
-  const AsyncGuard guard = loop.await(result).guard().value();
+  const AsyncGuard guard = loop.await(result).lease().value();
   EXPECT_GT(guard.deadline(), deadline_in(1500ms));
   std::this_thread::sleep_for(30s);
   EXPECT_TRUE(guard.held());

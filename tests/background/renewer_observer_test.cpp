@@ -210,7 +210,7 @@ TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
       {"try_acquire", nothing, [](Client& c) { (void)c.try_acquire<Lease>("key"); }},
       {"acquire", nothing, [&](Client& c) { (void)c.try_acquire<Lease>("key", waiting); }},
       {"guard", nothing, [&](Client& c) { guard.emplace(c, "key", waiting); }},
-      {"tried guard", nothing, [&](Client& c) { guard.emplace(c, "key", std::try_to_lock); }},
+      {"tried guard", nothing, [&](Client& c) { guard = c.try_acquire("key").lease(); }},
       {"busy guard", [&](Client&) { truth.set("key", "another's"); },
        [&](Client& c) { EXPECT_THROW(guard.emplace(c, "key", waiting), AcquireError); }},
       {"unavailable", [&](Client&) { proxy.refuse(); },

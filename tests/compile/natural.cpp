@@ -40,7 +40,7 @@ void several_names(const Client& client, const std::set<std::string>& set, std::
   const std::array<const char*, 2> array{"a", "b"};
   const MultiLeaseGuard of_set{client, set};
   const MultiLeaseGuard of_span{client, span, {.wait = 5s}};
-  const MultiLeaseGuard of_array{client, array, std::try_to_lock};
+  const MultiLeaseGuard of_array{client, array};
   const MultiLeaseGuard of_temporary{client, std::vector<std::string>{"a", "b"}};
   const MultiLeaseGuard of_list{client, {"a", "b"}};
   const auto of_target = client.acquire(multi_lease(set));

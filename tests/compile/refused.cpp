@@ -10,6 +10,7 @@ void released_before_the_work(const Client& client, const Target<SemaphoreGuard>
   if (client.try_acquire("job")) work();                           // error: deleted
   if (!client.try_acquire("job").error().code) work();             // error: deleted
   if (client.acquire("job").held()) work();                        // error: deleted
+  client.acquire("job").ensure_held();                             // error: deleted
   work(client.acquire("job").fencing_token());                     // error: deleted
   work(client.acquire<Lease>("job").fencing_token().has_value());  // error: deleted
   work(client.acquire("job").stop_token().stop_requested());       // error: deleted

@@ -269,8 +269,8 @@ TEST(SlotMigration, WaitingWriterKeepsItsPosition) {
   cluster.finish_migration();
   sleep_for(1'100ms);  // with the next one, the writer subscribes at the slot's new node
   for (int i = 0; i < 50; ++i, sleep_for(100ms)) {
-    const SharedLeaseGuard later(client, key, std::try_to_lock);
-    ASSERT_FALSE(later.owns()) << i;
+    const auto later = client.try_acquire(shared_lease(key));
+    ASSERT_EQ(later.outcome(), AcquireOutcome::busy) << i;
   }
 }
 

@@ -30,31 +30,31 @@ INSTANTIATE_TEST_SUITE_P(, AsyncKinds, stores_with_queue, store_name);
 
 TEST_P(AsyncKinds, DroppedPermitIsFreeForTheNextAcquire) {
   const auto gpu = semaphore("gpu", {.limit = 2});
-  auto first = acquire(gpu).guard(), second = acquire(gpu).guard();
+  auto first = acquire(gpu).lease(), second = acquire(gpu).lease();
   ASSERT_TRUE(first);
   const auto busy = acquire(gpu);
   EXPECT_EQ(busy.error().code, Errc::busy);
   EXPECT_EQ(busy.busy()->shares, 2U);
   second.reset();
-  second = acquire(gpu).guard();
+  second = acquire(gpu).lease();
   EXPECT_EQ(second.value().slot()->index, 1U);
   EXPECT_THROW((void)acquire(semaphore("gpu", {})), std::invalid_argument);
 }
 
 TEST_P(AsyncKinds, ReaderDoesNotWaitForLaterReleases) {
   std::vector<Async<SharedLeaseGuard>> readers;
-  while (readers.size() < 30) readers.push_back(acquire(shared_lease("catalog")).guard().value());
+  while (readers.size() < 30) readers.push_back(acquire(shared_lease("catalog")).lease().value());
   for (sim::Node& node : servers.nodes()) node.host().latency = 10ms;
   const auto releases = start([&] {
     for (; !readers.empty(); sleep_for(10ms)) readers.pop_back();
   });
   const auto begin = sim::now();
-  EXPECT_TRUE(acquire(shared_lease("catalog")).guard());
+  EXPECT_TRUE(acquire(shared_lease("catalog")).lease());
   EXPECT_LT(sim::now() - begin, 100ms);
 }
 
 TEST_P(AsyncKinds, OneReleaseReportsAllNames) {
-  auto guard = acquire(multi_lease("c", "b", "a")).guard();
+  auto guard = acquire(multi_lease("c", "b", "a")).lease();
   break_lease("b");
   std::optional<ReleaseOutcome> outcome;
   leases.release(std::move(guard).value(), into(outcome));

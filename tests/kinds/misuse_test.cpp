@@ -1,5 +1,7 @@
 // Calls that would run work without its lease do not compile, and calls on a holder without a lease are defined.
+#include <mutex>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "async/event_loop.hpp"
@@ -28,8 +30,7 @@ concept HasArrow = requires {
 // A temporary releases its lease before the work begins, so only a variable may be asked.
 template <class T>
 constexpr bool guard_needs_a_name =
-    HasBool<const T&>&& HasOwns<const T&>&& HasHeld<const T&> && !HasBool<T> && !HasOwns<T> && !HasHeld<T> &&
-    !HasBool<const T> && !HasOwns<const T> && !HasHeld<const T>;
+    HasOwns<const T&>&& HasHeld<const T&> && !HasOwns<T> && !HasHeld<T> && !HasOwns<const T> && !HasHeld<const T>;
 template <class T>
 constexpr bool result_needs_a_name = HasBool<const T&>&& HasArrow<const T&> && !HasBool<T> && !HasArrow<T> &&
                                      !HasBool<const T> && !HasHeld<decltype(*std::declval<T>())>;
@@ -45,9 +46,14 @@ static_assert(kind_needs_a_name<MultiLeaseGuard>);
 static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> &&
               result_needs_a_name<BasicAcquireResult<Lease>>);
 
+// A guard cannot be made without its lease, so there is nothing to test, and `if (guard)` would be misread as held().
+static_assert(!std::is_constructible_v<Guard, Client, LeaseKey, std::try_to_lock_t>);
+static_assert(!std::is_constructible_v<LeaseGuard, Client, LeaseKey, std::try_to_lock_t>);
+static_assert(!HasBool<const Guard&> && !HasBool<const LeaseGuard&>);
+
 // NOLINTBEGIN(bugprone-use-after-move): what a holder says after a move is the point
 void expect_no_lease(Guard& guard) {
-  EXPECT_FALSE(guard || guard.owns() || guard.held());
+  EXPECT_FALSE(guard.owns() || guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_TRUE(guard.stop_token().stop_requested());
   EXPECT_EQ(guard.deadline(), Deadline::min());
@@ -71,33 +77,26 @@ void expect_empty_after_move(Guard& guard) {
   const Guard taken = std::move(guard);
   expect_no_lease(guard);
   EXPECT_EQ(guard.key().str(), "");
-  EXPECT_EQ(guard.busy(), nullptr);
   EXPECT_FALSE(guard.last_error().code);
-}
-
-void expect_name_and_holder(Guard& guard) {
-  expect_no_lease(guard);
-  EXPECT_EQ(guard.key().str(), "job");
-  ASSERT_NE(guard.busy(), nullptr);
-  EXPECT_TRUE(guard.busy()->holder.ends_with(" nightly run")) << guard.busy()->holder;
-  EXPECT_EQ(guard.last_error().code, Errc::busy);
-  EXPECT_TRUE(says(thrown_by<LeaseLost>([&] { guard.ensure_held(); }), "nightly run"));
 }
 
 using WithoutALease = OneServer;
 
 TEST_F(WithoutALease, FailedTryTellsNameAndHolder) {
   const LeaseGuard holder{other, "job", {.label = "nightly run"}};
-  const auto check = [](auto guard) {
-    expect_no_fence(guard);
-    expect_name_and_holder(guard);
-    expect_empty_after_move(guard);
+  const auto check = [](const auto& result) {
+    ASSERT_NE(result.busy(), nullptr);
+    EXPECT_TRUE(result.busy()->holder.ends_with(" nightly run")) << result.busy()->holder;
+    const AcquireError error = thrown_by([&] { result->ensure_held(); });
+    EXPECT_EQ(error.code(), Errc::busy);
+    EXPECT_TRUE(says(error, "\"job\""));
+    EXPECT_TRUE(says(error, "nightly run"));
   };
-  check(Guard(client, "job", std::try_to_lock));
-  check(LeaseGuard(client, "job", std::try_to_lock));
-  check(SemaphoreGuard(client, "job", {.limit = 2}, std::try_to_lock));
-  check(SharedLeaseGuard(client, "job", std::try_to_lock));
-  check(MultiLeaseGuard(client, {"a", "job", "z"}, std::try_to_lock));
+  check(client.try_acquire<Guard>("job"));
+  check(client.try_acquire("job"));
+  check(client.try_acquire(semaphore("job", {.limit = 2})));
+  check(client.try_acquire(shared_lease("job")));
+  check(client.try_acquire(multi_lease("a", "job", "z")));
 }
 
 TEST_F(WithoutALease, MovedFromGuardIsEmpty) {
@@ -134,7 +133,7 @@ TEST_F(WithoutALease, ResultThrowsItsErrorInsteadOfGivingAHolder) {
   EXPECT_FALSE(result);
   EXPECT_EQ(thrown_by([&] { (void)result->held(); }).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(thrown_by([&] { (void)*result; }).what(), result.error().detail);
-  const std::optional<LeaseGuard> guard = std::move(result).guard();
+  const std::optional<LeaseGuard> guard = std::move(result).lease();
   EXPECT_FALSE(guard);
 }
 

@@ -26,9 +26,9 @@ TEST_P(SeveralNames, OppositeOrdersDoNotDeadlock) {
 
 TEST_P(SeveralNames, FailureKeepsNoNameDespiteMinHold) {
   const LeaseGuard holder{other, "c"};
-  const MultiLeaseGuard none{client, {"a", "b", "c"}, std::try_to_lock, {.min_hold = 20s}};
-  EXPECT_FALSE(none.owns() || none.held() || info("a").held || info("b").held);
-  EXPECT_THROW(none.ensure_held(), LeaseLost);
+  const auto none = client.try_acquire(multi_lease("a", "b", "c"), {.min_hold = 20s});
+  EXPECT_EQ(none.outcome(), AcquireOutcome::busy);
+  EXPECT_FALSE(info("a").held || info("b").held);
   MultiLeaseGuard(client, {"a", "b"}, {.min_hold = 20s}).release();
   EXPECT_TRUE(info("a").held && info("b").held);
 }

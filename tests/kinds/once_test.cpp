@@ -144,8 +144,9 @@ TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
   const auto expect_refused = [&](const Guard& wrong) { EXPECT_THROW((void)run.begin(wrong), std::invalid_argument); };
   expect_refused(LeaseGuard(client, "another job"));
   expect_refused(SharedLeaseGuard(client, "job"));
-  const MultiLeaseGuard guard(client, {"input", "job"}, patient);
-  expect_refused(LeaseGuard(client, "job", std::try_to_lock));
+  MultiLeaseGuard moved_from(client, {"input", "job"}, patient);
+  const MultiLeaseGuard guard = std::move(moved_from);
+  expect_refused(moved_from);  // NOLINT(bugprone-use-after-move)
   EXPECT_THROW(run.finish(guard, 0), std::logic_error);
   EXPECT_TRUE(run.cancel());
   EXPECT_FALSE(last_run(client, "job").value());

@@ -30,8 +30,8 @@ TEST(RealGuards, NamesAtThreeNodesAndSharesSurviveSlotMigration) {
 
   SharedLeaseGuard reader{client, keys[2], patient};
   cluster.move(keys[2].str(), 0);
-  const MultiLeaseGuard none{client, keys, std::try_to_lock, patient};
-  EXPECT_FALSE(none);
+  const auto none = client.try_acquire(multi_lease(keys), {.ttl = patient.ttl, .op_timeout = patient.op_timeout});
+  EXPECT_EQ(none.outcome(), AcquireOutcome::busy);
   EXPECT_EQ(reader.release(), ReleaseOutcome::released);
 }
 

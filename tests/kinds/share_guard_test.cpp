@@ -24,8 +24,8 @@ TEST_P(Shares, WaiterGetsTheFreedSlotWithAHigherFence) {
   const SemaphoreGuard first{client, "gpu", {.limit = 2}, {.ttl = 1s}};
   SemaphoreGuard second{client, "gpu", {.limit = 2}, {.ttl = 1s}};
   EXPECT_EQ(first.slot()->index, 0U);
-  const SemaphoreGuard none{client, "gpu", {.limit = 2}, std::try_to_lock, {.wait = forever}};
-  EXPECT_FALSE(none);
+  const auto none = client.try_acquire(semaphore("gpu", {.limit = 2}));
+  EXPECT_EQ(none.outcome(), AcquireOutcome::busy);
   const AcquireError busy = thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); });
   EXPECT_EQ(busy.outcome(), AcquireOutcome::busy);
   EXPECT_TRUE(says(busy, "2 permits are in use, and 1 more would exceed that holder's lower limit of 2"));
@@ -56,8 +56,8 @@ TEST_P(Shares, NobodyPassesAHeavyWaiterUntilItIsCancelled) {
   EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); }), "earlier waiter"));
   stop.request_stop();
   heavy.join();
-  const SemaphoreGuard light{client, "gpu", {.limit = 3}, std::try_to_lock};
-  EXPECT_TRUE(light);
+  const SemaphoreGuard light{client, "gpu", {.limit = 3}};
+  EXPECT_TRUE(light.held());
 }
 
 TEST_P(Shares, ReadersWaitBehindAWriterAndEnterTogether) {
@@ -122,7 +122,7 @@ TEST_P(Shares, HundredsHoldTogetherAndAreAllInspected) {
 using ShareFaults = OneServer;
 
 TEST_F(ShareFaults, LostReplyIsUnknownAndItsPermitIsWithdrawn) {
-  const auto acquire = [&] { return SemaphoreGuard(client, "gpu", {.limit = 2}, std::try_to_lock); };
+  const auto acquire = [&] { return SemaphoreGuard(client, "gpu", {.limit = 2}); };
   const SemaphoreGuard holder = acquire();
   sim::block(servers.primary().host(), sim::Host::current());
   EXPECT_EQ(thrown_by(acquire).outcome(), AcquireOutcome::unknown);
@@ -152,7 +152,7 @@ TEST(Kinds, UnsoundRequestsAreRefusedBeforeAnythingIsSent) {
   Client& client = quorum.client;
   const auto refused = thrown_by<std::invalid_argument>;
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {.limit = 2}); }), "admits too many"));
-  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a", std::try_to_lock); }), "no queue"));
+  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a"); }), "no queue"));
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {}); }), "limit must be"));
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {Share::max_limit + 1}); }), "limit must be"));
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 0}); }), "at least 1"));

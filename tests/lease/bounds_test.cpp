@@ -36,7 +36,7 @@ class Bounds : public ::testing::Test {
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)LeaseGuard(client, "k", options); }),
-                                    refusal([&] { (void)LeaseGuard(client, "k", std::try_to_lock, options); }),
+                                    refusal([&] { (void)client.try_acquire("k", options); }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
       EXPECT_TRUE(contains(text, bound)) << "\"" << bound << "\" is not in: \"" << text << "\"";
     }

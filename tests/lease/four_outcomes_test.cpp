@@ -87,7 +87,7 @@ TEST_P(FourOutcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
   proxy.cut_all();
   proxy.refuse();
   try {
-    LeaseGuard guard(cut_off, key, std::try_to_lock, limited(1s));
+    LeaseGuard guard(cut_off, key, limited(1s));
     FAIL() << "a lease without a server";
   } catch (const AcquireError& error) {
     EXPECT_EQ(error.outcome(), AcquireOutcome::unavailable);

@@ -50,25 +50,19 @@ TEST_F(LeaseGuards, GuardReleasesDuringUnwindingWithoutMaskingException) {
   }
 }
 
-TEST_F(LeaseGuards, TryGuardOnHeldKeyOwnsNothingAndDoesNotThrow) {
+TEST_F(LeaseGuards, TryOfAHeldKeyGivesNoGuardAndDoesNotThrow) {
   const LeaseGuard holder(client, key);
-  LeaseGuard tried(client, key, std::try_to_lock, {.ttl = 30s, .wait = forever});
-  EXPECT_FALSE(tried);
-  EXPECT_FALSE(tried.held());
-  EXPECT_THROW(tried.ensure_held(), LeaseLost);
-  EXPECT_THROW((void)tried.fencing_token(), LeaseLost);
-  EXPECT_EQ(tried.deadline(), Deadline::min());
-  EXPECT_EQ(tried.loss(), std::nullopt);
-  EXPECT_TRUE(tried.stop_token().stop_requested());
-  EXPECT_EQ(tried.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(tried.last_error().code, Errc::busy);
+  AcquireResult tried = client.try_acquire(key);
+  EXPECT_EQ(tried.error().code, Errc::busy);
+  const std::optional<LeaseGuard> guard = std::move(tried).lease();
+  EXPECT_FALSE(guard);
 }
 
-TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
-  LeaseGuard guard(client, key, std::try_to_lock, {.ttl = 30s});
-  EXPECT_TRUE(guard);
+TEST_F(LeaseGuards, GuardOwnsAFreeKeyUntilItsRelease) {
+  LeaseGuard guard(client, key, {.ttl = 30s});
+  EXPECT_TRUE(guard.owns());
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(guard);
+  EXPECT_FALSE(guard.owns());
   EXPECT_FALSE(guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_EQ(guard.loss(), std::nullopt) << "released is not lost";

@@ -19,8 +19,8 @@ int main() {
   const char* const url = std::getenv("REDLEASE_URL");
   redlease::Client client{url != nullptr ? url : "memory:", {.observer = seen}};
   redlease::LeaseGuard lease{client, "report:monthly"};
-  const redlease::LeaseGuard second{client, "report:monthly", std::try_to_lock};
-  if (second) return 1;
+  const redlease::AcquireResult second = client.try_acquire("report:monthly");
+  if (!second.busy()) return 1;
 
   try {
     redlease::LeaseGuard third{client, "report:monthly"};

@@ -140,8 +140,9 @@ void migration_with_waiting_writer(const Experiment& experiment) {
 
   sleep_for(2 * heartbeat);  // the writer follows within one, and then subscribes at the new node
   for (int i = 0; i < 10; ++i, sleep_for(200ms)) {
-    if (const SharedLeaseGuard late{experiment.client, key, std::try_to_lock})
-      report_violation("order", key, "went to a reader that came after a waiting writer");
+    const auto late = experiment.client.try_acquire(shared_lease(key));
+    if (late) report_violation("order", key, "went to a reader that came after a waiting writer");
+    if (!late.busy()) report_violation("outcome", key, "was not busy for a late reader: " + late.error().detail);
   }
   reader.reset();
 }

@@ -25,7 +25,7 @@ void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tall
       return call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
     ++tally.granted;
     ++total_.granted;
-    const AsyncGuard guard = *std::move(result).guard();
+    const AsyncGuard guard = *std::move(result).lease();
     const Checker::Holder holder(experiment_.world.checker, call, {.ttl = options.ttl}, guard);
   });
 }

@@ -61,7 +61,7 @@ struct Attempt {
     stop.on_return(call);
     if (result.outcome() != AcquireOutcome::acquired)
       call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
-    if (std::optional<AsyncGuard> guard = std::move(result).guard()) {
+    if (std::optional<AsyncGuard> guard = std::move(result).lease()) {
       work(*guard);
       const Call releasing = worker.begin(call.key);
       const bool awaited = one_in(2);

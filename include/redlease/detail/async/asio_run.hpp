@@ -67,7 +67,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
       complete();
       return;
     }
-    guard_ = std::move(result).guard();
+    guard_ = std::move(result).lease();
     cancel_work_on(guard_->stop_token());
     cancel_work_on(caller_->stop.get_token());
     auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {

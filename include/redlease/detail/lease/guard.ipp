@@ -14,29 +14,11 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-// What a guard remembers if its constructor with std::try_to_lock has found the lease busy.
-struct Guard::FailedTry {
-  LeaseKey key;
-  Busy busy;
-  Error error;
-};
-
 Guard::Guard(const Client& client, TargetView target, const LeaseOptions& options, const std::stop_token& stop) {
   check_request(*Core::of(client), target, options);
   auto result =
       GuardBuilder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking).block();
   first_ = std::move(result->first_);
-}
-
-Guard::Guard(const Client& client, TargetView target, std::try_to_lock_t, const LeaseOptions& options) {
-  check_request(*Core::of(client), target, options);
-  GuardBuilder builder(Core::of(client), target, options, Millis(0), {}, GuardBuilder::Front::blocking);
-  auto result = builder.block();
-  if (const Busy* const holder = result.busy()) {
-    failed_try_ = std::make_unique<FailedTry>(FailedTry{builder.key(), *holder, result.error()});
-  } else {
-    first_ = std::move(result->first_);
-  }
 }
 
 Guard::Guard(std::unique_ptr<GuardState> first) noexcept : first_(std::move(first)) {}
@@ -48,7 +30,6 @@ Guard& Guard::operator=(Guard&& other) noexcept {
   stop_work(*this);
   const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
   first_ = std::move(other.first_);
-  failed_try_ = std::move(other.failed_try_);
   return *this;
 }
 
@@ -80,7 +61,7 @@ bool Guard::held() const& noexcept {
   return first_ != nullptr;
 }
 
-void Guard::ensure_held() const {
+void Guard::ensure_held() const& {
   if (!first_) (void)fence_of(nullptr);  // throws a LeaseLost that says why this guard has no lease
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (!name->held()) throw LeaseLost({Errc::lost, with_sentence(name->not_held_error().detail, "Stop the work")});
@@ -108,18 +89,12 @@ std::optional<LossCause> Guard::loss() const noexcept {
   return std::nullopt;
 }
 
-const LeaseKey& Guard::key() const noexcept {
-  if (first_) return first_->lease.context.key;
-  return failed_try_ ? failed_try_->key : no_key();
-}
+const LeaseKey& Guard::key() const noexcept { return first_ ? first_->lease.context.key : no_key(); }
 
 const OwnerToken& Guard::token() const noexcept { return first_ ? first_->lease.token : no_token(); }
 
-const Busy* Guard::busy() const& noexcept { return failed_try_ ? &failed_try_->busy : nullptr; }
-
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
-  if (failed_try_) throw LeaseLost({Errc::lost, "this guard never held a lease: " + failed_try_->error.detail});
-  if (!first_) throw LeaseLost({Errc::lost, "this guard never held a lease, or was moved from"});
+  if (!first_) throw LeaseLost({Errc::lost, "this guard has no lease, since it was moved from"});
   if (!first_->lease.fenced) {
     throw std::logic_error(
         fmt::format("redlease: lease {} has no fencing token, since it was acquired with fenced = false",
@@ -162,7 +137,7 @@ const Error& Guard::last_error() const noexcept {
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (name->lease.error().code) return name->lease.error();
   }
-  return failed_try_ ? failed_try_->error : no_error();
+  return no_error();
 }
 
 }  // namespace redlease::inline v0
