@@ -34,7 +34,7 @@ ExitCode try_to_post(redlease::Client& redis, const Shift& shift) {
 // records on the server that tonight's mail has been sent.
 ExitCode mail_once(const redlease::Client& redis, const Shift& shift) {
   const redlease::OnceOptions tonight{.period_id = "night-" + std::to_string(shift.night)};
-  const auto mail = [&](const redlease::LeaseGuard& lease, const redlease::RunRecord&) {
+  const auto mail = [&](const redlease::LeaseGuard& lease) {
     mail_summary(shift, lease);
     return 0;
   };

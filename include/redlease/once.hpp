@@ -121,8 +121,54 @@ struct [[nodiscard]] OnceResult {
   std::error_code error;
 };
 
+namespace detail {
+
+// The part of run_once() that does not depend on the type of the work.
+REDLEASE_EXPORT OnceResult run_job(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&,
+                                   const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
+                                   const std::stop_token&);
+
+// Calls the work with as many of the arguments as it takes.
+template <class Work>
+auto call_work(Work& work, const LeaseGuard& guard, const RunRecord& run) {
+  if constexpr (std::invocable<Work&, const LeaseGuard&, const RunRecord&>) {
+    return std::invoke(work, guard, run);
+  } else if constexpr (std::invocable<Work&, const LeaseGuard&>) {
+    return std::invoke(work, guard);
+  } else if constexpr (std::invocable<Work&>) {
+    return std::invoke(work);
+  } else {
+    static_assert(std::invocable<Work&>,
+                  "run_once: the work must take (), (const LeaseGuard&) or (const LeaseGuard&, const RunRecord&)");
+  }
+}
+
+// Calls the work and returns its exit code. No other type is converted to an exit code, since `true` or a number of
+// items would count as a failure, and the next attempt would repeat work that has succeeded.
+template <class Work>
+int exit_code_of(Work& work, const LeaseGuard& guard, const RunRecord& run) {
+  using Returned = decltype(detail::call_work(work, guard, run));
+  if constexpr (std::same_as<Returned, int>) {
+    return detail::call_work(work, guard, run);
+  } else {
+    static_assert(std::is_void_v<Returned>, "run_once: the work must return void, or an int that is 0 for success");
+    detail::call_work(work, guard, run);
+    return 0;
+  }
+}
+
+// A pointer to a function can be empty, and so can a wrapper with an explicit operator bool, such as std::function.
+template <class Work>
+concept CanBeEmpty = std::is_pointer_v<Work> ||
+    (std::is_constructible_v<bool, Work&> && !std::is_convertible_v<Work&, bool>);
+
+}  // namespace detail
+
 /// Calls `work` on this thread, holding the lease, unless this period has had its run. Missed periods are not made up.
-/// The work returns its exit code, which is 0 for success. Work that returns nothing has succeeded unless it throws.
+///
+/// The work takes `()`, `(const LeaseGuard&)` or `(const LeaseGuard&, const RunRecord&)`, and is neither copied nor
+/// moved. If it returns `void`, it has succeeded unless it throws. It may instead return an exit code as an `int`,
+/// which is 0 for success. Any other return type does not compile.
 ///
 /// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
 /// that record, a later call runs the period again. But a call that had already read the record counts the run as
@@ -136,50 +182,28 @@ struct [[nodiscard]] OnceResult {
 /// for up to 30 s, within the ttl.
 ///
 /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if LeaseOptions::min_hold is set,
-/// or if the Client uses a quorum.
+/// if LeaseOptions::fenced is false, if `work` is an empty function, or if the Client uses a quorum.
 ///
 /// With `memory:` and a Clock of your own, that clock's reading counts as the time since 1970. A call that comes before
 /// its period (see OnceOptions::tolerance) still sleeps in real time.
-REDLEASE_EXPORT OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&,
-                                    const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
-                                    const std::stop_token& stop = {});
+template <class Work>
+OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
+                    const LeaseOptions& lease_options, Work&& work, const std::stop_token& stop = {}) {
+  if constexpr (detail::CanBeEmpty<std::remove_reference_t<Work>>) {
+    if (!work) detail::throw_invalid_argument("redlease: run_once needs work to run, and this function is empty");
+  }
+  const auto with_exit_code = [&work](const LeaseGuard& guard, const RunRecord& run) {
+    return detail::exit_code_of(work, guard, run);
+  };
+  return detail::run_job(client, key, options, lease_options, with_exit_code, stop);
+}
 
 /// Calls `work` under the lease, unless this period has had its run. It uses the default LeaseOptions, so it does not
 /// wait for a busy lease.
-inline OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
-                           const std::function<int(const LeaseGuard&, const RunRecord&)>& work) {
-  return run_once(client, key, options, {}, work);
-}
-
-namespace detail {
 template <class Work>
-concept returns_bool = std::same_as<bool, std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>>;
-template <class Work>
-concept returns_nothing = std::same_as<void, std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>>;
-}  // namespace detail
-
-/// Runs work that returns nothing, at most once in this period. It has succeeded unless it throws.
-template <detail::returns_nothing Work>
-OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
-                    const LeaseOptions& lease_options, Work&& work, const std::stop_token& stop = {}) {
-  const auto with_exit_code = [&work](const LeaseGuard& guard, const RunRecord& run) {
-    std::invoke(work, guard, run);
-    return 0;
-  };
-  return run_once(client, key, options, lease_options, with_exit_code, stop);
-}
-/// Runs work that returns nothing, with the default LeaseOptions.
-template <detail::returns_nothing Work>
 OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options, Work&& work) {
   return run_once(client, key, options, {}, work);
 }
-
-// The work returns an exit code, so `true` would be recorded as a failure. Return 0 for success.
-template <detail::returns_bool Work>
-OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&, Work&&,
-                    const std::stop_token& = {}) = delete;
-template <detail::returns_bool Work>
-OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, Work&&) = delete;
 
 /// The job's latest run, if the server remembers one. Takes at most ClientOptions::call_timeout. Throws
 /// std::invalid_argument for a quorum.

@@ -6,7 +6,7 @@ if(REDLEASE_CLANG AND NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
 endif()
 foreach(compiler IN LISTS compilers)
   cmake_path(GET compiler FILENAME compiler_name)
-  foreach(source natural refused warned)
+  foreach(source asserted natural refused warned)
     add_test(NAME Compile.${source}.${compiler_name} COMMAND ${CMAKE_COMMAND} -DCOMPILER=${compiler}
       -DINCLUDE=${PROJECT_SOURCE_DIR}/include -DSOURCE=${CMAKE_CURRENT_SOURCE_DIR}/${source}.cpp
       -P ${CMAKE_CURRENT_SOURCE_DIR}/check_diagnostics.cmake)

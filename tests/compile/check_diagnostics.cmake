@@ -1,6 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Compiles SOURCE, and compares what COMPILER says with the comments in it. A line that ends with "// error: TEXT" or
 # "// warning: TEXT" must get such a message, which matches the regular expression TEXT. No other line may get one.
+# A line that ends with "// assertion: TEXT" must make a static_assert in a header fail with such a message.
 execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
   ${COMPILER} -std=c++20 -Wall -Wextra -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
 if(output MATCHES "too many errors")
@@ -17,6 +18,17 @@ cmake_path(GET SOURCE FILENAME name)
 set(number 0)
 foreach(line IN LISTS lines)
   math(EXPR number "${number} + 1")
+  if(line MATCHES "// assertion: (.*)$")
+    # The error has the header's line number, and only a note has that of the call. So each call takes one such error.
+    string(REGEX MATCH "error: static.assert[^\n]*${CMAKE_MATCH_1}" error "${messages}")
+    if(NOT error OR NOT messages MATCHES "${name}:${number}:[^\n]*(required from|requested) here")
+      message(FATAL_ERROR "Line ${number} did not get its message:\n${line}\n\n${output}")
+    endif()
+    string(FIND "${messages}" "${error}" begin)
+    string(SUBSTRING "${messages}" 0 ${begin} before)
+    string(SUBSTRING "${messages}" ${begin} -1 after)
+    set(messages "${before}expected ${after}")
+  endif()
   if(NOT line MATCHES "// (error|warning): (.*)$")
     continue()
   endif()

@@ -50,6 +50,9 @@ void job_without_an_exit_code(const Client& client, const std::stop_token& stop)
   const auto job = [](const LeaseGuard&, const RunRecord&) { work(); };
   (void)run_once(client, "job", {.period = 24h}, job);
   (void)run_once(client, "job", {.period = 24h}, {.wait = 1min}, job, stop);
+  (void)run_once(client, "job", {.period = 24h}, work);
+  (void)run_once(client, "job", {.period = 24h}, &work);
+  (void)run_once(client, "job", {.period = 24h}, [](const Guard& guard) { guard.ensure_held(); });
 }
 
 void asynchronous_options(const AsyncClient& leases, const LeaseOptions& shared, const std::string& id) {

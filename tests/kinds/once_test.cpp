@@ -28,14 +28,6 @@ const OnceOptions today{.period_id = "2027-03-28"};
 const LeaseOptions patient{.ttl = 5min, .wait = 1min, .op_timeout = 20s};
 const std::string record_key = "job:{job}lease:once";
 
-template <class Returned, class... Options>
-constexpr bool work_may_return = requires(Client client, Options... options,
-                                          Returned (*work)(const LeaseGuard&, const RunRecord&)) {
-  run_once(client, "job", today, options..., work);
-};
-static_assert(work_may_return<int> && work_may_return<int, LeaseOptions>);
-static_assert(!work_may_return<bool> && !work_may_return<bool, LeaseOptions>, "true would be exit code 1");
-
 class OnceTest : public ::testing::Test {
  protected:
   OnceResult call(Client& at, const OnceOptions& options = today, int exit_code = 0) {

@@ -1,5 +1,7 @@
 // The shortest calls are the safe ones.
 #include <atomic>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -164,6 +166,26 @@ TEST_F(NaturalCall, JobThatReturnsNothingHasSucceeded) {
   EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, job).outcome, OnceOutcome::succeeded);
   EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, job).outcome, OnceOutcome::succeeded_earlier);
   EXPECT_EQ(runs, 1);
+}
+
+TEST_F(NaturalCall, JobTakesOnlyTheArgumentsThatItNeeds) {
+  int period = 0;
+  const auto exit_code = [&](auto&& job) {
+    return run_once(client, "job", {.period_id = std::to_string(++period)}, job).last_run.value().exit_code;
+  };
+  EXPECT_EQ(exit_code([] {}), 0);
+  EXPECT_EQ(exit_code([](const auto& guard) { return guard.held() ? 1 : 0; }), 1);
+  EXPECT_EQ(exit_code([](const auto&... all) { return static_cast<int>(sizeof...(all)); }), 2);
+  EXPECT_EQ(exit_code([code = std::make_unique<int>(3)]() mutable { return *code; }), 3);
+  EXPECT_EQ(exit_code(std::function<int()>([] { return 4; })), 4);
+}
+
+TEST_F(NaturalCall, EmptyJobUsesUpNoAttempt) {
+  const std::function<void(const LeaseGuard&, const RunRecord&)> empty;
+  int (*const null)(const LeaseGuard&, const RunRecord&) = nullptr;
+  EXPECT_THROW((void)run_once(client, "job", {.period_id = "1"}, empty), std::invalid_argument);
+  EXPECT_THROW((void)run_once(client, "job", {.period_id = "1"}, null), std::invalid_argument);
+  EXPECT_FALSE(last_run(client, "job").value());
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <optional>
-#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -16,10 +15,10 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
-                    const LeaseOptions& lease_options,
-                    const std::function<int(const LeaseGuard&, const RunRecord&)>& work, const std::stop_token& stop) {
-  if (!work) throw std::invalid_argument("redlease: run_once needs work to run, and this function is empty");
+OnceResult detail::run_job(const Client& client, const LeaseKey& key, const OnceOptions& options,
+                           const LeaseOptions& lease_options,
+                           const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
+                           const std::stop_token& stop) {
   OnceRun call(client, key, options, lease_options);
   LeaseOptions lease = lease_options;
   Millis wait_left = wait_limit(lease);
