@@ -3,6 +3,7 @@
 #include <concepts>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -52,7 +53,8 @@ class REDLEASE_EXPORT Client {
   ///   have the same ClientOptions::clock. A forked child starts with no leases there.
   ///
   /// IPv6 literals are in brackets, and `%xx` stands for a byte in user, password and path. Throws
-  /// std::invalid_argument for any other URL and for options out of bounds.
+  /// std::invalid_argument for any other URL, for options out of bounds, and for options that do not fit the URL, such
+  /// as ClientOptions::tls with `redis://`. validate_url() makes the same checks without an exception.
   ///
   /// For a URL with TLS, the constructor starts OpenSSL and loads the certificates, so that this does not count against
   /// the timeout of a call. That has no time limit, and can take a second in a process with little CPU time. If the
@@ -174,5 +176,23 @@ class REDLEASE_EXPORT Client {
 
   std::shared_ptr<detail::Core> core_;
 };
+
+/// Checks a URL together with the options of its Client. Returns the message of the std::invalid_argument that the
+/// Client's constructor would throw, or nothing if both are valid. The message contains no password. It sends nothing
+/// and reads no file. Thread-safe.
+[[nodiscard]] REDLEASE_EXPORT std::optional<std::string> validate_url(std::string_view url, const ClientOptions& = {});
+/// Checks the URL in a C string. Null, which std::getenv() returns if the variable is not set, is invalid.
+[[nodiscard]] inline std::optional<std::string> validate_url(const char* url, const ClientOptions& options = {}) {
+  return validate_url(std::string_view(url != nullptr ? url : ""), options);
+}
+
+/// Checks the name of a lease or of a fenced value, together with the Client's key_prefix. Returns the message of the
+/// std::invalid_argument that a call with this name would throw, or nothing if the name is valid. It sends nothing.
+/// Thread-safe.
+[[nodiscard]] REDLEASE_EXPORT std::optional<std::string> validate_name(const Client&, std::string_view name);
+/// Checks the name in a C string. Null is invalid.
+[[nodiscard]] inline std::optional<std::string> validate_name(const Client& client, const char* name) {
+  return validate_name(client, std::string_view(name != nullptr ? name : ""));
+}
 
 }  // namespace redlease::inline v0

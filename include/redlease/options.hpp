@@ -137,6 +137,9 @@ struct Credentials {
 /// trusted. Without server_name, the server's certificate must name the URL's host. Give cert_file and key_file
 /// together or not at all.
 ///
+/// If any of these options is set and the URL has no TLS, the Client's constructor throws std::invalid_argument. In a
+/// quorum, each server must then have TLS or be a Unix socket. `memory:` ignores them, so that tests can keep them.
+///
 /// The Client's constructor loads the files, and each new connection loads them again if they have changed. If that
 /// fails, the Client keeps those that it has, and reports Event::Kind::tls_reload_failed.
 struct TlsOptions {

@@ -19,6 +19,7 @@ namespace redlease::inline v0 {
 /// 1 to 512 bytes (together with the prefix), any bytes at all, but not ending in `lease:meta`, `lease:once`,
 /// `lease:queue` or `lease:seen`: those are the helper keys of other leases. Anything else throws
 /// std::invalid_argument, a null `const char*` included. Calls that get a moved-from LeaseKey throw it too.
+/// validate_name() checks a name without an exception.
 class REDLEASE_EXPORT LeaseKey {
  public:
   static constexpr std::size_t max_size = 512;  ///< in bytes, ClientOptions::key_prefix included

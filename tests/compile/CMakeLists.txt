@@ -12,3 +12,8 @@ foreach(compiler IN LISTS compilers)
       -P ${CMAKE_CURRENT_SOURCE_DIR}/check_diagnostics.cmake)
   endforeach()
 endforeach()
+
+add_executable(without_exceptions without_exceptions.cpp)
+target_compile_options(without_exceptions PRIVATE -fno-exceptions)
+target_link_libraries(without_exceptions PRIVATE redlease::redlease)
+add_test(NAME Compile.without_exceptions COMMAND without_exceptions)

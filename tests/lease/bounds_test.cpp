@@ -43,6 +43,7 @@ class Bounds : public ::testing::Test {
   }
   void expect_refused_client(ClientOptions options, const std::string& bound) {
     const std::string text = refusal([&] { const Client never(listener.url(), options); });
+    EXPECT_EQ(validate_url(listener.url(), options), text);
     EXPECT_TRUE(contains(text, bound)) << "\"" << bound << "\" is not in: \"" << text << "\"";
   }
 
@@ -75,6 +76,7 @@ TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {
     EXPECT_NE(refusal([&] { (void)client.try_acquire<Lease>(name); }), "") << name;
+    EXPECT_EQ(validate_name(client, name), refusal([&] { (void)client.try_acquire(name); }));
     EXPECT_NE(refusal([&] { (void)client.inspect(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.break_lease(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)fenced_set(client, name, "v", FencingToken{1}); }), "") << name;
@@ -114,6 +116,7 @@ TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
         refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")); }),
         refusal([&] { (void)fenced_set(prefixed, name, "v", FencingToken{1}); })}) {
     EXPECT_TRUE(contains(text, "512") && contains(text, "513")) << text;
+    EXPECT_EQ(validate_name(prefixed, name), text);
   }
   Client ending(listener.url(), {.key_prefix = "lease:"});
   EXPECT_NE(refusal([&] { (void)ending.try_acquire<Lease>("meta"); }), "");
@@ -142,6 +145,27 @@ TEST_F(Bounds, InvalidClientOptionsAreRejected) {
   expect_refused_client({.tls = half}, "together");
 }
 
+TEST_F(Bounds, TlsOptionsAreRejectedIfTheUrlLacksTls) {
+  const std::vector<TlsOptions> each{
+      {.ca_file = "ca.pem"}, {.cert_file = "c.pem", .key_file = "k.pem"}, {.server_name = "db"}, {.verify = false}};
+  for (const TlsOptions& tls : each) expect_refused_client({.tls = tls}, "Use a URL with rediss://");
+
+  const auto refusal_of = [&](const std::string& url) { return refusal([&] { (void)Client(url, {.tls = each[0]}); }); };
+  EXPECT_TRUE(contains(refusal_of("unix:///run/redis.sock"), "rediss://"));
+  EXPECT_TRUE(contains(refusal_of("redis+cluster://a,b"), "rediss+cluster://"));
+  EXPECT_TRUE(contains(refusal_of("redis+sentinel://a,b/main"), "rediss+sentinel://"));
+  EXPECT_TRUE(contains(refusal_of("quorum:rediss://a,redis://:password@b,rediss://c"), "to redis://b:6379/0 would"));
+}
+
+TEST_F(Bounds, TlsOptionsAreAcceptedWhereNoTlsWasForgotten) {
+  for (const char* url :
+       {"rediss://a", "rediss+cluster://a", "rediss+sentinel://a/main?sentinel_tls=no",
+        "redis+sentinel://a/main?sentinel_tls=yes", "quorum:unix:///a,rediss://b,rediss://c", "memory:"}) {
+    EXPECT_EQ(validate_url(url, {.tls = {.ca_file = "ca.pem"}}), std::nullopt);
+  }
+  EXPECT_EQ(validate_url("quorum:rediss://a,redis://b,rediss://c"), std::nullopt);
+}
+
 TEST_F(Bounds, InvalidUrlsAreRejected) {
   const std::string host = "127.0.0.1:" + std::to_string(listener.port());
   for (const std::string& url :
@@ -154,6 +178,7 @@ TEST_F(Bounds, InvalidUrlsAreRejected) {
         std::string("quorum:redis://") + host}) {
     const std::string text = refusal([&] { const Client never(url); });
     EXPECT_NE(text, "") << url;
+    EXPECT_EQ(validate_url(url), text);
     EXPECT_FALSE(contains(text, secret)) << text;
   }
   EXPECT_TRUE(

@@ -54,6 +54,33 @@ TEST_F(UnnamedServer, AnyNameIsRefusedWithoutACaFile) {
   EXPECT_EQ(commands.find("cmdstat_client"), std::string::npos) << "the tool has connected: " << commands;
 }
 
+TEST_F(UnnamedServer, TlsOptionsWithAPlainUrlSendNoPassword) {
+  const std::string flag = " --tls-ca " + ca_.cert_file;
+  const ToolSetup plain{.url = server_.url(), .env = {{"REDLEASE_PASSWORD", "secret"}}};
+  ToolSetup with_variable = plain;
+  with_variable.env["REDLEASE_TLS_NAME"] = "db";
+  for (const std::string command : {"acquire job", "ls", "doctor"}) {
+    expect_error(run_tool(words(command + flag), plain), 64, "Use a URL with rediss://");
+    expect_error(run_tool(words(command), with_variable), 64, "REDLEASE_TLS_* variable is set");
+  }
+  // A --node gets the password and the TLS options of --url.
+  expect_error(run_tool(words("doctor --url " + url_ + " --node " + server_.url() + flag), plain), 64,
+               "Use a URL with rediss://");
+  const std::string commands = RawClient(server_.unix_url()).command({"INFO", "commandstats"}).text;
+  EXPECT_EQ(commands.find("cmdstat_auth"), std::string::npos) << commands;
+}
+
+TEST_F(UnnamedServer, QuorumWithTlsMayIncludeUnixSockets) {
+  const RedisServer second, third;
+  const ToolSetup setup{.url = "quorum:" + url_ + "," + second.unix_url() + "," + third.unix_url(),
+                        .env = {{"REDLEASE_TLS_CA", ca_.cert_file}, {"REDLEASE_TLS_ANY_NAME", "1"}}};
+  for (const std::string command : {"acquire job --ttl 10m", "show job", "ls"}) {
+    const auto result = run_tool(words(command + " --quarantine 0 --op-timeout 10s"), setup);
+    EXPECT_EQ(result.exit, 0) << command;
+    EXPECT_EQ(result.err, "") << command;
+  }
+}
+
 TEST_F(UnnamedServer, AnyNameDoesNotTrustTheSystemBesideTheCaFile) {
   const Identity other(dir_.path() + "/other", {.name = "another authority", .san = "", .authority = true});
   const auto result = run_tool({"acquire", "job", "--tls-ca", other.cert_file, "--tls-any-name"}, publicly_trusted_);

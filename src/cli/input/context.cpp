@@ -1,6 +1,7 @@
 #include "cli/input/context.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
 #include <cstdlib>
@@ -14,6 +15,7 @@
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
+#include "redlease/endpoint.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -105,7 +107,14 @@ Context::Context(const Context& whole, std::string url, Access access)
       quarantine_(whole.quarantine_),
       fence_retention_(whole.fence_retention_),
       acks_(whole.acks_),
-      on_disk_(whole.on_disk_) {}
+      on_disk_(whole.on_disk_) {
+  // A quorum with TLS may include a Unix socket. For that server alone, the TLS options would be refused.
+  if (url_.starts_with("unix:")) {
+    tls_ = {};
+    tls_any_name_ = false;
+    access_->tls = {};
+  }
+}
 
 // Returns the URL with the password from --password-file or REDLEASE_PASSWORD added. The file's permissions are not
 // checked, because on shared machines a whole group often needs to read it.
@@ -148,12 +157,12 @@ const Context::Access& Context::access() const {
   if (access_) return *access_;
   TlsOptions tls = tls_;
   tls.verify_name = !tls_any_name_;
-  // A Client would validate the TLS options too, but `doctor` and the key scans connect without a Client.
-  if (const auto wrong = validate(ClientOptions{.tls = tls})) {
-    throw Failure(Exit::usage, "usage", with_flags("ClientOptions::" + std::string(*wrong)));
-  }
   // Report an invalid URL before reading the password, which can block if it comes from a pipe.
   (void)checked_server(url_);
+  // A Client would validate the TLS options too, but `doctor` and the key scans connect without a Client.
+  if (const auto mistake = validate_url(url_, {.tls = tls})) {
+    throw Failure(Exit::usage, "usage", with_flags(without_tool_prefix(*mistake)));
+  }
   // Read the password file now even if it will be read again later, so that a bad file is reported at once.
   Access access{url_with_password(), tls};
   if (!password_file_.empty() && can_be_read_again(password_file_)) {
@@ -178,17 +187,16 @@ const Context::Access& Context::access() const {
 // Validates the URL, and returns it without users and passwords. If it is invalid, the Failure says whether it came
 // from --url or REDLEASE_URL, but does not quote it, because it may contain a password.
 std::string Context::checked_server(const std::string& url) const {
-  // The Client below only parses the URL. Turning verification off saves it from loading the system's certificates.
-  ClientOptions options{.tls = {.verify = false}};
-  if (validate(options)) options = {};  // a build without TLS refuses any TLS option
-  try {
-    return Client(url, options).server();
-  } catch (const std::invalid_argument& refused) {
+  if (const auto mistake = validate_url(url)) {
     const char* variable = std::getenv("REDLEASE_URL");
     throw Failure(Exit::usage, "usage",
                   fmt::format("{}: {}", variable != nullptr && url_ == variable ? "REDLEASE_URL" : "--url",
-                              without_tool_prefix(refused.what())));
+                              without_tool_prefix(*mistake)));
   }
+  if (in_memory()) return url;
+  std::vector<std::string> servers = server_urls(url);
+  for (std::string& server : servers) server = parse_endpoint(server).display;
+  return fmt::format("{}{}", on_quorum() ? "quorum:" : "", fmt::join(servers, ","));
 }
 
 const std::string& Context::url_with_login() const {

@@ -17,6 +17,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"add ?sentinel_password=… to the URL", "set REDLEASE_SENTINEL_PASSWORD"},
     {"see sentinel_password in the URL", "see sentinel_password in the URL, or REDLEASE_SENTINEL_PASSWORD"},
     {"ClientOptions::call_timeout", "--op-timeout"},
+    {"ClientOptions::tls is set", "a --tls-* option or a REDLEASE_TLS_* variable is set"},
     {"ClientOptions::tls needs", "TLS needs"},
     {"ClientOptions::tls.cert_file and tls.key_file", "--tls-cert and --tls-key"},
     {"ClientOptions::tls.verify_name = false needs tls.ca_file", "--tls-any-name needs --tls-ca"},

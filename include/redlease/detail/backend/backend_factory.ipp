@@ -1,4 +1,7 @@
 // This file implements make_backend_factory() from engine.hpp, which chooses a Client's backends by its URL.
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -11,6 +14,7 @@
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
 #include "redlease/detail/backend/redis/cluster_router.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
+#include "redlease/detail/base/tls_support.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
 #include "redlease/detail/resp/tls_loader.hpp"
 #include "redlease/detail/route/sentinel/sentinels.hpp"
@@ -67,24 +71,65 @@ BackendFactory redis_factory(const ServerConfig& server, const NodeConfig& confi
   return {server.display, add_backends};
 }
 
-}  // namespace
+// A Sentinel URL can have TLS for only the sentinels or only the data servers. That is no oversight, since it takes the
+// parameter sentinel_tls, so it counts as using TLS.
+bool uses_tls(const ServerConfig& server) {
+  return server.kind == Endpoint::Kind::tls || std::ranges::any_of(server.sentinels, uses_tls);
+}
 
-BackendFactory make_backend_factory(std::string_view url, const ClientOptions& options) {
+// Returns the servers of a URL. Throws std::invalid_argument if there are TLS options and the URL lacks TLS, even for
+// just one server of a quorum. Whoever sets those options believes that the password is sent encrypted.
+std::vector<ServerConfig> checked_servers(std::string_view url, const TlsOptions& tls) {
+  std::vector<ServerConfig> servers = is_quorum(url) ? parse_quorum(url) : std::vector{parse_server(url)};
+  if (!asks_for_tls(tls)) return servers;
+  const bool any_uses_tls = std::ranges::any_of(servers, uses_tls);
+  for (const ServerConfig& server : servers) {
+    if (uses_tls(server)) continue;
+    // A quorum may reach its local server through a Unix socket, which sends nothing over the network.
+    if (any_uses_tls && server.kind == Endpoint::Kind::unix_socket) continue;
+    std::string_view scheme = "rediss://";
+    if (!server.sentinels.empty()) scheme = "rediss+sentinel://";
+    if (!server.cluster.empty()) scheme = "rediss+cluster://";
+    throw std::invalid_argument(
+        fmt::format("redlease: ClientOptions::tls is set, but the connection to {} would not be encrypted. Use a URL "
+                    "with {}, or remove the TLS settings",
+                    server.display, scheme));
+  }
+  return servers;
+}
+
+// Throws std::invalid_argument if the options ask for confirmations that the URL's servers cannot give.
+NodeConfig checked_node_config(std::string_view url, const ClientOptions& options) {
   if (url.starts_with(memory_scheme) || is_quorum(url)) {
     if (options.acks != 0)
       throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
     if (options.on_disk) throw std::invalid_argument("redlease: on_disk must be false for memory: and quorum:");
   }
-  const NodeConfig config{.clock = options.clock != nullptr ? options.clock : &Clock::real(),
-                          .retention = options.fence_retention,
-                          .acks = {options.acks, options.on_disk}};
+  return {.clock = options.clock != nullptr ? options.clock : &Clock::real(),
+          .retention = options.fence_retention,
+          .acks = {options.acks, options.on_disk}};
+}
+
+}  // namespace
+
+void check_url(std::string_view url, const ClientOptions& options) {
+  const NodeConfig config = checked_node_config(url, options);
+  if (url.starts_with(memory_scheme)) {
+    (void)memory_factory(url, config);
+  } else {
+    (void)checked_servers(url, options.tls);
+  }
+}
+
+BackendFactory make_backend_factory(std::string_view url, const ClientOptions& options) {
+  const NodeConfig config = checked_node_config(url, options);
   if (url.starts_with(memory_scheme)) return memory_factory(url, config);
 
   // Constructing a ReplyReader throws if an incompatible hiredis is linked. That should happen here, in the Client's
   // constructor, and not later in a task that connects.
   const ReplyReader probe;
   const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
-  std::vector<ServerConfig> servers = is_quorum(url) ? parse_quorum(url) : std::vector{parse_server(url)};
+  std::vector<ServerConfig> servers = checked_servers(url, options.tls);
   for (ServerConfig& server : servers) {
     server.client_name = options.name;
     server.checks_eviction = true;

@@ -39,4 +39,7 @@ struct BackendFactory {
 // invalid, or if the options do not fit it. For a URL with TLS, it blocks while the certificates are loaded.
 BackendFactory make_backend_factory(std::string_view url, const ClientOptions&);
 
+// Throws std::invalid_argument if make_backend_factory() would, but loads no certificates.
+void check_url(std::string_view url, const ClientOptions&);
+
 }  // namespace redlease::inline v0::detail

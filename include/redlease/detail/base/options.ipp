@@ -34,15 +34,6 @@ Millis LeaseOptions::op_timeout_or_default(bool on_disk) const noexcept {
   return op_timeout.value_or(std::clamp<Millis>(ttl / 3, 1ms, on_disk ? 3s : 1s));
 }
 
-namespace {
-
-bool asks_for_tls(const TlsOptions& o) noexcept {
-  if (!o.verify || !o.verify_name) return true;
-  return !(o.ca_file.empty() && o.cert_file.empty() && o.key_file.empty() && o.server_name.empty());
-}
-
-}  // namespace
-
 std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
   // CLIENT SETNAME accepts only these characters. The limit on the size is our own.
   if (!std::ranges::all_of(o.name, [](char c) { return c > ' ' && c <= '~'; }) || o.name.size() > 256) {
@@ -56,7 +47,7 @@ std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
     return "fence_retention must be between 1 s and 365 days";
   if (o.acks > 100) return "acks must be at most 100";
   if (o.call_timeout < 1ms || o.call_timeout > 24h) return "call_timeout must be between 1 ms and 24 h";
-  if (!detail::has_tls && asks_for_tls(o.tls)) return detail::tls_missing;
+  if (!detail::has_tls && detail::asks_for_tls(o.tls)) return detail::tls_missing;
   if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {
     return "tls.cert_file and tls.key_file must be given together or not at all";
   }

@@ -3,6 +3,8 @@
 // REDLEASE_NO_TLS is defined. Every file that tests that macro must include this header first.
 #include <string_view>
 
+#include "redlease/options.hpp"
+
 #if !defined(REDLEASE_NO_TLS) && !__has_include(<openssl/ssl.h>)
 #define REDLEASE_NO_TLS
 #endif
@@ -20,5 +22,11 @@ inline constexpr bool has_tls = true;
 inline constexpr std::string_view tls_missing =
     "tls needs OpenSSL, and this redlease was built without it. Install its headers (libssl-dev on Debian and Ubuntu) "
     "and build redlease again, without REDLEASE_NO_TLS and with REDLEASE_TLS=ON in CMake";
+
+// Returns whether any of the options differs from its default.
+inline bool asks_for_tls(const TlsOptions& o) noexcept {
+  if (!o.verify || !o.verify_name) return true;
+  return !(o.ca_file.empty() && o.cert_file.empty() && o.key_file.empty() && o.server_name.empty());
+}
 
 }  // namespace redlease::inline v0::detail

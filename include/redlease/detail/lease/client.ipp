@@ -89,4 +89,20 @@ Result<Unit> Client::ping() const {
 
 const std::string& Client::server() const noexcept { return core_->server; }
 
+// These two functions run the very checks that the calls do, so that the answers cannot differ. The exception never
+// leaves the library, so the program itself needs no support for exceptions.
+std::optional<std::string> validate_url(std::string_view url, const ClientOptions& options) try {
+  check_url(url, checked(options));
+  return std::nullopt;
+} catch (const std::invalid_argument& mistake) {
+  return mistake.what();
+}
+
+std::optional<std::string> validate_name(const Client& client, std::string_view name) try {
+  (void)Core::of(client)->full_name(LeaseKey(name).str());
+  return std::nullopt;
+} catch (const std::invalid_argument& mistake) {
+  return mistake.what();
+}
+
 }  // namespace redlease::inline v0
