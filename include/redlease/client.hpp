@@ -128,7 +128,7 @@ class REDLEASE_EXPORT Client {
   /// Takes over a lease from another process, which has called Lease::abandon() and passed on the token. It sends
   /// nothing. The lease is not held, and has no fence, until renew() succeeds. If it is dropped before that, nothing is
   /// released. If the lease was acquired with a min_hold, pass that option here again. It still counts from the
-  /// original grant. Throws std::invalid_argument as try_acquire() does.
+  /// original grant. Throws std::invalid_argument as try_acquire() does, and for a LeaseOptions::fence_floor.
   ///
   /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
   /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.

@@ -26,16 +26,18 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
   /// std::invalid_argument for a reader's lease, for permits of a semaphore, and for the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
-  /// Takes over a Lease of this Client, and renews it from now on with other options. These replace those of the Lease,
-  /// so name the ttl here too, or it becomes the default of 30 s.
+  /// Takes over a Lease of this Client, and renews it from now on with these options. They may be the ones that it
+  /// was acquired with.
   ///
-  /// The new ttl applies from the next renewal on, and the other options at once, but `fenced` stays as it was.
+  /// A new ttl applies from the next renewal on, and the other options at once. Unless the options have others, the
+  /// lease keeps its min_hold, and with the same ttl its op_timeout. The server goes on showing the label of the grant.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
   /// guard is lost from the start.
   ///
-  /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
-  /// for the lease of another Client, for a reader's lease, and for permits of a semaphore. After any exception the
-  /// Lease is destroyed, which releases it unless it was adopted and never renewed.
+  /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, for
+  /// `fenced = false` or a fence_floor that the grant does not meet, and if the default ttl of 30 s would replace
+  /// another ttl. After any exception the Lease is destroyed, which releases it unless it was adopted and never
+  /// renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and

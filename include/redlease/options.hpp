@@ -72,7 +72,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// Whether to renew in the background. By default a guard is renewed. With false, a guard holds the lease for one
   /// ttl, and still signals the loss. A Lease is never renewed in the background, so true is invalid for it.
   std::optional<bool> renew{};
-  /// The longest time that a guard holds the lease, however often it is renewed; positive.
+  /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.
   std::optional<Millis> max_hold{};
   /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most
   /// 24 h. Use it for a short job that several machines start at the same time, so that a machine whose clock is a
@@ -83,7 +83,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// LeaseGuard with a `min_hold` that took over a Lease which was acquired without one: its key is freed after `ttl`.
   std::optional<Millis> min_hold{};
   /// How long before the deadline a guard's stop_token() stops, so that the work can end in time; 0 to ttl/2, and
-  /// less than max_hold.
+  /// less than max_hold. It must be 0 for a Lease.
   Millis stop_before{0};
   /// The grant gets a fencing token above this number, which must be below 2^52. If a resource refuses fence 17 because
   /// it has seen 23, acquire again with 23. If the server then loses its data, use a higher floor than before, or two
@@ -107,7 +107,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// destroying its Client, as by std::exit or exec, may even leave the lease until its ttl ends. Guard::release()
   /// always waits, so call it before such an exit.
   ///
-  /// False is invalid for a Lease.
+  /// False is invalid for a Lease. run_once and run_as_leader call release(), whose reply tells them of a late loss.
   bool await_release{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};

@@ -3,6 +3,7 @@
 
 #include <cmath>
 #include <limits>
+#include <map>
 
 #include "background/listener.hpp"
 #include "lease_support.hpp"
@@ -59,8 +60,13 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
 
 // Nothing watches or renews a Lease, so work that relied on these options would go on without the lease.
 TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
-  for (const LeaseOptions& options : {LeaseOptions{.renew = true}, LeaseOptions{.on_lost = [](LossCause) {}}}) {
-    const std::string complaint = options.on_lost ? "on_lost needs a guard" : "renew needs a guard";
+  const std::map<std::string, LeaseOptions> cases{{"renew", {.renew = true}},
+                                                  {"max_hold", {.max_hold = 1min}},
+                                                  {"stop_before", {.stop_before = 1s}},
+                                                  {"on_lost", {.on_lost = [](LossCause) {}}}};
+  for (const auto& each : cases) {
+    const std::string complaint = each.first + " needs a guard";
+    const LeaseOptions& options = each.second;
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)client.try_acquire<Lease>("k", options); }), refusal([&] {
                                       (void)client.try_acquire<Lease>(semaphore("k", {.limit = 2}), options);
@@ -199,7 +205,7 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
     // The shortest may be over before its reply is here; nothing may be refused.
     std::string name = fresh_key();
     name.resize(12, 'x');
-    auto result = client.try_acquire<Lease>(name, options);
+    auto result = client.try_acquire(name, options);
     if (options.ttl > 10ms) {
       EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
     }

@@ -104,7 +104,9 @@ struct Attempt {
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
-      Lease adopted = worker.client.adopt(call.key, lease.token(), of_lease());
+      LeaseOptions of_adoption = of_lease();
+      of_adoption.fence_floor.reset();
+      Lease adopted = worker.client.adopt(call.key, lease.token(), of_adoption);
       lease.abandon();
       lease = std::move(adopted);
       const RenewOutcome renewed = lease.renew();

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
 
 namespace redlease::inline v0 {
@@ -22,6 +24,8 @@ void refuse_guard_options(const LeaseOptions& options) {
   };
   if (options.on_lost) refuse("on_lost");
   if (options.renew.value_or(false)) refuse("renew");
+  if (options.max_hold) refuse("max_hold");
+  if (options.stop_before != Millis(0)) refuse("stop_before");
   if (!options.await_release) refuse("await_release = false");
 }
 
@@ -62,7 +66,14 @@ BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOp
 
 Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {
   if (token.str().empty()) throw std::invalid_argument("redlease: this OwnerToken is empty, since it was moved from");
-  refuse_guard_options(checked(options));
+  check_request(*core_, {.keys = &key, .share = share_of(token.str())}, options);
+  refuse_guard_options(options);
+  if (options.fence_floor) {
+    throw std::invalid_argument(
+        fmt::format("redlease: LeaseOptions::fence_floor cannot raise the fence of lease {}, which is already granted. "
+                    "Pass it to the acquire, and not to adopt",
+                    in_quotes(key.str())));
+  }
   return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options));
 }
 

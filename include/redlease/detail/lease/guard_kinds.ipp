@@ -18,6 +18,26 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
+[[noreturn]] void refuse_take_over(const LeaseState& lease, std::string_view why) {
+  throw std::invalid_argument(fmt::format("redlease: a guard cannot take over lease {} with these options: {}",
+                                          in_quotes(lease.context.key.str()), why));
+}
+
+// Throws std::invalid_argument if the options of a guard contradict how its lease was acquired.
+void check_options_fit(const LeaseState& lease, const LeaseOptions& options) {
+  if (options.min_hold && !lease.fenced)
+    refuse_take_over(lease, "min_hold needs the server's record of the grant, and it was acquired with fenced = false");
+  if (!options.fenced && lease.fenced)
+    refuse_take_over(lease, "they have fenced = false, and the Lease does not. Give both the same value");
+  // Options that leave out the ttl look the same as options that ask for 30 s. Either guess would silently give some
+  // programs a ttl that they did not want.
+  if (options.ttl == LeaseOptions{}.ttl && options.ttl != lease.context.ttl) {
+    refuse_take_over(lease, fmt::format("their default ttl of 30 s would replace its ttl of {} ms. Repeat that ttl in "
+                                        "the options, or give the Lease 30 s too",
+                                        lease.context.ttl.count()));
+  }
+}
+
 // Moves a Lease into a new guard, which renews it with these options from now on.
 Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options) {
   (void)checked(options);
@@ -32,14 +52,11 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     throw std::invalid_argument(fmt::format(
         "redlease: a LeaseGuard holds an exclusive lease, and this is a share of {}", in_quotes(lease.key().str())));
   }
-  if (options.min_hold && !state->fenced) {
-    throw std::invalid_argument(
-        fmt::format("redlease: LeaseOptions::min_hold needs the server's record of the grant, and lease {} was "
-                    "acquired with fenced = false",
-                    in_quotes(lease.key().str())));
-  }
+  check_options_fit(*state, options);
+  // The lease's op_timeout may be too long for another ttl, so a new ttl brings its own default.
+  if (options.op_timeout || options.ttl != state->context.ttl)
+    state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
   state->context.ttl = ShortMillis(options.ttl);
-  state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
   // A label that the lease was acquired with is kept, because the server shows that one.
   const bool has_label = state->extras && !state->extras->label.empty();
@@ -55,6 +72,9 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     // renew() has called the observers, and a slow observer may have used up the new ttl.
     if (!lease.held()) throw LeaseLost(state->not_held_error());
   }
+  // This is checked last, because an adopted lease learns its fence from the renewal.
+  if (options.fence_floor && state->public_fence() <= options.fence_floor)
+    refuse_take_over(*state, "it has no fence above their fence_floor. Pass fence_floor to the acquire");
   auto loss_callback = options.on_lost ? std::make_shared<LossCallback>(options.on_lost) : nullptr;
   // Unlike make_unique, `new` allocates before the state is taken from the Lease. So if the allocation fails, the Lease
   // still releases it.
@@ -65,11 +85,11 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   return GuardState::make_guard(std::move(name));
 }
 
-// Returns the default options, but with the lease's own ttl and op_timeout.
+// Returns the default options, but with the lease's own ttl.
 LeaseOptions options_of(Lease& lease) {
   const LeaseState* const state = LeaseState::of(lease).get();
   if (state == nullptr) return {};
-  return {.ttl = state->context.ttl, .op_timeout = state->context.op_timeout};
+  return {.ttl = state->context.ttl};
 }
 
 }  // namespace
