@@ -15,8 +15,8 @@
 
 #include "async/event_loop.hpp"
 #include "quorum/quorum_calls.hpp"
+#include "redlease/client.hpp"
 #include "redlease/fenced.hpp"
-#include "redlease/lease_guard.hpp"
 #include "support/process_memory.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"

@@ -48,7 +48,7 @@ std::vector<std::jthread> start_threads(std::size_t count, const std::function<v
 
 void expect_grant_and_release(BasicAcquireResult<Lease> result) {
   if (result.outcome() != AcquireOutcome::acquired) FAIL() << failure_of(std::move(result));
-  EXPECT_EQ(std::move(result).lease()->release(), ReleaseOutcome::released);
+  EXPECT_EQ(result->release(), ReleaseOutcome::released);
 }
 
 bool await_renewal(const LeaseGuard& guard) {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "../quorum/quorum_calls.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "support/outcome.hpp"
 #include "support/sanitized.hpp"

@@ -6,7 +6,7 @@
 
 #include "process/in_child.hpp"
 #include "quorum_calls.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::inline v0 {

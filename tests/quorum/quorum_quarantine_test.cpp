@@ -6,9 +6,9 @@
 #include <thread>
 
 #include "quorum_calls.hpp"
+#include "redlease/client.hpp"
 #include "redlease/detail/backend/engine.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
-#include "redlease/lease_guard.hpp"
 
 namespace redlease::inline v0 {
 namespace {

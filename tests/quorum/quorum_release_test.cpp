@@ -5,7 +5,7 @@
 
 #include "lease/lease_support.hpp"
 #include "quorum_servers.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "support/sleepless.hpp"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "quorum_calls.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 #include "support/children.hpp"
 #include "support/shared_page.hpp"
 

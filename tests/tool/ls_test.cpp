@@ -60,7 +60,7 @@ class ToolLs : public ::testing::Test {
 TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
   hold("stock:7");
   hold("nightly");
-  client_.try_acquire<Lease>("released").lease()->release();
+  client_.acquire<Lease>("released").release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});
@@ -78,7 +78,7 @@ TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
 
 TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   hold("nightly");
-  client_.try_acquire<Lease>("released").lease()->release();
+  client_.acquire<Lease>("released").release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});

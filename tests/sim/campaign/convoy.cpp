@@ -1,6 +1,6 @@
 // The convoy measures how fast a lease is handed over, before the faults and after them.
 #include "history.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 #include "worker.hpp"
 
 namespace redlease::sim {

@@ -169,6 +169,8 @@ struct Attempt {
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();
+    plain.max_hold.reset();
+    plain.stop_before = 0ms;
     plain.await_release = true;
     return plain;
   }

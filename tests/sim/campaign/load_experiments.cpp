@@ -2,7 +2,7 @@
 #include <atomic>
 
 #include "crowd.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/client.hpp"
 
 namespace redlease::sim {
 namespace {
