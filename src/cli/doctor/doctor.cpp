@@ -55,6 +55,14 @@ bool names_check(std::string_view id, std::string_view accepted) {
   return id == accepted || (id.starts_with(accepted) && id.substr(accepted.size()).starts_with('.'));
 }
 
+// Throws if the URL of a --node is invalid. That server gets the password and the TLS options of --url, so it must not
+// be reached over the network without TLS if there are such options.
+void validate_node(const Context& context, const std::string& url) {
+  if (parse_server(url).kind == Endpoint::Kind::unix_socket) return;
+  if (const auto mistake = validate_url(url, {.tls = context.client_options().tls}))
+    throw Failure(Exit::usage, "usage", "--node: " + with_flags(without_tool_prefix(*mistake)));
+}
+
 // Throws a usage error if a value of --accept names no check.
 void validate_accepted(const std::vector<std::string>& accepted) {
   std::vector<std::string_view> ids;
@@ -187,7 +195,7 @@ int run(const Context& context, const DoctorOptions& options) {
   if (const auto wrong = validate(lease))
     throw Failure(Exit::usage, "usage", with_flags("LeaseOptions::" + std::string(*wrong)));
   if (options.limit < Millis(1'000)) throw Failure(Exit::usage, "usage", "--limit must be at least 1s");
-  for (const std::string& node : options.nodes) (void)parse_server(node);
+  for (const std::string& node : options.nodes) validate_node(context, node);
   if ((context.on_quorum() || context.on_cluster()) && !options.nodes.empty()) {
     throw Failure(Exit::usage, "usage", "--node cannot be used with a quorum or cluster URL");
   }
