@@ -129,8 +129,9 @@ struct Credentials {
   std::string user{};  ///< the user name; if it is empty, the URL's user or else the default user
   /// The password, or a cloud's access token. If it is empty and there is no user, no AUTH is sent.
   std::string password{};
-  /// How long the server accepts this login, from now. Without a value, it is used until the server refuses it.
-  std::optional<Millis> valid_for{};
+  /// How long the server accepts this login, from now, such as `15min` or `expiry - now`. Without a value, or with the
+  /// `max()` of a duration, it is used until the server refuses it. With zero or less, it counts as expired.
+  std::optional<std::chrono::duration<double, std::milli>> valid_for{};
 };
 
 /// For rediss:// URLs. All files are PEM, and an empty name means none. Without ca_file, the system's certificates are

@@ -1,4 +1,5 @@
 // An option takes effect, or is refused.
+#include <atomic>
 #include <chrono>
 #include <stdexcept>
 
@@ -51,6 +52,44 @@ TEST_F(AdoptOptions, ThoseThatCannotApplyAreRefused) {
   const auto reader = client.acquire<Lease>(shared_lease("b"));
   EXPECT_THROW((void)other.adopt("b", reader.token(), {.min_hold = 1s}), std::invalid_argument);
   EXPECT_THROW((void)other.adopt("b", reader.token(), {.fenced = false}), std::invalid_argument);
+}
+
+using LongestDuration = OneServer;
+
+TEST_F(LongestDuration, LoginDoesNotExpire) {
+  const auto calls_of_the_provider = [&](auto valid_for) {
+    std::atomic<int> calls{0};
+    const auto provider = [&](const Endpoint&) {
+      ++calls;
+      return Credentials{.valid_for = valid_for};
+    };
+    const Client with_login(url, {.credentials = provider});
+    const auto guard = with_login.acquire("job");
+    sleep_for(1min);  // the renewals open a second connection
+    return calls.load();
+  };
+  EXPECT_GT(calls_of_the_provider(-1s), 1);
+  EXPECT_EQ(calls_of_the_provider(Millis::max()), 1);
+  EXPECT_EQ(calls_of_the_provider(std::chrono::seconds::max()), 1);
+  EXPECT_EQ(calls_of_the_provider(std::chrono::hours::max()), 1);
+}
+
+TEST_F(LongestDuration, BoundedOptionsRefuseIt) {
+  // The negative values are what seconds::max() and hours::max() wrap around to when the program converts them.
+  for (const Millis max : {Millis::max(), Millis(-1s), Millis(-1h)}) {
+    SCOPED_TRACE(max.count());
+    EXPECT_TRUE(validate(LeaseOptions{.ttl = max}));
+    EXPECT_TRUE(validate(LeaseOptions{.op_timeout = max}));
+    EXPECT_TRUE(validate(LeaseOptions{.min_hold = max}));
+    EXPECT_TRUE(validate(LeaseOptions{.stop_before = max}));
+    EXPECT_TRUE(validate(ClientOptions{.fence_retention = max}));
+    EXPECT_TRUE(validate(ClientOptions{.call_timeout = max}));
+    EXPECT_TRUE(validate(OnceOptions{.period = max}));
+    EXPECT_TRUE(validate(OnceOptions{.period = 1h, .offset = max}));
+    EXPECT_TRUE(validate(OnceOptions{.period = 1h, .tolerance = max}));
+    EXPECT_TRUE(validate(OnceOptions{.period = 1h, .retry_delay = max}));
+    EXPECT_TRUE(validate(OnceOptions{.period = 1h, .retention = max}));
+  }
 }
 
 }  // namespace

@@ -98,10 +98,11 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     }
     const MutexLock lock(mutex);
     if (!failure) {
-      server.schedule.on_credentials(call.started, LeaseClock::now(), credentials.valid_for, server.refused());
+      const std::optional<Millis> valid_for = lifetime_of(credentials);
+      server.schedule.on_credentials(call.started, LeaseClock::now(), valid_for, server.refused());
       Login& login = server.login;
       ++login.ticket.version;
-      login.ticket.expires = credentials.valid_for.value_or(Millis(0)) > Millis(0);
+      login.ticket.expires = valid_for.value_or(Millis(0)) > Millis(0);
       if (credentials.user != login.credentials.user || credentials.password != login.credentials.password) {
         login.ticket.status->last_changed = login.ticket.version;
       }
@@ -117,6 +118,15 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     server.urgent = false;
     server.login.ticket.status->changed.notify_all();
     changed.notify_all();
+  }
+
+  // Returns Credentials::valid_for in whole milliseconds, or nothing if the login does not expire.
+  static std::optional<Millis> lifetime_of(const Credentials& credentials) noexcept {
+    if (!credentials.valid_for) return std::nullopt;
+    const bool is_positive = *credentials.valid_for > Millis(0);  // false for NaN too
+    if (!is_positive) return Millis(0);
+    if (*credentials.valid_for >= forever) return std::nullopt;
+    return std::chrono::floor<Millis>(*credentials.valid_for);
   }
 
   static Error failure_at(const Server& server, const char* why) {
