@@ -29,8 +29,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// Takes over a Lease of this Client, and renews it from now on with these options. They may be the ones that it
   /// was acquired with.
   ///
-  /// A new ttl applies from the next renewal on, and the other options at once. Unless the options have others, the
-  /// lease keeps its min_hold, and with the same ttl its op_timeout. The server goes on showing the label of the grant.
+  /// A new ttl applies from the next renewal on, and the other options at once. If the options have no min_hold, the
+  /// lease keeps its own. The same goes for op_timeout, unless the ttl changes. The server keeps the grant's label.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
   /// guard is lost from the start.
   ///

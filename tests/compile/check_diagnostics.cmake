@@ -2,11 +2,12 @@ cmake_minimum_required(VERSION 3.25)
 # Compiles SOURCE, and compares what COMPILER says with the comments in it. A line that ends with "// error: TEXT" or
 # "// warning: TEXT" must get such a message, which matches the regular expression TEXT. No other line may get one.
 # A line that ends with "// assertion: TEXT" must make a static_assert in a header fail with such a message.
-execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
-  ${COMPILER} -std=c++20 -Wall -Wextra -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
-if(output MATCHES "too many errors")
-  message(FATAL_ERROR "The compiler has stopped early. Split ${SOURCE}.")
+execute_process(COMMAND ${COMPILER} --version OUTPUT_VARIABLE version)
+if(version MATCHES "clang")
+  set(all_errors -ferror-limit=0)  # otherwise it stops after 19
 endif()
+execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
+  ${COMPILER} -std=c++20 -Wall -Wextra ${all_errors} -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
 
 # Semicolons and brackets would confuse CMake's lists.
 string(REGEX REPLACE "[][;]" " " messages "${output}")

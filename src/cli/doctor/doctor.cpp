@@ -21,6 +21,7 @@
 #include "cli/input/quantity.hpp"
 #include "cli/input/usage_error.hpp"
 #include "cli/process/stop_on_signal.hpp"
+#include "cli/terminal/output.hpp"
 #include "cli/terminal/status_line.hpp"
 #include "redlease/options.hpp"
 
