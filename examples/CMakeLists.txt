@@ -75,7 +75,7 @@ add_test(NAME cookbook.test_faults COMMAND test_faults)
 # A job that ignores its lease must fail that test, and not keep it from ending.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS test_faults/test_faults.cpp)
 file(READ test_faults/test_faults.cpp test_faults)
-string(REPLACE "!lease.stop_token().stop_requested()" "lease" ignores_its_lease "${test_faults}")
+string(REPLACE "!lease.stop_token().stop_requested()" "lease.owns()" ignores_its_lease "${test_faults}")
 file(CONFIGURE OUTPUT ignores_its_lease.cpp CONTENT "${ignores_its_lease}" @ONLY)
 add_executable(ignores_its_lease ${CMAKE_CURRENT_BINARY_DIR}/ignores_its_lease.cpp)
 target_link_libraries(ignores_its_lease PRIVATE redlease::redlease redlease::testing)

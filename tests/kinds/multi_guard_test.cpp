@@ -18,8 +18,12 @@ TEST_P(SeveralNames, OppositeOrdersDoNotDeadlock) {
   EXPECT_EQ(first.fencing_token("b"), info("b").fence);
   EXPECT_THROW((void)first.fencing_token("c"), std::invalid_argument);
   EXPECT_EQ(metrics->snapshot().held, 2U);
-  const auto one = start([&] { EXPECT_NO_THROW(MultiLeaseGuard(client, {"a", "b"}, {.wait = 5s}).ensure_held()); });
-  const auto two = start([&] { EXPECT_NO_THROW(MultiLeaseGuard(other, {"b", "a"}, {.wait = 5s}).ensure_held()); });
+  const auto hold_both = [](const Client& at, const char* name, const char* second_name) {
+    const auto both = at.try_acquire(multi_lease(name, second_name), {.wait = 5s});
+    EXPECT_NO_THROW(both->ensure_held());
+  };
+  const auto one = start([&] { hold_both(client, "a", "b"); });
+  const auto two = start([&] { hold_both(other, "b", "a"); });
   EXPECT_EQ(first.release(), ReleaseOutcome::released);
   EXPECT_EQ(first.release(), ReleaseOutcome::not_held);
 }

@@ -207,7 +207,7 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
     name.resize(12, 'x');
     auto result = client.try_acquire(name, options);
     if (options.ttl > 10ms) {
-      EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+      EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << result.error().detail;
     }
   }
 }
