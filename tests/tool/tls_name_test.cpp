@@ -74,7 +74,7 @@ TEST_F(UnnamedServer, QuorumWithTlsMayIncludeUnixSockets) {
   const RedisServer second, third;
   const ToolSetup setup{.url = "quorum:" + url_ + "," + second.unix_url() + "," + third.unix_url(),
                         .env = {{"REDLEASE_TLS_CA", ca_.cert_file}, {"REDLEASE_TLS_ANY_NAME", "1"}}};
-  for (const std::string command : {"acquire job --ttl 10m", "show job", "ls"}) {
+  for (const std::string command : {"acquire job --ttl 10m", "show job", "ls --all"}) {
     const auto result = run_tool(words(command + " --quarantine 0 --op-timeout 10s"), setup);
     EXPECT_EQ(result.exit, 0) << command;
     EXPECT_EQ(result.err, "") << command;
