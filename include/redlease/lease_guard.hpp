@@ -1,11 +1,8 @@
 #pragma once
 // LeaseGuard, the guard that Client::acquire returns for a name.
-#include <concepts>
-#include <mutex>
 #include <stop_token>
 #include <utility>
 
-#include "redlease/client.hpp"
 #include "redlease/export.hpp"
 #include "redlease/guard.hpp"
 #include "redlease/lease.hpp"
@@ -24,28 +21,26 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                            const std::stop_token& stop = {})
       : Guard(client, detail::TargetView{&key}, options, stop) {}
-  /// Tries once. If the lease is busy, nothing is thrown: owns() is false, and busy() says who holds it.
-  template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, detail::TargetView{&key}, tag, options) {}
 
   /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
   /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
   /// std::invalid_argument for a reader's lease, for permits of a semaphore, and for the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
-  /// Takes over a Lease of this Client, and renews it from now on with other options. These replace those of the Lease,
-  /// so name the ttl here too, or it becomes the default of 30 s.
+  /// Takes over a Lease of this Client, and renews it from now on with these options. They may be the ones that it
+  /// was acquired with.
   ///
-  /// The new ttl applies from the next renewal on, and the other options at once, but `fenced` stays as it was.
+  /// A new ttl applies from the next renewal on, and the other options at once. If the options have no min_hold, the
+  /// lease keeps its own. The same goes for op_timeout, unless the ttl changes. The server keeps the grant's label.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
   /// guard is lost from the start.
   ///
-  /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
-  /// for the lease of another Client, for a reader's lease, and for permits of a semaphore. After any exception the
-  /// Lease is destroyed, which releases it unless it was adopted and never renewed.
+  /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, for
+  /// `fenced = false` or a fence_floor that the grant does not meet, and if the default ttl of 30 s would replace
+  /// another ttl. After any exception the Lease is destroyed, which releases it unless it was adopted and never
+  /// renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
-  /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease, and
+  /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and
   /// std::logic_error if it was acquired with LeaseOptions::fenced = false.
   FencingToken fencing_token() const& { return FencingToken{fence_of(nullptr)}; }
   FencingToken fencing_token() const&& = delete;  // a temporary releases its lease before the work begins

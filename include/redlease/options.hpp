@@ -71,7 +71,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// Whether to renew in the background. By default a guard is renewed. With false, a guard holds the lease for one
   /// ttl, and still signals the loss. A Lease is never renewed in the background, so true is invalid for it.
   std::optional<bool> renew{};
-  /// The longest time that a guard holds the lease, however often it is renewed; positive.
+  /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.
   std::optional<Millis> max_hold{};
   /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most
   /// 24 h. Use it for a short job that several machines start at the same time, so that a machine whose clock is a
@@ -82,7 +82,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// LeaseGuard with a `min_hold` that took over a Lease which was acquired without one: its key is freed after `ttl`.
   std::optional<Millis> min_hold{};
   /// How long before the deadline a guard's stop_token() stops, so that the work can end in time; 0 to ttl/2, and
-  /// less than max_hold.
+  /// less than max_hold. It must be 0 for a Lease.
   Millis stop_before{0};
   /// The grant gets a fencing token above this number, which must be below 2^52. If a resource refuses fence 17 because
   /// it has seen 23, acquire again with 23. If the server then loses its data, use a higher floor than before, or two
@@ -105,7 +105,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// you give up is that the lease is free when the destructor returns: for a moment, another Client or process may
   /// still find it busy. Guard::release() always waits.
   ///
-  /// False is invalid for a Lease.
+  /// False is invalid for a Lease. run_once and run_as_leader call release(), whose reply tells them of a late loss.
   bool await_release{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
@@ -124,13 +124,17 @@ struct Credentials {
   std::string user{};  ///< the user name; if it is empty, the URL's user or else the default user
   /// The password, or a cloud's access token. If it is empty and there is no user, no AUTH is sent.
   std::string password{};
-  /// How long the server accepts this login, from now. Without a value, it is used until the server refuses it.
-  std::optional<Millis> valid_for{};
+  /// How long the server accepts this login, from now, such as `15min` or `expiry - now`. Without a value, or with the
+  /// `max()` of a duration, it is used until the server refuses it. With zero or less, it counts as expired.
+  std::optional<std::chrono::duration<double, std::milli>> valid_for{};
 };
 
 /// For rediss:// URLs. All files are PEM, and an empty name means none. Without ca_file, the system's certificates are
 /// trusted. Without server_name, the server's certificate must name the URL's host. Give cert_file and key_file
 /// together or not at all.
+///
+/// If any of these options is set and the URL has no TLS, the Client's constructor throws std::invalid_argument. In a
+/// quorum, each server must then have TLS or be a Unix socket. `memory:` ignores them, so that tests can keep them.
 ///
 /// The Client's constructor loads the files, and each new connection loads them again if they have changed. If that
 /// fails, the Client keeps those that it has, and reports Event::Kind::tls_reload_failed.

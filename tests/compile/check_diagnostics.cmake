@@ -1,11 +1,13 @@
 cmake_minimum_required(VERSION 3.25)
 # Compiles SOURCE, and compares what COMPILER says with the comments in it. A line that ends with "// error: TEXT" or
 # "// warning: TEXT" must get such a message, which matches the regular expression TEXT. No other line may get one.
-execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
-  ${COMPILER} -std=c++20 -Wall -Wextra -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
-if(output MATCHES "too many errors")
-  message(FATAL_ERROR "The compiler has stopped early. Split ${SOURCE}.")
+# A line that ends with "// assertion: TEXT" must make a static_assert in a header fail with such a message.
+execute_process(COMMAND ${COMPILER} --version OUTPUT_VARIABLE version)
+if(version MATCHES "clang")
+  set(all_errors -ferror-limit=0)  # otherwise it stops after 19
 endif()
+execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
+  ${COMPILER} -std=c++20 -Wall -Wextra ${all_errors} -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
 
 # Semicolons and brackets would confuse CMake's lists.
 string(REGEX REPLACE "[][;]" " " messages "${output}")
@@ -17,6 +19,18 @@ cmake_path(GET SOURCE FILENAME name)
 set(number 0)
 foreach(line IN LISTS lines)
   math(EXPR number "${number} + 1")
+  if(line MATCHES "// assertion: (.*)$")
+    # The error has the header's line number, and only a note has that of the call. So each call takes one such error.
+    string(REGEX MATCH "error: static.assert[^\n]*${CMAKE_MATCH_1}" error "${messages}")
+    if(NOT error OR NOT messages MATCHES "${name}:${number}:[^\n]*(required from|requested) here")
+      message(FATAL_ERROR "Line ${number} did not get its message:\n${line}\n\n${output}")
+    endif()
+    string(FIND "${messages}" "${error}" begin)
+    string(SUBSTRING "${messages}" 0 ${begin} before)
+    string(LENGTH "${before}${error}" end)
+    string(SUBSTRING "${messages}" ${end} -1 after)
+    set(messages "${before}${after}")
+  endif()
   if(NOT line MATCHES "// (error|warning): (.*)$")
     continue()
   endif()

@@ -42,7 +42,7 @@ void several_names(const Client& client, const std::set<std::string>& set, std::
   const std::array<const char*, 2> array{"a", "b"};
   const MultiLeaseGuard of_set{client, set};
   const MultiLeaseGuard of_span{client, span, {.wait = 5s}};
-  const MultiLeaseGuard of_array{client, array, std::try_to_lock};
+  const MultiLeaseGuard of_array{client, array};
   const MultiLeaseGuard of_temporary{client, std::vector<std::string>{"a", "b"}};
   const MultiLeaseGuard of_list{client, {"a", "b"}};
   const auto of_target = client.acquire(multi_lease(set));
@@ -52,6 +52,9 @@ void job_without_an_exit_code(const Client& client, const std::stop_token& stop)
   const auto job = [](const LeaseGuard&, const RunRecord&) { work(); };
   (void)run_once(client, "job", {.period = 24h}, job);
   (void)run_once(client, "job", {.period = 24h}, {.wait = 1min}, job, stop);
+  (void)run_once(client, "job", {.period = 24h}, work);
+  (void)run_once(client, "job", {.period = 24h}, &work);
+  (void)run_once(client, "job", {.period = 24h}, [](const Guard& guard) { guard.ensure_held(); });
 }
 
 void asynchronous_options(const AsyncClient& leases, const LeaseOptions& shared, const std::string& id) {

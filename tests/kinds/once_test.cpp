@@ -28,14 +28,6 @@ const OnceOptions today{.period_id = "2027-03-28"};
 const LeaseOptions patient{.ttl = 5min, .wait = 1min, .op_timeout = 20s};
 const std::string record_key = "job:{job}lease:once";
 
-template <class Returned, class... Options>
-constexpr bool work_may_return = requires(Client client, Options... options,
-                                          Returned (*work)(const LeaseGuard&, const RunRecord&)) {
-  run_once(client, "job", today, options..., work);
-};
-static_assert(work_may_return<int> && work_may_return<int, LeaseOptions>);
-static_assert(!work_may_return<bool> && !work_may_return<bool, LeaseOptions>, "true would be exit code 1");
-
 class OnceTest : public ::testing::Test {
  protected:
   OnceResult call(Client& at, const OnceOptions& options = today, int exit_code = 0) {
@@ -144,8 +136,9 @@ TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
   const auto expect_refused = [&](const Guard& wrong) { EXPECT_THROW((void)run.begin(wrong), std::invalid_argument); };
   expect_refused(LeaseGuard(client, "another job"));
   expect_refused(SharedLeaseGuard(client, "job"));
-  const MultiLeaseGuard guard(client, {"input", "job"}, patient);
-  expect_refused(LeaseGuard(client, "job", std::try_to_lock));
+  MultiLeaseGuard moved_from(client, {"input", "job"}, patient);
+  const MultiLeaseGuard guard = std::move(moved_from);
+  expect_refused(moved_from);  // NOLINT(bugprone-use-after-move)
   EXPECT_THROW(run.finish(guard, 0), std::logic_error);
   EXPECT_TRUE(run.cancel());
   EXPECT_FALSE(last_run(client, "job").value());

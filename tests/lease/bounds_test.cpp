@@ -3,6 +3,7 @@
 
 #include <cmath>
 #include <limits>
+#include <map>
 
 #include "background/listener.hpp"
 #include "lease_support.hpp"
@@ -36,13 +37,14 @@ class Bounds : public ::testing::Test {
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)LeaseGuard(client, "k", options); }),
-                                    refusal([&] { (void)LeaseGuard(client, "k", std::try_to_lock, options); }),
+                                    refusal([&] { (void)client.try_acquire("k", options); }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
       EXPECT_TRUE(contains(text, bound)) << "\"" << bound << "\" is not in: \"" << text << "\"";
     }
   }
   void expect_refused_client(ClientOptions options, const std::string& bound) {
     const std::string text = refusal([&] { const Client never(listener.url(), options); });
+    EXPECT_EQ(validate_url(listener.url(), options), text);
     EXPECT_TRUE(contains(text, bound)) << "\"" << bound << "\" is not in: \"" << text << "\"";
   }
 
@@ -58,8 +60,13 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
 
 // Nothing watches or renews a Lease, so work that relied on these options would go on without the lease.
 TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
-  for (const LeaseOptions& options : {LeaseOptions{.renew = true}, LeaseOptions{.on_lost = [](LossCause) {}}}) {
-    const std::string complaint = options.on_lost ? "on_lost needs a guard" : "renew needs a guard";
+  const std::map<std::string, LeaseOptions> cases{{"renew", {.renew = true}},
+                                                  {"max_hold", {.max_hold = 1min}},
+                                                  {"stop_before", {.stop_before = 1s}},
+                                                  {"on_lost", {.on_lost = [](LossCause) {}}}};
+  for (const auto& each : cases) {
+    const std::string complaint = each.first + " needs a guard";
+    const LeaseOptions& options = each.second;
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)client.try_acquire<Lease>("k", options); }), refusal([&] {
                                       (void)client.try_acquire<Lease>(semaphore("k", {.limit = 2}), options);
@@ -75,6 +82,7 @@ TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {
     EXPECT_NE(refusal([&] { (void)client.try_acquire<Lease>(name); }), "") << name;
+    EXPECT_EQ(validate_name(client, name), refusal([&] { (void)client.try_acquire(name); }));
     EXPECT_NE(refusal([&] { (void)client.inspect(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.break_lease(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)fenced_set(client, name, "v", FencingToken{1}); }), "") << name;
@@ -114,6 +122,7 @@ TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
         refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")); }),
         refusal([&] { (void)fenced_set(prefixed, name, "v", FencingToken{1}); })}) {
     EXPECT_TRUE(contains(text, "512") && contains(text, "513")) << text;
+    EXPECT_EQ(validate_name(prefixed, name), text);
   }
   Client ending(listener.url(), {.key_prefix = "lease:"});
   EXPECT_NE(refusal([&] { (void)ending.try_acquire<Lease>("meta"); }), "");
@@ -142,6 +151,27 @@ TEST_F(Bounds, InvalidClientOptionsAreRejected) {
   expect_refused_client({.tls = half}, "together");
 }
 
+TEST_F(Bounds, TlsOptionsAreRejectedIfTheUrlLacksTls) {
+  const std::vector<TlsOptions> each{
+      {.ca_file = "ca.pem"}, {.cert_file = "c.pem", .key_file = "k.pem"}, {.server_name = "db"}, {.verify = false}};
+  for (const TlsOptions& tls : each) expect_refused_client({.tls = tls}, "Use a URL with rediss://");
+
+  const auto refusal_of = [&](const std::string& url) { return refusal([&] { (void)Client(url, {.tls = each[0]}); }); };
+  EXPECT_TRUE(contains(refusal_of("unix:///run/redis.sock"), "rediss://"));
+  EXPECT_TRUE(contains(refusal_of("redis+cluster://a,b"), "rediss+cluster://"));
+  EXPECT_TRUE(contains(refusal_of("redis+sentinel://a,b/main"), "rediss+sentinel://"));
+  EXPECT_TRUE(contains(refusal_of("quorum:rediss://a,redis://:password@b,rediss://c"), "to redis://b:6379/0 would"));
+}
+
+TEST_F(Bounds, TlsOptionsAreAcceptedWhereNoTlsWasForgotten) {
+  for (const char* url :
+       {"rediss://a", "rediss+cluster://a", "rediss+sentinel://a/main?sentinel_tls=no",
+        "redis+sentinel://a/main?sentinel_tls=yes", "quorum:unix:///a,rediss://b,rediss://c", "memory:"}) {
+    EXPECT_EQ(validate_url(url, {.tls = {.ca_file = "ca.pem"}}), std::nullopt);
+  }
+  EXPECT_EQ(validate_url("quorum:rediss://a,redis://b,rediss://c"), std::nullopt);
+}
+
 TEST_F(Bounds, InvalidUrlsAreRejected) {
   const std::string host = "127.0.0.1:" + std::to_string(listener.port());
   for (const std::string& url :
@@ -154,6 +184,7 @@ TEST_F(Bounds, InvalidUrlsAreRejected) {
         std::string("quorum:redis://") + host}) {
     const std::string text = refusal([&] { const Client never(url); });
     EXPECT_NE(text, "") << url;
+    EXPECT_EQ(validate_url(url), text);
     EXPECT_FALSE(contains(text, secret)) << text;
   }
   EXPECT_TRUE(
@@ -174,9 +205,9 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
     // The shortest may be over before its reply is here; nothing may be refused.
     std::string name = fresh_key();
     name.resize(12, 'x');
-    auto result = client.try_acquire<Lease>(name, options);
+    auto result = client.try_acquire(name, options);
     if (options.ttl > 10ms) {
-      EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+      EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << result.error().detail;
     }
   }
 }

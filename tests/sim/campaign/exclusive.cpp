@@ -62,7 +62,7 @@ struct Attempt {
     stop.on_return(call);
     if (result.outcome() != AcquireOutcome::acquired)
       call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
-    if (std::optional<AsyncGuard> guard = std::move(result).guard()) {
+    if (std::optional<AsyncGuard> guard = std::move(result).lease()) {
       work(*guard);
       const Call releasing = worker.begin(call.key);
       const bool awaited = one_in(2);
@@ -105,7 +105,9 @@ struct Attempt {
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
-      Lease adopted = worker.client.adopt(call.key, lease.token(), of_lease());
+      LeaseOptions of_adoption = of_lease();
+      of_adoption.fence_floor.reset();
+      Lease adopted = worker.client.adopt(call.key, lease.token(), of_adoption);
       lease.abandon();
       lease = std::move(adopted);
       const RenewOutcome renewed = lease.renew();
@@ -168,6 +170,8 @@ struct Attempt {
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();
+    plain.max_hold.reset();
+    plain.stop_before = 0ms;
     plain.await_release = true;
     return plain;
   }

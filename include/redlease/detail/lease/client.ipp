@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
 
 namespace redlease::inline v0 {
@@ -22,6 +24,8 @@ void refuse_guard_options(const LeaseOptions& options) {
   };
   if (options.on_lost) refuse("on_lost");
   if (options.renew.value_or(false)) refuse("renew");
+  if (options.max_hold) refuse("max_hold");
+  if (options.stop_before != Millis(0)) refuse("stop_before");
   if (!options.await_release) refuse("await_release = false");
 }
 
@@ -62,7 +66,14 @@ BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOp
 
 Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {
   if (token.str().empty()) throw std::invalid_argument("redlease: this OwnerToken is empty, since it was moved from");
-  refuse_guard_options(checked(options));
+  check_request(*core_, {.keys = &key, .share = share_of(token.str())}, options);
+  refuse_guard_options(options);
+  if (options.fence_floor) {
+    throw std::invalid_argument(
+        fmt::format("redlease: LeaseOptions::fence_floor cannot raise the fence of lease {}, which is already granted. "
+                    "Pass it to the acquire, and not to adopt",
+                    in_quotes(key.str())));
+  }
   return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options));
 }
 
@@ -88,5 +99,21 @@ Result<Unit> Client::ping() const {
 }
 
 const std::string& Client::server() const noexcept { return core_->server; }
+
+// These two functions run the very checks that the calls do, so that the answers cannot differ. The exception never
+// leaves the library, so the program itself needs no support for exceptions.
+std::optional<std::string> validate_url(std::string_view url, const ClientOptions& options) try {
+  check_url(url, checked(options));
+  return std::nullopt;
+} catch (const std::invalid_argument& mistake) {
+  return mistake.what();
+}
+
+std::optional<std::string> validate_name(const Client& client, std::string_view name) try {
+  (void)Core::of(client)->full_name(LeaseKey(name).str());
+  return std::nullopt;
+} catch (const std::invalid_argument& mistake) {
+  return mistake.what();
+}
 
 }  // namespace redlease::inline v0
