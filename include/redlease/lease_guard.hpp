@@ -26,18 +26,17 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
   /// std::invalid_argument for a reader's lease, for permits of a semaphore, and for the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
-  /// Takes over a Lease of this Client, and renews it from now on with these options. They may be the ones that it
-  /// was acquired with.
+  /// Takes over a Lease of this Client, and renews it from now on with these options. Their ttl replaces that of
+  /// the Lease, even if it is the default of 30 s.
   ///
   /// A new ttl applies from the next renewal on, and the other options at once. If the options have no min_hold, the
   /// lease keeps its own. The same goes for op_timeout, unless the ttl changes. The server keeps the grant's label.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
   /// guard is lost from the start.
   ///
-  /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, for
-  /// `fenced = false` or a fence_floor that the grant does not meet, and if the default ttl of 30 s would replace
-  /// another ttl. After any exception the Lease is destroyed, which releases it unless it was adopted and never
-  /// renewed.
+  /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, and
+  /// for `fenced = false` or a fence_floor that the grant does not meet. After any exception the Lease is destroyed,
+  /// which releases it unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and

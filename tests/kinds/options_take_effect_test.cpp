@@ -24,9 +24,9 @@ TEST_F(TakeOverOptions, ThoseOfTheAcquireAreAccepted) {
   }
 }
 
-TEST_F(TakeOverOptions, DefaultTtlDoesNotReplaceAnother) {
-  EXPECT_TRUE(says(refusal({.ttl = 10min}, {.max_hold = 1h}), "its ttl of 600000 ms"));
-  EXPECT_FALSE(info("job").held);
+TEST_F(TakeOverOptions, TtlOf30SecondsReplacesAnother) {
+  const LeaseGuard guard{client, client.acquire<Lease>("job", {.ttl = 3s}), {.ttl = 30s}};
+  EXPECT_GT(info("job").remaining, 29s);
 }
 
 TEST_F(TakeOverOptions, FenceCannotBeChanged) {

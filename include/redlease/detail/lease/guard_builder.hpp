@@ -48,8 +48,6 @@ class GuardBuilder {
   std::optional<BasicAcquireResult<Guard>> advance();
   // Acquires all names, and blocks until the result is known.
   BasicAcquireResult<Guard> block();
-  // The name that is being acquired. After a failure, it is the one that was tried last.
-  const LeaseKey& key() const noexcept { return target_.keys[index_]; }
 
  private:
   // The additional state for a guard with several names. It is made anew when the acquire starts again from the first
@@ -79,6 +77,8 @@ class GuardBuilder {
     std::unique_ptr<GuardState> granted;
   };
 
+  // The first name that the guard does not have yet.
+  const LeaseKey& key() const noexcept { return target_.keys[index_]; }
   Task<Unit> acquire_name(Name&, const LeaseClock::duration& grace);
   Task<Unit> run_pipeline(const LeaseClock::duration& grace);
   Task<void> try_in_pipeline(Name&, const LeaseClock::duration& grace, Signal& ended);

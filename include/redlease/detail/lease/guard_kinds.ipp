@@ -29,13 +29,6 @@ void check_options_fit(const LeaseState& lease, const LeaseOptions& options) {
     refuse_take_over(lease, "min_hold needs the server's record of the grant, and it was acquired with fenced = false");
   if (!options.fenced && lease.fenced)
     refuse_take_over(lease, "they have fenced = false, and the Lease does not. Give both the same value");
-  // Options that leave out the ttl look the same as options that ask for 30 s. Either guess would silently give some
-  // programs a ttl that they did not want.
-  if (options.ttl == LeaseOptions{}.ttl && options.ttl != lease.context.ttl) {
-    refuse_take_over(lease, fmt::format("their default ttl of 30 s would replace its ttl of {} ms. Repeat that ttl in "
-                                        "the options, or give the Lease 30 s too",
-                                        lease.context.ttl.count()));
-  }
 }
 
 // Moves a Lease into a new guard, which renews it with these options from now on.
