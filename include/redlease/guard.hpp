@@ -36,9 +36,9 @@ struct GuardState;
 ///
 /// If a guard was lost, on_lost has run when its release or its destructor returns, and it never runs later. The
 /// release waits for a call that is running on another thread, and otherwise makes the call itself. So on_lost must not
-/// wait for the releasing thread, or lock a mutex that this thread holds. For example, the on_lost of two guards must
-/// not destroy each other's guard. If only the server's reply to a release shows the loss, and nobody waits for that
-/// reply (LeaseOptions::await_release), only the observers are told.
+/// wait for the releasing thread, lock a mutex that this thread holds, or destroy a guard whose destructor is running.
+/// If only the server's reply to a release shows the loss, and nobody waits for that reply
+/// (LeaseOptions::await_release), only the observers are told.
 ///
 /// **Threads.** All const members may be called from several threads at once. Moving, releasing and destroying must not
 /// overlap with any other call. In a forked child nothing is held.
@@ -134,7 +134,6 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   friend struct detail::Access;
   friend struct detail::GuardState;
   explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;
-  void end_leases() noexcept;
 
   std::unique_ptr<detail::GuardState> first_;  // a list, with one state for each name
 };

@@ -54,8 +54,8 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 /// others stay held until the release.
 ///
 /// LeaseOptions::wait applies to all names together. Names that remain when it ends are still tried once each, within
-/// one op_timeout for them all. The release also has one op_timeout for all names. on_lost is called for the first
-/// loss. The other options apply to each name, from its grant on.
+/// one op_timeout for them all. The release also has one op_timeout for all names, even after a stop request. on_lost
+/// is called for the first loss. The other options apply to each name, from its grant on.
 class [[nodiscard]] MultiLeaseGuard : public Guard {
  public:
   /// Acquires all names. If that fails, it releases those that it has got. Throws as multi_lease() and the constructor

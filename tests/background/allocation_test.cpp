@@ -21,11 +21,16 @@ void* __libc_realloc(void*, std::size_t) noexcept;
 // NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
 }
 
-// OpenSSL allocates for each record that it writes, which is not ours to change: not counted. Before its first use.
-const int openssl_is_not_counted = ::CRYPTO_set_mem_functions(
-    [](std::size_t size, const char*, int) { return __libc_malloc(size); },
-    [](void* memory, std::size_t size, const char*, int) { return __libc_realloc(memory, size); },
-    [](void* memory, const char*, int) { std::free(memory); });
+// OpenSSL allocates for each record that it writes, which is not ours to change, and so is not counted. Its allocator
+// must be replaced before the library is initialized, as docs/limits.md says.
+static int openssl_is_not_counted = 0;
+static void replace_allocator_of_openssl() {
+  openssl_is_not_counted = ::CRYPTO_set_mem_functions(
+      [](std::size_t size, const char*, int) { return __libc_malloc(size); },
+      [](void* memory, std::size_t size, const char*, int) { return __libc_realloc(memory, size); },
+      [](void* memory, const char*, int) { std::free(memory); });
+}
+[[gnu::used, gnu::section(".preinit_array")]] static void (*before_all_libraries)() = replace_allocator_of_openssl;
 
 namespace redlease::inline v0 {
 namespace {

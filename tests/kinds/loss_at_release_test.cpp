@@ -95,5 +95,14 @@ TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsBeingReleased) {
   expect_told_once(LossCause::deadline);
 }
 
+TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsAssignedTo) {
+  std::optional<LeaseGuard> guard;
+  options.on_lost = [&](LossCause) { guard.reset(); };
+  guard = paused.acquire("a", options);
+  break_lease("a");
+  guard = other.acquire("b");
+  EXPECT_FALSE(guard || info("b").held);
+}
+
 }  // namespace
 }  // namespace redlease::kinds_test

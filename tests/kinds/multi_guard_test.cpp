@@ -190,6 +190,22 @@ TEST_P(SeveralNames, OneOfTwoTriesForTheSameFreeNamesWins) {
   }
 }
 
+// The first names differ, so both pipelines run, and each may take a name that the other needs.
+TEST(SeveralNamesFaults, OneOfTwoTriesForOverlappingNamesWins) {
+  Store cluster("cluster");
+  const auto my_names = multi_lease("0", "a", "b", "c"), their_names = multi_lease("1", "a", "b", "c");
+  cluster.client.acquire(my_names).release();
+  cluster.other.acquire(their_names).release();
+  for (int round = 0; round < 50; ++round) {
+    BasicAcquireResult<MultiLeaseGuard> mine, theirs;
+    sleep_for(10ms);
+    std::jthread rival([&] { theirs = cluster.other.try_acquire(their_names); });
+    mine = cluster.client.try_acquire(my_names);
+    rival.join();
+    ASSERT_NE(static_cast<bool>(mine), static_cast<bool>(theirs)) << round;
+  }
+}
+
 TEST(SeveralNamesFaults, FreeNamesTakeTwoRoundTrips) {
   Store store("server");
   FaultProxy proxy(store.url);

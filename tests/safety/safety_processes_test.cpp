@@ -49,7 +49,7 @@ class SafetyAmongProcesses : public ::testing::Test {
     EXPECT_TRUE(history.violations.empty()) << history.violations.size() << " violations:\n"
                                             << joined(history.violations);
     EXPECT_GE(history.grants, total_done());
-    EXPECT_GE(history.removals + 1, history.grants);
+    EXPECT_GE(history.removals + history.handed_over + 1, history.grants);
   }
 
   std::size_t total_done() {

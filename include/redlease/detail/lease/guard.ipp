@@ -26,16 +26,14 @@ Guard::Guard(Guard&&) noexcept = default;
 
 Guard& Guard::operator=(Guard&& other) noexcept {
   if (&other == this) return *this;
-  // The old leases end before the new ones move in, so that the callbacks still find the old ones in this guard.
-  std::unique_ptr<GuardState> next = std::move(other.first_);
-  end_leases();
-  first_ = std::move(next);
+  // The work is stopped before the move, so that stop callbacks still find the old lease in this guard.
+  stop_work(*this);
+  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
+  first_ = std::move(other.first_);
   return *this;
 }
 
-Guard::~Guard() { end_leases(); }
-
-void Guard::end_leases() noexcept {
+Guard::~Guard() {
   if (!first_) return;
   stop_work(*this);
   if (first_ && !first_->queues_release && !first_->in_forked_child())

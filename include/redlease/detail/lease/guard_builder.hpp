@@ -64,6 +64,7 @@ class GuardBuilder {
     // guard that is still incomplete.
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
     std::size_t pipeline_size;  // how many names the next pipeline may try
+    Deadline pipeline_began{};
   };
 
   // One name of the current round.
@@ -85,9 +86,11 @@ class GuardBuilder {
   void keep_granted_name(Name&);
   std::optional<AcquireFailure> end_round();
   void release_names_out_of_order();
-  void wait_for_next_name();
+  void wait_for_next_name(Millis limit);
   void try_next_names();
-  bool has_time_to_wait() const noexcept;
+  Millis wait_left() const noexcept;
+  Millis wait_after_pipeline(const AcquireFailure&) const noexcept;
+  Deadline end_of_tries() const noexcept;
   bool start_again();
   std::optional<BasicAcquireResult<Guard>> on_failure(AcquireFailure);
   std::optional<BasicAcquireResult<Guard>> on_last_name();

@@ -121,25 +121,23 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   if (was_pipeline)
     several_->pipeline_size = std::clamp(2 * (index_ - index_before), min_pipeline_size, max_pipeline_size);
   if (failure) {
-    const bool may_wait = was_pipeline && !failure->reason.error.is_final() && has_time_to_wait();
-    if (!may_wait) return on_failure(*std::move(failure));
+    const Millis limit = was_pipeline ? wait_after_pipeline(*failure) : Millis(0);
+    if (limit == Millis(0)) return on_failure(*std::move(failure));
     release_names_out_of_order();
-    wait_for_next_name();
+    wait_for_next_name(limit);
     return std::nullopt;
   }
   if (!several_) return std::move(guard_);
   if (index_ == target_.size) return on_last_name();
 
-  // When the wait is over, each remaining name still gets one try. All those tries together have one op_timeout.
-  const Millis op_timeout = last_->lease.context.op_timeout;
-  if (core_->clock.now() >= deadline_after(several_->give_up, op_timeout)) {
+  if (core_->clock.now() >= end_of_tries()) {
     return Unavailable{
         {Errc::timed_out, fmt::format("acquire {} at {}: the time was over after {} of {} names, which are released. "
                                       "Raise LeaseOptions::wait or LeaseOptions::op_timeout",
                                       in_quotes(key().str()), core_->server, index_, target_.size)}};
   }
   if (index_ + 1 == target_.size) {
-    wait_for_next_name();
+    wait_for_next_name(wait_left());
   } else {
     try_next_names();
   }
@@ -189,19 +187,37 @@ void GuardBuilder::release_names_out_of_order() {
   waive_min_hold(behind);
 }
 
-void GuardBuilder::wait_for_next_name() {
-  const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
-  round_.emplace_back(*this, key(), left, several_->end_waits.get_token());
+void GuardBuilder::wait_for_next_name(Millis limit) {
+  round_.emplace_back(*this, key(), limit, several_->end_waits.get_token());
 }
 
 void GuardBuilder::try_next_names() {
+  several_->pipeline_began = core_->clock.now();
   const std::size_t end = std::min(index_ + several_->pipeline_size, target_.size);
   for (std::size_t i = index_; i < end; ++i)
     round_.emplace_back(*this, target_.keys[i], Millis(0), several_->end_waits.get_token());
 }
 
-bool GuardBuilder::has_time_to_wait() const noexcept {
-  return !several_->caller.stop_requested() && core_->clock.now() < several_->give_up;
+Millis GuardBuilder::wait_left() const noexcept {
+  return std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
+}
+
+// Returns how long to wait for the name whose try has failed in a pipeline, or zero to give up.
+//
+// A busy name may only have been taken out of order by a rival's pipeline. If the rival has failed at one of our names,
+// and both gave up now, neither would get its names. So even a call with no time left lets the rival release it, which
+// takes about as long as a pipeline.
+Millis GuardBuilder::wait_after_pipeline(const AcquireFailure& failure) const noexcept {
+  if (several_->caller.stop_requested() || failure.reason.error.is_final()) return Millis(0);
+  const Deadline now = core_->clock.now();
+  const Millis for_rival = 2 * std::chrono::ceil<Millis>(now - several_->pipeline_began);
+  const bool waits_for_rival = failure.outcome == AcquireOutcome::busy && now + for_rival < end_of_tries();
+  return waits_for_rival ? std::max(wait_left(), for_rival) : wait_left();
+}
+
+// When the wait is over, each remaining name still gets one try. All those tries together have one op_timeout.
+Deadline GuardBuilder::end_of_tries() const noexcept {
+  return deadline_after(several_->give_up, last_->lease.context.op_timeout);
 }
 
 // Releases the names acquired so far, and prepares to acquire the first one again. Returns false instead if the wait is
@@ -210,12 +226,12 @@ bool GuardBuilder::start_again() {
   waive_min_hold(guard_);
   guard_ = GuardState::make_guard(nullptr);
   last_ = nullptr;
-  if (!has_time_to_wait()) return false;
+  if (several_->caller.stop_requested() || wait_left() == Millis(0)) return false;
   const std::stop_token caller = several_->caller;
   const Deadline give_up = several_->give_up;
   several_.emplace(caller, give_up);
   index_ = 0;
-  wait_for_next_name();
+  wait_for_next_name(wait_left());
   return true;
 }
 
