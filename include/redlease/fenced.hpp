@@ -12,7 +12,7 @@
 
 namespace redlease::inline v0 {
 
-/// Writes `value` under `resource_key` (prefixed like any name) only if no newer fence has written there, in one atomic
+/// Writes `value` under `resource_key` (prefixed like any name) only if no newer fence was used there, in one atomic
 /// step on the server. An equal fence is accepted: one holder may write many times. A stale fence is no error, so
 /// check Fenced::accepted. The key must not be the name of a lease.
 ///
@@ -23,12 +23,18 @@ namespace redlease::inline v0 {
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
                                           FencingToken);
 
-/// Reads the value that fenced_set() has written last, of up to 15 MiB. Returns nothing if the key does not exist, and
-/// fails with Errc::not_a_lease if the key holds anything else. Takes at most ClientOptions::call_timeout. Throws
-/// std::invalid_argument for a name that is no LeaseKey.
+/// Reads a value in order to change it. In one atomic step, the server stores the fence and returns the value, so no
+/// former holder can write between this read and your fenced_set(). The fence is stored even if there is no value yet.
 ///
-/// Reading does not record a fence. So a former holder can still write after this read, until somebody writes with a
-/// newer fence.
+/// Fails with Errc::lost if the value has seen a newer fence. If the server does not reply in time, the error is
+/// Errc::unknown_outcome, and the call may be repeated. Throws as fenced_set() does, and is otherwise like the overload
+/// without a fence.
+REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key,
+                                                              FencingToken);
+
+/// Reads the value that fenced_set() has written last, of up to 15 MiB, for a reader that holds no lease. Returns
+/// nothing if there is no value, and fails with Errc::not_a_lease if the key holds anything else. Takes at most
+/// ClientOptions::call_timeout. Throws std::invalid_argument for a name that is no LeaseKey.
 ///
 /// A quorum fails with Errc::unsupported: its servers may have different values that were written with one fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <vector>
 
 #include "redlease/acquire_result.hpp"
@@ -92,6 +93,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// The lease's name. With several names it is the first in sorted order. It is empty after a move.
   const LeaseKey& key() const noexcept;
+  /// The Redis key of key(), which begins with ClientOptions::key_prefix. While an exclusive lease is held, that key
+  /// contains token(), which a script of your own can check. It is empty after a move.
+  const std::string& full_key() const noexcept;
   /// The owner token of key(), or an empty one if this guard was moved from. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
   const OwnerToken& token() const noexcept;
@@ -106,6 +110,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
     std::optional<std::uint32_t> slot;  ///< the slot number, if the lease is a single permit of a semaphore
     Deadline deadline;                  ///< until when the lease is held if no more renewal succeeds
     std::optional<LossCause> loss;      ///< how the lease was lost, if it was
+    std::string full_key{};             ///< the Redis key: ClientOptions::key_prefix and the name
   };
   /// The state of each name, sorted by name. The list is empty if this guard was moved from.
   std::vector<Grant> grants() const;

@@ -2,6 +2,7 @@
 // Lease, for programs that renew a lease by hand or pass it to another process.
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
@@ -47,8 +48,9 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// The time left until the deadline, rounded down. It is 0 if the lease is not held.
   Millis remaining() const noexcept;
 
-  const LeaseKey& key() const noexcept;      ///< the lease's name, without ClientOptions::key_prefix
-  const OwnerToken& token() const noexcept;  ///< the owner token, which another process needs for Client::adopt
+  const LeaseKey& key() const noexcept;          ///< the lease's name, without ClientOptions::key_prefix
+  const std::string& full_key() const noexcept;  ///< the lease's Redis key: ClientOptions::key_prefix and key()
+  const OwnerToken& token() const noexcept;      ///< the owner token, which another process needs for Client::adopt
 
   /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. For
   /// a reader or a semaphore's holder, treat the number as a SharedFence: a resource that refuses lower fences would

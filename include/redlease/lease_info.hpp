@@ -106,8 +106,8 @@ struct LeaseInfo {
 
 /// What a fenced resource replied.
 struct [[nodiscard]] Fenced {
-  bool accepted{};              ///< whether the value was written; false if a newer fence had written before
-  FencingToken highest_seen{};  ///< the highest fence that has written the value, including this write
+  bool accepted{};              ///< whether the value was written; false if a newer fence was used before
+  FencingToken highest_seen{};  ///< the highest fence that the value has seen, including this one
 };
 
 }  // namespace redlease::inline v0

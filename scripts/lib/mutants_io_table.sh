@@ -122,6 +122,16 @@ mutant 'a waiter holds no name behind the one that it waits for' lease/guard_bui
   guards_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
   lease_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
+script 'if_held compares the token' if_held '/~= owner_token then/d' \
+  data_key_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
+script 'if_held compares the fence' if_held 's/return not meta or/return true or/' \
+  data_key_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
+script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 1/' \
+  data_key_test IfHeld.EachOfSeveralNamesMustBeHeld
+script 'a fenced read stores its fence' fenced/get "/'HSET'/d" \
+  guards_test FencedRead.FormerHolderCannotWriteAfterTheRead/server
+script 'a fenced read refuses a stale fence' fenced/get "/'stale'/d" \
+  guards_test FencedRead.StaleFenceIsAnErrorAndLowersNothing/server
 script 'renewals keep meta alive' common/keep_meta "/'PEXPIRE'/d" \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
 script 'no fence above 2^53 - 2 is granted' acquire '/if fence > MAX_FENCE/d' \

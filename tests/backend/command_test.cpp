@@ -211,16 +211,17 @@ TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
 
 // A read changes nothing, so no reply leaves it in doubt.
 TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
+  const auto decode_read = [](Response& response) { return decode_fenced_get(response, /*stores_fence=*/false); };
   using Read = Result<std::optional<std::string>>;
   const auto failed = [](const Read& r) { return !r.has_value() && r.error().code != Errc::unknown_outcome; };
   expect_reply(
-      decode_fenced_get, script_result({"found", "v"}), [](const Read& r) { return r.value() == "v"; }, failed);
+      decode_read, script_result({"found", "v"}), [](const Read& r) { return r.value() == "v"; }, failed);
   expect_reply(
-      decode_fenced_get, script_result({"missing"}), [](const Read& r) { return !r.value(); }, failed);
+      decode_read, script_result({"missing"}), [](const Read& r) { return !r.value(); }, failed);
   expect_reply(
-      decode_fenced_get, script_result({"not_a_fenced_value"}),
+      decode_read, script_result({"not_a_fenced_value"}),
       [](const Read& r) { return r.error().code == Errc::not_a_lease; }, failed);
-  expect_reply(decode_fenced_get, "+OK\r\n", failed, failed);
+  expect_reply(decode_read, "+OK\r\n", failed, failed);
 }
 
 TEST(Commands, InspectReadsHolderAndWaiters) {

@@ -132,7 +132,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   }
   check_result(decode_break(make_response()), error_reply);
   check_result(decode_fenced_set(make_response()), error_reply);
-  check_result(decode_fenced_get(make_response()), error_reply);
+  check_result(decode_fenced_get(make_response(), /*stores_fence=*/true), error_reply);
   const auto info = decode_inspect(make_response());
   check_result(info, error_reply);
   if (info.has_value()) check(info.value().held != info.value().holders.empty(), "a lease that is held has a holder");

@@ -11,4 +11,4 @@ redlease_test(lease_test
     *.FenceStopsAtLargestExactNumber* *.FenceSurvivesCorruptHelperKey*
     # Real threads and signals.
     ManualClockAdvance.* *.GuardCanBeQueriedConcurrently *.NothingIsPrintedAndNoSignalIsRaised*)
-redlease_test(data_key_test data_key_test.cpp)
+redlease_test(data_key_test data_key_test.cpp if_held_test.cpp ../cluster/test_cluster.cpp)

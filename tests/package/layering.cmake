@@ -16,7 +16,7 @@ set(rank_backend 5)
 set(rank_background 6)
 set(rank_async 7)
 set(rank_lease 8)
-set(public_async acquire_result asio async async_guard boost_asio client fenced guard leader lease lease_guard multi_guard once
+set(public_async acquire_result asio async async_guard boost_asio client fenced guard if_held leader lease lease_guard multi_guard once
   redlease share_guard target)
 set(private_tool "^src/cli/(doctor/|commands/once\\.hpp|leases/(servers|lease_scan)\\.)")
 

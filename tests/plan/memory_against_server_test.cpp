@@ -262,11 +262,11 @@ class MemoryModel {
     return "\n    " + reply.value().value_or("nothing to read");
   }
   Compared with_value(StillServer& server, Compared compared) {
-    encode_fenced_get(server.script(), names[1]);
+    encode_fenced_get(server.script(), names[1], std::nullopt);
     compared.expected += text_of(store_.fenced_get(names[1], ample()));
     compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
       std::string real = answered(at);
-      return real + text_of(decode_fenced_get(at.response()));
+      return real + text_of(decode_fenced_get(at.response(), /*stores_fence=*/false));
     };
     return compared;
   }

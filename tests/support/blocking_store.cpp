@@ -54,7 +54,7 @@ Result<Fenced> BlockingStore::fenced_set(std::string_view key, std::string_view 
 
 Result<std::optional<std::string>> BlockingStore::fenced_get(std::string_view key,
                                                              const Cancellation& cancellation) const {
-  return backend().loop().run([&] { return backend().fenced_get(key, cancellation); });
+  return backend().loop().run([&] { return backend().fenced_get(key, std::nullopt, cancellation); });
 }
 
 Result<Unit> BlockingStore::ping(const Cancellation& cancellation) const {

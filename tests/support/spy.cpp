@@ -41,8 +41,9 @@ class SpyBackend final : public Backend {
                                   const Cancellation& cancellation) override {
     return real_->fenced_set(key, value, fence, cancellation);
   }
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation& cancellation) override {
-    return real_->fenced_get(key, cancellation);
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken> fence,
+                                                      const Cancellation& cancellation) override {
+    return real_->fenced_get(key, fence, cancellation);
   }
   Task<Result<Unit>> ping(const Cancellation& cancellation) override { return real_->ping(cancellation); }
   Task<Result<RecordReply>> swap_record(const RecordRequest& request, const Cancellation& cancellation) override {

@@ -182,7 +182,8 @@ class RedisModel {
                               : encode_inspect(out_, key);  // shares have no order
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
-        return flag ? encode_fenced_set(out_, resource, token, fence) : encode_fenced_get(out_, resource);
+        if (flag) return encode_fenced_set(out_, resource, token, fence);
+        return encode_fenced_get(out_, resource, to_integer(fence) % 2 == 0 ? std::optional(fence) : std::nullopt);
       }
       case 5:
         if (flag) return out_.script(Scripts::keep_meta, 1, {names_.meta(), "250"});

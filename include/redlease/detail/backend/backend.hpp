@@ -21,6 +21,9 @@ Error named(std::string_view verb, std::string_view key, Error);
 // true, because a stop was requested.
 Error not_sent(std::string_view server, bool stopped);
 
+// Returns the error of a fenced_get whose fence is below the highest that the value has seen.
+Error stale_read(std::string_view server, FencingToken highest);
+
 // Identifies one of a backend's servers, for as long as the backend exists.
 using ServerId = const void*;
 
@@ -73,7 +76,8 @@ class Backend {
                                          const Cancellation&) = 0;
   virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
                                           const Cancellation&) = 0;
-  virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) = 0;
+  virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
+                                                              const Cancellation&) = 0;
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
   // Reads or replaces the record of a job's last run. It fails with `unknown_outcome` if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
@@ -82,6 +86,10 @@ class Backend {
   // record of a job's last run. An empty text means that the backend supports it.
   virtual std::string_view why_unsupported(Share::Kind) const noexcept { return {}; }
   virtual std::string_view why_records_unsupported() const noexcept { return {}; }
+  // Returns why no single server can tell whether a lease is held, as if_held() requires, or else an empty text.
+  virtual std::string_view why_if_held_unsupported() const noexcept { return {}; }
+  // Returns whether the keys of one script must be in the same slot of a cluster.
+  virtual bool has_slots() const noexcept { return false; }
 
   // Returns the server that is responsible for this key now. A whole quorum counts as one server.
   virtual ServerId server_of(std::string_view /*key*/) { return nullptr; }

@@ -27,6 +27,12 @@ Error not_sent(std::string_view server, bool stopped) {
   return {Errc::timed_out, fmt::format("the timeout had passed before anything was sent to {}", server)};
 }
 
+Error stale_read(std::string_view server, FencingToken highest) {
+  return {Errc::lost, fmt::format("{} has seen the higher fence {} for this value, so the lease has passed to a later "
+                                  "holder; nothing was read. Stop the work",
+                                  server, to_integer(highest))};
+}
+
 bool Backend::is_silent(std::string_view key) {
   if (silent_servers_.empty()) return false;
   const auto silent = silent_servers_.find(server_of(key));

@@ -90,6 +90,10 @@ std::optional<LossCause> Guard::loss() const noexcept {
 
 const LeaseKey& Guard::key() const noexcept { return first_ ? first_->lease.context.key : no_key(); }
 
+const std::string& Guard::full_key() const noexcept {
+  return first_ ? first_->lease.context.full_key() : no_key().str();
+}
+
 const OwnerToken& Guard::token() const noexcept { return first_ ? first_->lease.token : no_token(); }
 
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
@@ -115,7 +119,8 @@ std::vector<Guard::Grant> Guard::grants() const {
          .fence = to_integer(lease.public_fence().value_or(FencingToken{0})),
          .slot = has_slot(share_of(lease.token.str())) ? std::optional<std::uint32_t>(lease.slot) : std::nullopt,
          .deadline = name->entry.deadline,
-         .loss = name->loss()});
+         .loss = name->loss(),
+         .full_key = lease.context.full_key()});
   }
   return all;
 }

@@ -57,6 +57,7 @@ Millis Lease::remaining() const noexcept {
 }
 
 const LeaseKey& Lease::key() const noexcept { return state_ ? state_->context.key : no_key(); }
+const std::string& Lease::full_key() const noexcept { return state_ ? state_->context.full_key() : no_key().str(); }
 const OwnerToken& Lease::token() const noexcept { return state_ ? state_->token : no_token(); }
 
 std::optional<FencingToken> Lease::fencing_token() const& noexcept {

@@ -87,6 +87,7 @@ struct LeaseState {
   static Lease make_lease(std::unique_ptr<LeaseState> state) noexcept { return Lease(std::move(state)); }
   // Returns the state of a Lease, which is null if the Lease was moved from.
   static std::unique_ptr<LeaseState>& of(Lease& lease) noexcept { return lease.state_; }
+  static const LeaseState* of(const Lease& lease) noexcept { return lease.state_.get(); }
 
   Core& core() const noexcept { return *context.core; }
   Deadline now() const noexcept { return core().clock.now(); }

@@ -30,7 +30,8 @@ class MemoryBackend final : public Backend {
                                  const Cancellation&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
                                   const Cancellation&) override;
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
+                                                      const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override { co_return Unit{}; }
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 

@@ -188,13 +188,19 @@ Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string
   co_return Fenced{/*accepted=*/true, fence};
 }
 
-Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key, const Cancellation&) {
+Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key,
+                                                                   std::optional<FencingToken> fence,
+                                                                   const Cancellation&) {
   const MutexLock lock(table_.mutex);
-  const Entry* const entry = table_.find(key);
-  if (entry != nullptr && entry->held(table_.clock.now())) co_return wrong_type(key, Expected::fenced_value);
-  std::optional<std::string> value;
-  if (entry != nullptr && entry->value_fence) value = entry->value;
-  co_return std::move(value);
+  const Deadline now = table_.clock.now();
+  Entry& entry = table_.at(key, now);
+  if (fence) table_.serve(entry, now);
+  if (entry.held(now)) co_return wrong_type(key, Expected::fenced_value);
+  if (fence) {
+    if (entry.value_fence > fence) co_return named("fenced_get", key, stale_read(server(), *entry.value_fence));
+    entry.value_fence = fence;
+  }
+  co_return entry.value;
 }
 
 Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& request, const Cancellation& cancellation) {

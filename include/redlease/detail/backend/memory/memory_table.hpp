@@ -75,8 +75,8 @@ struct Entry {
   std::vector<MemoryHolder> holders{};        // oldest first; expired holders stay until MemoryTable::serve() runs
   Deadline freed{Deadline::min()};            // the latest time at which a former holder's lease ended
   std::uint64_t fence{0};                     // the fence of the last grant
-  std::optional<FencingToken> value_fence{};  // if the name stores a fenced value, the fence of its last write
-  std::string value{};                        // the text that fenced_set has stored
+  std::optional<FencingToken> value_fence{};  // if the name stores a fenced value, the highest fence that it has seen
+  std::optional<std::string> value{};         // the text that fenced_set has stored
   std::vector<MemoryWaiter*> queue{};         // the waiters in order of arrival; a fenced value has none
 
   // Who got the last grant, and when. inspect() reports them once the name is free.

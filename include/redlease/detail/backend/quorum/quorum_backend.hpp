@@ -47,9 +47,14 @@ class QuorumBackend final : public Backend {
                                  const Cancellation&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
                                   const Cancellation&) override;
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
+                                                      const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
+  std::string_view why_if_held_unsupported() const noexcept override {
+    return "no single server of a quorum knows who holds a lease. Keep the data on one Redis, and pass the lease's "
+           "fence to fenced_get and fenced_set with a Client of that Redis";
+  }
   std::string_view why_records_unsupported() const noexcept override {
     return "if one server of a quorum restarts empty, a majority may not know of a run and repeat it. Use one server, "
            "Sentinel or Cluster";

@@ -187,7 +187,8 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
 }
 
-Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, const Cancellation&) {
+Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, std::optional<FencingToken>,
+                                                                   const Cancellation&) {
   const Error error{Errc::unsupported,
                     "a quorum's servers may have different values that were written with one fence; nothing was sent"};
   co_return named("fenced_get", key, error);

@@ -44,6 +44,6 @@ void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, s
 // none, and has_too_many_shares() recognizes that reply.
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
-void encode_fenced_get(Encoder&, std::string_view key);
+void encode_fenced_get(Encoder&, std::string_view key, std::optional<FencingToken>);
 
 }  // namespace redlease::inline v0::detail

@@ -183,6 +183,9 @@ void encode_fenced_set(Encoder& out, std::string_view key, std::string_view valu
   out.script(Scripts::fenced_set, 1, {key, Decimal(fence), value});
 }
 
-void encode_fenced_get(Encoder& out, std::string_view key) { out.script(Scripts::fenced_get, 1, {key}); }
+void encode_fenced_get(Encoder& out, std::string_view key, std::optional<FencingToken> fence) {
+  const Decimal number(fence.value_or(FencingToken{}));
+  out.script(Scripts::fenced_get, 1, {key, fence ? std::string_view(number) : "none"});
+}
 
 }  // namespace redlease::inline v0::detail

@@ -1436,17 +1436,29 @@ return {'touched', remaining_ms, request_id}
 inline constexpr std::string_view exclusive_touch_sha = "d0e822fc265c08da6fe5f9e7dc435ff654e9a47b";
 
 inline constexpr std::string_view fenced_get_script = R"lua(-- Reads the value that fenced/set.lua has written.
+--
+-- Unless `fence` is 'none', it is checked and stored as by a write, even if there is no value yet. So no former holder
+-- can change the value after this read.
 local key = KEYS[1]
-local request_id = ARGV[1]
+local fence, request_id = unpack(ARGV)
 
-if redis.call('HGET', key, 'version') == '1' then
-  local value = redis.call('HGET', key, 'value')
-  if value then return {'found', value, request_id} end
+local highest = redis.call('HGET', key, 'fence')
+if highest then
+  local version = redis.call('HGET', key, 'version')
+  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
+elseif redis.call('EXISTS', key) == 1 then
+  return {'not_a_fenced_value', request_id}
 end
-if redis.call('EXISTS', key) == 1 then return {'not_a_fenced_value', request_id} end
-return {'missing', request_id}
+
+local value = redis.call('HGET', key, 'value')
+if fence ~= 'none' then
+  if highest and tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
+  redis.call('HSET', key, 'version', '1', 'fence', fence)
+end
+if not value then return {'missing', request_id} end
+return {'found', value, request_id}
 )lua";
-inline constexpr std::string_view fenced_get_sha = "3eb7891de828efc16ded4322d81a906f1a9c86f2";
+inline constexpr std::string_view fenced_get_sha = "d70387edc0c5c7891b95c26220e014411c7b1741";
 
 inline constexpr std::string_view fenced_set_script = R"lua(-- Writes a value, unless a writer with a higher fence has been there before.
 --
@@ -1466,6 +1478,40 @@ redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value)
 return {'written', fence, request_id}
 )lua";
 inline constexpr std::string_view fenced_set_sha = "fa208438a749af618eca957edb92ceec6095fec4";
+
+inline constexpr std::string_view if_held_script = R"lua(-- Runs an application's commands, but only if it still holds its leases. The application sends this script itself.
+--
+-- Redis runs one script at a time, so no lease can pass to somebody else between the comparisons and the commands.
+-- KEYS has the key and the meta key of each lease, and then the commands' keys. ARGV has the number of leases, the
+-- owner token and the fence of each, and then each command as its number of words, followed by those words.
+local lease_count = tonumber(ARGV[1])
+
+local function is_held(key, meta_key, owner_token, fence)
+  local meta = redis.call('GET', meta_key)  -- the last grant: "v1 FENCE OWNER_TOKEN TIME HOLDER"
+  -- The key is a hash if readers or a semaphore have the name now. pcall keeps GET from ending the script then.
+  if redis.pcall('GET', key) ~= owner_token then return false end
+  -- A delayed acquire can bring a token back after another holder, but meta then has another fence. The pattern also
+  -- fails for a key that remains after its release, which meta marks with a "-" in place of the last space.
+  return not meta or fence == 'none' or string.match(meta, '^v1 (%d+) %S+ %d+ ') == fence
+end
+
+for i = 1, lease_count do
+  local key = KEYS[2 * i - 1]
+  if not is_held(key, KEYS[2 * i], ARGV[2 * i], ARGV[2 * i + 1]) then
+    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held at this server, so nothing was written')
+  end
+end
+
+local replies = {}
+local at = 2 * lease_count + 2
+while at <= #ARGV do
+  local word_count = tonumber(ARGV[at])
+  replies[#replies + 1] = redis.call(unpack(ARGV, at + 1, at + word_count))
+  at = at + word_count + 1
+end
+return replies
+)lua";
+inline constexpr std::string_view if_held_sha = "58ed6dcb9ebceb21590b7b56d286bda3f3747a89";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --

@@ -278,8 +278,9 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
 }
 
 Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_view key,
+                                                                  std::optional<FencingToken> fence,
                                                                   const Cancellation& cancellation) {
-  const auto encode = [&](Encoder& out) { encode_fenced_get(out, key); };
+  const auto encode = [&](Encoder& out) { encode_fenced_get(out, key, fence); };
   const Command command{.key = key,
                         .encode = encode,
                         .priority = Link::Priority::acquire,
@@ -289,7 +290,7 @@ Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_vi
                         .is_bulk = true};
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
-  co_return named_result("fenced_get", key, decode_fenced_get(execution));
+  co_return named_result("fenced_get", key, decode_fenced_get(execution, /*stores_fence=*/fence.has_value()));
 }
 
 Task<Result<Unit>> RedisBackend::ping(const Cancellation& cancellation) {

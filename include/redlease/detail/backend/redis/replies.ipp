@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/base/helper_names.hpp"
@@ -299,13 +300,15 @@ Result<Fenced> decode_fenced_set(Response& response) {
   return failure_of(response);
 }
 
-Result<std::optional<std::string>> decode_fenced_get(Response& response) {
+Result<std::optional<std::string>> decode_fenced_get(Response& response, bool stores_fence) {
   if (std::string_view value; matches(response.reply, "found", value)) return std::optional<std::string>(value);
   if (matches(response.reply, "missing")) return std::optional<std::string>();
+  if (std::string_view highest; matches(response.reply, "stale", highest))
+    return stale_read(response.server, static_cast<FencingToken>(to_number(highest)));
   if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
-  // A read changes nothing, so its error is never turned into `unknown_outcome`.
-  return response.error;
+  // A read without a fence changes nothing, so its error is never turned into `unknown_outcome`.
+  return stores_fence ? failure_of(response) : response.error;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,0 +1,126 @@
+// if_held(): checks an application's commands, and lays them out as src/lua/if_held.lua expects them.
+#include "redlease/if_held.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/backend/redis/lua_text.hpp"
+#include "redlease/detail/base/key_names.hpp"
+#include "redlease/detail/base/share.hpp"
+#include "redlease/detail/lease/command_keys.hpp"
+#include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
+
+namespace redlease::inline v0 {
+namespace detail {
+
+class GuardedCommandBuilder {
+ public:
+  // There must be at least one lease, and all must belong to one Client.
+  explicit GuardedCommandBuilder(std::vector<const LeaseState*> leases)
+      : leases_(std::move(leases)), backend_(leases_.front()->core().backend()) {
+    if (const std::string_view why = backend_.why_if_held_unsupported(); !why.empty()) refuse(why);
+    arguments_.push_back(std::to_string(leases_.size()));
+    for (const LeaseState* const lease : leases_) add_lease(*lease);
+  }
+
+  GuardedCommand build(const std::vector<std::vector<std::string>>& commands) && {
+    for (const std::vector<std::string>& command : commands) add_command(command);
+    std::vector<std::string> words{"EVAL", std::string(lua::if_held_script), std::to_string(keys_.size())};
+    std::ranges::move(keys_, std::back_inserter(words));
+    std::ranges::move(arguments_, std::back_inserter(words));
+    return {std::move(words), keys_.size()};
+  }
+
+ private:
+  // Lua's unpack() puts a command's words on a stack of 8,000 places, of which it needs a few itself.
+  static constexpr std::size_t max_words = 7'990;
+
+  void add_lease(const LeaseState& lease) {
+    if (share_of(lease.token.str()).kind != Share::Kind::exclusive) {
+      refuse(
+          "readers and the holders of a semaphore share their name, so their leases cannot keep others from writing. "
+          "Acquire an exclusive lease");
+    }
+    add_key(lease.context.full_key());
+    add_key(helper_name(lease.context.full_key(), meta_suffix));
+    arguments_.push_back(lease.token.str());
+    // A lease with `fenced = false` has a fence too if a script has granted it, as after a wait or a retry.
+    arguments_.push_back(lease.fence == FencingToken{0} ? "none" : std::to_string(to_integer(lease.fence)));
+  }
+
+  void add_command(const std::vector<std::string>& command) {
+    if (command.empty() || command.front().empty())
+      refuse(R"(a command is empty. Write each as its name and its arguments, as in {{"SET", "key", "value"}})");
+    if (command.size() > max_words) {
+      refuse(
+          fmt::format("the command {} has {} words, and a script can pass on at most {}. Split it into several "
+                      "commands of the same if_held",
+                      in_quotes(command.front()), command.size(), max_words));
+    }
+    for (const std::string_view key : keys_in(command)) {
+      if (belongs_to_lease(key)) {
+        refuse(
+            fmt::format("the command {} uses the key {}, which belongs to the lease. Give the lease another name than "
+                        "the data, such as \"lock:stock:42\" for \"stock:42\"",
+                        in_quotes(command.front()), in_quotes(key)));
+      }
+      add_key(key);
+    }
+    arguments_.push_back(std::to_string(command.size()));
+    arguments_.insert(arguments_.end(), command.begin(), command.end());
+  }
+
+  bool belongs_to_lease(std::string_view key) const {
+    const auto has_key = [key](const LeaseState* lease) { return lease->context.full_key() == key; };
+    return is_helper_name(key) || std::ranges::any_of(leases_, has_key);
+  }
+
+  void add_key(std::string_view key) {
+    keys_.emplace_back(key);
+    if (!backend_.has_slots() || slot_of(key) == slot_of(keys_.front())) return;
+    refuse(
+        fmt::format("the keys {} and {} are in different slots of the cluster, and a script can use only one. Give the "
+                    "leases and the data the same hash tag, as in \"lock:{{account:42}}\" and \"log:{{account:42}}\"",
+                    in_quotes(keys_.front()), in_quotes(key)));
+  }
+
+  [[noreturn]] void refuse(std::string_view why) const {
+    throw std::invalid_argument(fmt::format("redlease: if_held for lease {} at {}: {}",
+                                            in_quotes(leases_.front()->context.key.str()), backend_.server(), why));
+  }
+
+  const std::vector<const LeaseState*> leases_;
+  const Backend& backend_;
+  std::vector<std::string> keys_;
+  std::vector<std::string> arguments_;
+};
+
+}  // namespace detail
+using namespace detail;
+
+GuardedCommand if_held(const Guard& guard, const std::vector<std::vector<std::string>>& commands) {
+  guard.ensure_held();
+  std::vector<const LeaseState*> leases;
+  for (const GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get())
+    leases.push_back(&name->lease);
+  return GuardedCommandBuilder(std::move(leases)).build(commands);
+}
+
+GuardedCommand if_held(const Lease& lease, const std::vector<std::vector<std::string>>& commands) {
+  const LeaseState* const state = LeaseState::of(lease);
+  if (state == nullptr) throw LeaseLost({Errc::lost, "this Lease was moved from"});
+  if (!state->held()) throw LeaseLost(state->not_held_error());
+  std::vector<const LeaseState*> leases{state};
+  return GuardedCommandBuilder(std::move(leases)).build(commands);
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,77 @@
+#pragma once
+// if_held(), which wraps an application's Redis commands so that the server runs them only while a lease is held.
+#include <cstddef>
+#include <initializer_list>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "redlease/export.hpp"
+#include "redlease/guard.hpp"
+#include "redlease/lease.hpp"
+
+namespace redlease::inline v0 {
+
+namespace detail {
+class GuardedCommandBuilder;
+}
+
+/// The `EVAL` command that if_held() has built, as a range of its words. Send it with your own Redis client. It owns
+/// its words, and its const members are thread-safe. It contains the owner tokens, so do not log it.
+class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
+ public:
+  /// An iterator over the words.
+  using const_iterator = std::vector<std::string>::const_iterator;
+
+  const_iterator begin() const noexcept { return words_.begin(); }  ///< the first word, which is "EVAL"
+  const_iterator end() const noexcept { return words_.end(); }      ///< the position after the last word
+  std::size_t size() const noexcept { return words_.size(); }       ///< the number of words
+
+  /// The script's text, for a client that takes script, keys and arguments separately, as cluster clients do. It is the
+  /// same for every command, so you may load it once and use `EVALSHA`.
+  const std::string& script() const noexcept { return words_[1]; }
+  /// The script's keys, beginning with that of a lease. The span lives as long as this object.
+  std::span<const std::string> keys() const noexcept { return std::span(words_).subspan(first_key, key_count_); }
+  /// The script's arguments. The span lives as long as this object.
+  std::span<const std::string> arguments() const noexcept { return std::span(words_).subspan(first_key + key_count_); }
+
+ private:
+  friend class detail::GuardedCommandBuilder;
+  static constexpr std::size_t first_key = 3;  // the keys follow "EVAL", the script and their own number
+
+  GuardedCommand(std::vector<std::string> words, std::size_t key_count) noexcept
+      : words_(std::move(words)), key_count_(key_count) {}
+
+  std::vector<std::string> words_;
+  std::size_t key_count_;
+};
+
+/// Builds one command that runs `commands` at the server only if all leases of the guard are still held there. It sends
+/// nothing. Send the result to the leases' server and database with your own Redis client:
+///
+///     const auto write = if_held(lease, {{"HSET", "account:42", "balance", "95"}, {"RPUSH", "log", "paid 5"}});
+///     data.command(write.begin(), write.end());  // redis-plus-plus
+///
+/// The reply is the array of the commands' replies. If a lease is not held there, the reply is an error that begins
+/// with `LEASELOST`, and nothing was written. If the commands do run, nobody else has held the names since their grant;
+/// "Guarded writes" in docs/guarantees.md gives the exceptions. As in `MULTI`, a command that fails does not undo those
+/// before it. Unlike there, its error is the whole reply, and the commands after it do not run.
+///
+/// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. A command's key is taken to be its
+/// second word, except for common commands whose keys are known, such as `DEL`, `MSET`, `RENAME` and `LMOVE`.
+///
+/// Throws LeaseLost unless the guard is held(). Throws std::invalid_argument for a quorum, a semaphore or a reader, for
+/// a command with no words or more than 7,990, for a command at one of the lease's own keys, and for keys in different
+/// slots of a cluster. It may be called whenever the guard's const members may.
+REDLEASE_EXPORT GuardedCommand if_held(const Guard&, const std::vector<std::vector<std::string>>& commands);
+/// Builds one command that runs `commands` at the server only if this Lease is still held there. Its reply and its
+/// exceptions are those of the overload for a guard.
+REDLEASE_EXPORT GuardedCommand if_held(const Lease&, const std::vector<std::vector<std::string>>& commands);
+
+// Even a single command needs two pairs of braces: {{"INCR", "counter"}}. With one pair, std::vector would take the two
+// words for iterators.
+template <class Holder, class Char>
+void if_held(const Holder&, std::initializer_list<const Char*>) = delete;
+
+}  // namespace redlease::inline v0

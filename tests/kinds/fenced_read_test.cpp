@@ -1,0 +1,43 @@
+// fenced_get() with a fence, which makes a safe read-modify-write together with fenced_set().
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using FencedRead = EachStore;
+INSTANTIATE_TEST_SUITE_P(, FencedRead, stores_with_queue, store_name);
+
+constexpr FencingToken former{7}, present{8};
+
+TEST_P(FencedRead, FormerHolderCannotWriteAfterTheRead) {
+  ASSERT_TRUE(fenced_set(other, "balance", "100", former).value().accepted);
+  EXPECT_EQ(fenced_get(client, "balance", present).value(), "100");
+  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+  EXPECT_EQ(fenced_get(client, "balance", present).value(), "100");
+  EXPECT_TRUE(fenced_set(client, "balance", "95", present).value().accepted);
+  EXPECT_EQ(fenced_get(other, "balance").value(), "95");
+}
+
+TEST_P(FencedRead, FenceIsStoredEvenIfThereIsNoValueYet) {
+  EXPECT_EQ(fenced_get(client, "balance", present).value(), std::nullopt);
+  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+  EXPECT_EQ(fenced_get(other, "balance").value(), std::nullopt);
+}
+
+TEST_P(FencedRead, StaleFenceIsAnErrorAndLowersNothing) {
+  ASSERT_TRUE(fenced_set(client, "balance", "100", present).value().accepted);
+  const Error error = fenced_get(other, "balance", former).error();
+  EXPECT_EQ(error.code, Errc::lost);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "\"balance\"", error.detail);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "fence 8", error.detail);
+  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+}
+
+TEST_P(FencedRead, OtherKeysAndImpossibleFencesAreRefused) {
+  const SharedLeaseGuard reader{client, "job"};
+  EXPECT_EQ(fenced_get(client, "job", present).error().code, Errc::not_a_lease);
+  EXPECT_THROW((void)fenced_get(client, "balance", FencingToken{1ULL << 53}), std::invalid_argument);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

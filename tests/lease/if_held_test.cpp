@@ -1,0 +1,226 @@
+// if_held() at real servers: which commands run, what the reply is, and what is refused before anything is sent.
+#include <future>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "cluster/test_cluster.hpp"
+#include "lease_support.hpp"
+#include "quorum/quorum_servers.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "support/monitor.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+using Words = std::vector<std::string>;
+
+const LeaseOptions patient{.wait = 20s, .op_timeout = 10s};
+
+RawReply send(RawClient& to, const GuardedCommand& command) { return to.command({command.begin(), command.end()}); }
+
+template <class Holder>
+::testing::AssertionResult is_refused(const Holder& holder, const std::vector<Words>& commands, const char* advice) {
+  try {
+    (void)if_held(holder, commands);
+  } catch (const std::invalid_argument& error) {
+    return ::testing::IsSubstring("advice", "what()", advice, error.what());
+  }
+  return ::testing::AssertionFailure() << "nothing was thrown";
+}
+
+template <class Holder>
+concept TakesOnePairOfBraces = requires(const Holder& holder) {
+  if_held(holder, {"INCR", "count"});
+};
+static_assert(!TakesOnePairOfBraces<LeaseGuard> && !TakesOnePairOfBraces<Lease>);
+
+class IfHeld : public ::testing::Test {
+ protected:
+  template <class Holder>
+  static GuardedCommand increment(const Holder& holder) {
+    return if_held(holder, {{"INCR", "count"}});
+  }
+  void expect_lost(const GuardedCommand& command) {
+    const auto before = data.get("count");
+    const RawReply reply = send(data, command);
+    EXPECT_EQ(reply.kind, RawReply::Kind::error);
+    EXPECT_TRUE(reply.text.starts_with("LEASELOST ")) << to_string(reply);
+    EXPECT_EQ(data.get("count"), before);
+  }
+
+  RedisServer server;
+  RawClient data{server.unix_url()};
+  const Client client{server.unix_url(), {.key_prefix = "app:", .call_timeout = 10s}};
+};
+
+TEST_F(IfHeld, ReplyHasTheReplyOfEachCommand) {
+  const auto lease = client.acquire("lock", patient);
+  const std::string bytes("a\0\r\n\xff", 5);
+  const RawReply reply =
+      send(data, if_held(lease, {{"SET", bytes, bytes}, {"GET", "missing"}, {"RPUSH", "log", "", "b"}}));
+  EXPECT_EQ(to_string(reply), "[OK, nil, 2]");
+  EXPECT_EQ(data.get(bytes), bytes) << "the application's keys get no prefix";
+  EXPECT_EQ(to_string(send(data, if_held(lease, {}))), "[]");
+}
+
+TEST_F(IfHeld, PartsMakeUpTheCommand) {
+  const auto lease = client.acquire("lock", patient);
+  const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});
+  Words words{"EVAL", write.script(), "6", "app:lock", meta_of("app:lock"), "a", "b", "c", "d"};
+  EXPECT_EQ(Words(write.keys().begin(), write.keys().end()), Words(words.begin() + 3, words.end()));
+  words.insert(words.end(), write.arguments().begin(), write.arguments().end());
+  EXPECT_EQ(Words(write.begin(), write.end()), words);
+}
+
+TEST_F(IfHeld, FullKeyHoldsTheToken) {
+  const auto guard = client.acquire(multi_lease("a", "b"), patient);
+  const auto lease = client.acquire<Lease>("c", patient);
+  EXPECT_EQ(data.get(guard.full_key()), guard.token().str());
+  EXPECT_EQ(data.get(guard.grants().back().full_key), guard.grants().back().token.str());
+  EXPECT_EQ(data.get(lease.full_key()), lease.token().str());
+}
+
+TEST_F(IfHeld, NothingIsWrittenOnceTheKeyIsGoneOrTaken) {
+  for (const bool fenced : {true, false}) {
+    const auto lease = client.acquire<Lease>("lock", {.op_timeout = 10s, .fenced = fenced});
+    EXPECT_EQ(send(data, increment(lease)).kind, RawReply::Kind::array);
+    data.del("app:lock");
+    expect_lost(increment(lease));
+    for (const Target<Guard>& next : {Target<Guard>("lock"), Target<Guard>(shared_lease("lock"))}) {
+      const Guard successor = client.acquire(next, patient);
+      expect_lost(increment(lease));
+    }
+  }
+}
+
+TEST_F(IfHeld, EachOfSeveralNamesMustBeHeld) {
+  for (const char* const lost : {"app:a", "app:b", "app:c"}) {
+    const auto all = client.acquire(multi_lease("a", "b", "c"), patient);
+    const auto write = increment(all);
+    EXPECT_EQ(send(data, write).kind, RawReply::Kind::array);
+    data.del(lost);
+    expect_lost(write);
+  }
+}
+
+TEST_F(IfHeld, HandedOverAndAdoptedLeasesCanWrite) {
+  Lease first = client.acquire<Lease>("lock", patient);
+  auto waiter = std::async(std::launch::async, [&] { return client.acquire<Lease>("lock", patient); });
+  ASSERT_TRUE(eventually([&] { return client.inspect("lock").value().waiters == 1; }, 20s));
+  first.release();
+  Lease second = waiter.get();
+  EXPECT_EQ(to_string(send(data, increment(second))), "[1]");
+  second.abandon();
+  Lease adopted = client.adopt("lock", second.token(), patient);
+  EXPECT_THROW((void)increment(adopted), LeaseLost);
+  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
+  EXPECT_EQ(to_string(send(data, increment(adopted))), "[2]");
+}
+
+TEST_F(IfHeld, WriteThatArrivesAfterTheReleaseIsRefusedDespiteMinHold) {
+  auto lease = client.acquire("lock", {.op_timeout = 10s, .min_hold = 1h});
+  const auto write = increment(lease);
+  ASSERT_EQ(lease.release(), ReleaseOutcome::released);
+  expect_lost(write);
+}
+
+// A copy of the acquire arrives late, as it may on a connection that the Client has given up, or from a proxy.
+TEST_F(IfHeld, TokenThatReturnsAfterAnotherHolderCannotWrite) {
+  client.acquire("connect", patient).release();
+  Monitor monitor(server.unix_url());
+  const auto lease = client.acquire<Lease>("lock", {.ttl = 1h, .op_timeout = 1min});
+  const Words acquire = monitor.lines().at(0).argv;
+  data.del("app:lock");
+  client.acquire("lock", patient).release();
+  data.command(acquire);
+  ASSERT_EQ(data.get("app:lock"), lease.token().str());
+  expect_lost(increment(lease));
+}
+
+TEST_F(IfHeld, HolderCanWriteAlthoughMetaWasEvicted) {
+  const auto lease = client.acquire("lock", patient);
+  ASSERT_TRUE(data.del(meta_of("app:lock")));
+  EXPECT_EQ(to_string(send(data, increment(lease))), "[1]");
+}
+
+TEST_F(IfHeld, WrongDatabaseFailsSafely) {
+  const auto lease = client.acquire("lock", patient);
+  data.command({"SELECT", "1"});
+  expect_lost(increment(lease));
+}
+
+TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
+  const auto lease = client.acquire("lock", patient);
+  data.command({"ACL", "SETUSER", "app", "on", ">secret", "~*", "+eval", "+incr"});
+  RawClient restricted(server.unix_url());
+  restricted.auth("app", "secret");
+  const RawReply reply = send(restricted, increment(lease));
+  EXPECT_EQ(reply.kind, RawReply::Kind::error);
+  EXPECT_FALSE(contains(reply.text, "LEASELOST")) << reply.text;
+  data.command({"ACL", "SETUSER", "app", "+get"});
+  EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
+}
+
+TEST_F(IfHeld, FailedCommandEndsTheScriptAndUndoesNothing) {
+  const auto lease = client.acquire("lock", patient);
+  const RawReply reply = send(data, if_held(lease, {{"SET", "a", "1"}, {"RPUSH", "a", "x"}, {"SET", "b", "2"}}));
+  EXPECT_TRUE(contains(reply.text, "WRONGTYPE")) << to_string(reply);
+  EXPECT_TRUE(data.exists("a"));
+  EXPECT_FALSE(data.exists("b"));
+}
+
+TEST_F(IfHeld, LongestCommandRuns) {
+  const auto lease = client.acquire("lock", patient);
+  Words push(7'990, "list");
+  push.front() = "RPUSH";
+  EXPECT_EQ(to_string(send(data, if_held(lease, {push, push}))), "[7988, 15976]");
+  push.emplace_back("more");
+  EXPECT_TRUE(is_refused(lease, {push}, "Split it"));
+}
+
+TEST_F(IfHeld, MistakesAreRefusedWithAdvice) {
+  const auto lease = client.acquire(multi_lease("a", "b"), patient);
+  EXPECT_TRUE(is_refused(lease, {{"INCR", "count"}, {}}, "a command is empty"));
+  EXPECT_TRUE(is_refused(lease, {{"SET", "app:b", "1"}}, "another name"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", "count", "app:a"}}, "another name"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", meta_of("app:a")}}, "another name"));
+  EXPECT_NO_THROW((void)if_held(lease, {{"SET", "a", "app:a"}}));
+  EXPECT_TRUE(is_refused(client.acquire(shared_lease("c"), patient), {{"INCR", "count"}}, "exclusive lease"));
+  EXPECT_TRUE(
+      is_refused(client.acquire<Lease>(semaphore("c", {.limit = 1}), patient), {{"INCR", "count"}}, "exclusive lease"));
+
+  QuorumServers servers(3);
+  const Client quorum(servers.url(), {.quarantine = 0ms});
+  EXPECT_TRUE(is_refused(quorum.acquire("lock", patient), {{"INCR", "count"}}, "fenced_set"));
+}
+
+TEST_F(IfHeld, KnownLossThrows) {
+  ManualClock clock;
+  const Client memory("memory:", {.clock = &clock});
+  const auto guard = memory.acquire("a");
+  const auto lease = memory.acquire<Lease>("b");
+  EXPECT_NO_THROW((void)increment(guard));
+  clock.advance(1min);
+  EXPECT_THROW((void)increment(guard), LeaseLost);
+  EXPECT_THROW((void)increment(lease), LeaseLost);
+}
+
+TEST(IfHeldInCluster, KeysMustShareTheSlotOfTheLease) {
+  TestCluster cluster;
+  const Client client(cluster.url());
+  const auto lease = client.acquire("lock:{account:42}", patient);
+  const auto write = if_held(lease, {{"HSET", "account:42", "balance", "95"}, {"RPUSH", "log:{account:42}", "paid"}});
+  const std::size_t owner = cluster.owner("account:42");
+  RawClient right(cluster.node(owner).unix_url()), wrong(cluster.node((owner + 1) % 3).unix_url());
+  EXPECT_TRUE(send(wrong, write).text.starts_with("MOVED"));
+  EXPECT_EQ(to_string(send(right, write)), "[1, 1]");
+
+  EXPECT_TRUE(is_refused(lease, {{"INCR", "account:43"}}, "hash tag"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", "account:42", "account:43"}}, "hash tag"));
+  EXPECT_TRUE(is_refused(client.acquire(multi_lease("a", "b"), patient), {{"INCR", "{a}"}}, "hash tag"));
+}
+
+}  // namespace
+}  // namespace redlease
