@@ -45,11 +45,13 @@ Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& 
   ++summary().acquisitions;
   call.record(fmt::format("acquired, fence {}, token {}", to_integer(fence), claim_.token));
   if (fence <= options.fence_floor) report_violation("fence", call.key, "is not above its floor");
-  if (options.fenced && !checker.keys_[call.key].ledger.has_given(fence, claim_.token))
-    report_violation("fence", call.key, fmt::format("of {} has a fence that no server gave to its token", call.actor));
+  if (options.fenced) checker.check_fence_is_stored(call, claim_);
   if (holds()) checker.check_grant(call, claim_.place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
   check_hold_limit();
   checker.check_expiry(*this);
+  if (options.min_hold) checker.check_min_hold(*this, *options.min_hold);
+  for (std::size_t shard = 0; shard < checker.servers_.shards(); ++shard)
+    checker.check_meta(*this, checker.servers_.primary(shard));
   checker.keys_[call.key].holders.push_back(this);
 }
 
@@ -70,7 +72,20 @@ Checker::Holder::~Holder() {
   std::erase(checker_.keys_[call_.key].holders, this);
 }
 
-void Checker::check_grant(const Call& call, const Place& place, const Grant& grant) {
+void Checker::on_floor(const std::string& name, FencingToken floor) {
+  FencingToken& highest = keys_[name].highest_floor;
+  highest = std::max(highest, floor);
+}
+
+void Checker::check_fence_is_stored(const Call& call, const Claim& claim) const {
+  const std::size_t needed = scenario_.is(Topology::quorum) ? scenario_.majority() : 1;
+  const std::size_t stored = keys_.at(call.key).ledger.stored_at(claim.fence, claim.token);
+  if (stored < needed)
+    report_violation("fence", call.key,
+                     fmt::format("of {} has a fence that {} servers have stored for it", call.actor, stored));
+}
+
+void Checker::check_grant(const Call& call, const Place& place, Grant grant) {
   Share total = place.share;
   if (place.slot >= total.limit) report_violation("limit", call.key, "has a slot beyond the limit");
   Key& key = keys_[call.key];
@@ -92,10 +107,14 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
 
   if (grant.fence == FencingToken{0}) return;
   clock_lag();  // updates max_offset_
-  // Otherwise a loss of data at this moment would make the next fence fall. See docs/limits.md for its form.
-  const auto fence = static_cast<std::int64_t>(grant.fence);
-  if (const Duration lead = (fence >> 20) * 1s + fence % (1 << 20) * 1us - (now() + max_offset_); lead > 20ms)
+  // Only a floor may put a fence ahead of the clocks, since a loss of data would then make the next fence fall.
+  const Duration lead = time_of(grant.fence) - (now() + max_offset_);
+  const bool follows_floor = time_of(grant.fence) <= time_of(key.highest_floor) + 20ms;
+  if (follows_floor) {
+    grant.lead = std::max<Duration>(lead, 0s);
+  } else if (lead > 20ms) {
     report_violation("fence", call.key, fmt::format("is {} ahead of all clocks", in_millis(lead)));
+  }
 
   for (const auto& [other, last] : key.highest) {
     if (place.excludes(other)) check_succession(call, last, grant);
@@ -111,7 +130,7 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
   const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
   const bool remembered = intact && !lost_fences_.applies_since(std::min(grant.requested, last.requested)) &&
                           lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
-  if (remembered || lag < grant.requested - last.received)
+  if (remembered || lag + last.lead < grant.requested - last.received)
     report_violation("fence", call.key,
                      fmt::format("fell from {} to {}", to_integer(last.fence), to_integer(grant.fence)));
 }
@@ -132,6 +151,22 @@ void Checker::check_expiry(const Holder& holder) {
     report_violation("expiry", call.key,
                      fmt::format("of {} has a deadline that is {} too late for {} servers", call.actor,
                                  in_millis(counted_from - promised_from), copies));
+}
+
+// The grant itself must last for the min_hold, because its holder may crash before it releases the lease.
+void Checker::check_min_hold(const Holder& holder, Millis min_hold) {
+  const Call& call = holder.call_;
+  if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
+  if (keys_[call.key].ledger.promised_from(holder.claim_.token, min_hold, 1) < call.begin - 2ms)
+    report_violation("min_hold", call.key, fmt::format("would expire too early if {} crashed", call.actor));
+}
+
+// While a slot migrates, a lease and its `meta` may be at different servers.
+void Checker::check_meta(const Holder& holder, Node& node) {
+  const Call& call = holder.call_;
+  if (holder.claim_.fence == FencingToken{0} || !node.is_up() || servers_.has_migrated(call.key)) return;
+  if (exclusion.applies_since(call.key, call.begin) || meta.applies_since(call.key, call.begin)) return;
+  writes_.check_meta(node, call.key, holder.claim_.token);
 }
 
 // Acks do not cover a key that has migrated, and a replica with another clock lets a key expire at another time.
@@ -164,7 +199,10 @@ void Checker::on_changes(Node& node, const Changes& changes) {
     Key& key = found->second;
     for (const Holder* const holder : key.holders) check_expiry(*holder);
     key.ledger.on_write(node, written, entry);
-    for (const Holder* const holder : key.holders) check_expiry(*holder);
+    for (const Holder* const holder : key.holders) {
+      check_expiry(*holder);
+      check_meta(*holder, node);
+    }
   }
 }
 

@@ -71,9 +71,13 @@ class Checker {
   };
 
   Checker(const Scenario& scenario, Deployment& servers)
-      : exclusion(servers), cleanup(servers), scenario_(scenario), servers_(servers) {}
+      : exclusion(servers), cleanup(servers), meta(servers), scenario_(scenario), servers_(servers) {}
 
   void on_request(const Call& call) { keys_[call.key].users.insert(&call.machine); }
+  /// A call for this name has this fence_floor, which may put its fences ahead of the clocks.
+  void on_floor(const std::string& name, FencingToken floor);
+  /// A server, or a majority of a quorum, must have stored the fence for this holder.
+  void check_fence_is_stored(const Call&, const Claim&) const;
   bool explains_loss(const Call&, LossCause, const LeaseOptions&) const;
   void on_lost(const Call&, LossCause, const LeaseOptions&) const;
   /// The process has crashed or exited, so it may leave something of the names that it has used.
@@ -96,29 +100,34 @@ class Checker {
 
   NameWaivers exclusion;  ///< the servers may lose a lease or end it early
   NameWaivers cleanup;    ///< a release may be lost, or never be sent
+  NameWaivers meta;       ///< a server may run a renewal, but refuse the extension of `meta` in front of it
   Waiver availability;    ///< a fault or its aftermath
 
  private:
   struct Grant {
     FencingToken fence{0};
     Duration requested{0}, received{0}, min_hold{0};
+    Duration lead{0};  // how far a floor has put the fence ahead of all clocks
   };
   struct Key {
     Duration first_request{now()};
+    FencingToken highest_floor{0};
     std::map<Place, Grant> highest{};
     std::vector<Holder*> holders{};
     std::set<const Machine*> users{};
     Ledger ledger{};
   };
-  void check_grant(const Call&, const Place&, const Grant&);
+  void check_grant(const Call&, const Place&, Grant);
   void check_succession(const Call&, const Grant& last, const Grant&);
   void check_expiry(const Holder&);
+  void check_min_hold(const Holder&, Millis min_hold);
+  void check_meta(const Holder&, Node&);
   std::size_t copies_needed(std::string_view key);
 
   const Scenario& scenario_;
   Deployment& servers_;
   std::map<std::string, Key, std::less<>> keys_;
-  WriteCheck writes_;
+  WriteCheck writes_{scenario_.fence_retention};
   Waiver lost_fences_;  // at a server of a quorum, even if the others still have all leases
   Duration max_offset_{Duration::min()}, max_lag_{0};
 };

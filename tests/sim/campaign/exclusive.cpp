@@ -1,16 +1,16 @@
 // The life of one exclusive lease, from the request to the release.
 #include "async/event_loop.hpp"
 #include "history.hpp"
+#include "loss_check.hpp"
 #include "redlease/redlease.hpp"
 #include "worker.hpp"
 
 namespace redlease::sim {
 namespace {
 
-// A waiter may have to leave the queue after its wait.
+// A waiter sends its last request when the wait ends, and may have to withdraw it afterwards.
 Duration acquire_limit(const LeaseOptions& options) {
-  return std::max(std::chrono::ceil<Millis>(options.wait), options.op_timeout_or_default()) +
-         options.op_timeout_or_default();
+  return std::chrono::ceil<Millis>(options.wait) + 2 * options.op_timeout_or_default();
 }
 
 // One call and what follows from its result.
@@ -20,7 +20,7 @@ struct Attempt {
     if (options.wait == 0ms) {
       auto result = worker.client.try_acquire<Lease>(call.key, of_lease());
       call.expect_within(options.op_timeout_or_default(), "try_acquire");
-      if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr) expect_fault("try_acquire");
+      if (!result) worker.check_refusal(call, options, result.outcome());
       if (result.busy() != nullptr) return try_again_at_expiry(*result.busy());
       return on_result(std::move(result));
     }
@@ -28,7 +28,7 @@ struct Attempt {
     auto result = worker.client.try_acquire<Lease>(call.key, of_lease(), stop.token());
     call.expect_within(acquire_limit(options), "acquire");
     stop.on_return(call);
-    if (result.busy() != nullptr && !stop.token().stop_requested()) expect_whole_wait();
+    if (!result && !stop.is_requested()) worker.check_refusal(call, options, result.outcome());
     on_result(std::move(result));
   }
 
@@ -53,15 +53,25 @@ struct Attempt {
       result = std::move(given);
       ++completions;
     });
+    const auto expect_one_completion = [&] {
+      leases.reset();
+      if (completions == 0 && loop.has_work()) loop.run_one();
+      if (completions != 1 || loop.has_work())
+        report_violation("completion", call.key, "has not completed exactly once for " + worker.name);
+    };
     if (one_in(16)) {
       sleep_for(between(1us, 500ms));
-      return call.record("is dropped with its event loop");
+      if (one_in(2)) return call.record("is dropped with its event loop");
+      call.record("loses its AsyncClient");
+      return expect_one_completion();
     }
     loop.run_one();
     call.expect_within(acquire_limit(options), "an asynchronous acquire");
     stop.on_return(call);
     if (result.outcome() != AcquireOutcome::acquired)
       call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
+    // A short max_hold may end the lease before the event loop gets it.
+    if (!result && !stop.is_requested() && !options.max_hold) worker.check_refusal(call, options, result.outcome());
     if (std::optional<AsyncGuard> guard = std::move(result).lease()) {
       work(*guard);
       const Call releasing = worker.begin(call.key);
@@ -75,9 +85,7 @@ struct Attempt {
       }
       releasing.expect_within(awaited ? options.op_timeout_or_default() : 0ms, "an asynchronous release");
     }
-    leases.reset();
-    if (completions != 1 || loop.has_work())
-      report_violation("completion", call.key, "has completed twice for " + worker.name);
+    expect_one_completion();
   }
 
   void on_result(BasicAcquireResult<Lease> result) const {
@@ -88,20 +96,24 @@ struct Attempt {
         [&](const Unavailable& unavailable) { call.record("unavailable: " + unavailable.error.detail); });
   }
 
+  void renew_by_hand(Lease& lease) const {
+    const Deadline before = lease.deadline();
+    const Millis longer = std::min(options.ttl + dice().up_to(4'000ms), worker.world.scenario.max_ttl);
+    const RenewOutcome outcome = worker.within(options.op_timeout_or_default(), call.key, "renew",
+                                               [&] { return one_in(16) ? lease.renew(longer) : lease.renew(); });
+    call.record(fmt::format("renewal: {}", to_string(outcome)));
+    if (outcome == RenewOutcome::lost) return worker.world.checker.on_lost(call, *lease.loss(), {.renew = false});
+    if (lease.deadline() < before) report_violation("loss", call.key, "was shortened by a renewal");
+    if (outcome == RenewOutcome::renewed) return;
+    if (lease.deadline() != before) report_violation("loss", call.key, "has a new deadline after a failed renewal");
+    if (lease.held()) expect_fault("renew");
+  }
+
   void hold_by_hand(Lease lease) const {
     {
       const Checker::Holder holder(worker.world.checker, call, options, Claim::of(lease));
-      for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms))) {
-        const Deadline before = lease.deadline();
-        const auto outcome =
-            worker.within(options.op_timeout_or_default(), call.key, "renew", [&] { return lease.renew(); });
-        call.record(fmt::format("renewal: {}", to_string(outcome)));
-        if (outcome == RenewOutcome::lost) {
-          worker.world.checker.on_lost(call, *lease.loss(), {.renew = false});
-        } else if (outcome != RenewOutcome::renewed && lease.deadline() != before) {
-          report_violation("loss", call.key, "has a new deadline after a failed renewal");
-        }
-      }
+      for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms)))
+        renew_by_hand(lease);
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
@@ -113,44 +125,52 @@ struct Attempt {
       const RenewOutcome renewed = lease.renew();
       call.record(fmt::format("adoption: {}", to_string(renewed)));
       if (renewed != RenewOutcome::renewed && LeaseClock::now() < deadline) expect_fault("adoption");
+      if (renewed == RenewOutcome::renewed && options.fenced)
+        worker.world.checker.check_fence_is_stored(call, Claim::of(lease));
     }
     release(std::move(lease));
   }
 
   void hold_in_guard(Lease lease) const {
-    int losses = 0;
-    LeaseOptions with_callback = options;
-    with_callback.on_lost = [&](LossCause) { ++losses; };
+    OnLostCheck on_lost(call);
     try {
-      LeaseGuard guard(worker.client, std::move(lease), with_callback);
-      if (!work(guard) && losses != 1)
-        report_violation("loss", call.key, fmt::format("of {}: on_lost was called {} times", worker.name, losses));
-      if (options.await_release) return release(std::move(guard));
-      const std::stop_token stop = guard.stop_token();
-      const Call releasing = worker.begin(call.key);
-      { const LeaseGuard ending = std::move(guard); }
-      call.record("is released without waiting");
-      releasing.expect_within(0ms, "a release that is not awaited");
-      if (!stop.stop_requested()) report_violation("loss", call.key, "has a token that did not stop at its release");
+      LeaseGuard guard(worker.client, std::move(lease), on_lost.added_to(options));
+      if (!work(guard)) on_lost.on_loss();
+      if (options.await_release) {
+        release(std::move(guard));
+      } else {
+        release_without_waiting(std::move(guard));
+      }
+      on_lost.after_release();
     } catch (const LeaseLost& lost) {
       call.record(lost.what());
     }
   }
 
-  // False: the lease was lost, and there was time to signal that.
+  void release_without_waiting(LeaseGuard guard) const {
+    const std::stop_token stop = guard.stop_token();
+    const Call releasing = worker.begin(call.key);
+    { const LeaseGuard ending = std::move(guard); }
+    call.record("is released without waiting");
+    releasing.expect_within(0ms, "a release that is not awaited");
+    if (!stop.stop_requested()) report_violation("loss", call.key, "has a token that did not stop at its release");
+  }
+
+  // Returns false if the lease was lost.
   bool work(const LeaseGuard& guard) const {
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
     signal.watch_for(worker.hold_time(options));
     if (one_in(16)) {
-      (void)worker.within(1s, call.key, "fenced_set",
-                          [&] { return fenced_set(worker.client, "data:" + call.key, worker.name, fence); });
+      const auto written = worker.within(1s, call.key, "fenced_set", [&] {
+        return fenced_set(worker.client, "data:" + call.key, worker.name, fence);
+      });
+      if (!written.has_value()) expect_fault("fenced_set");
     }
     const bool held = guard.held();
-    signal.finish(held);
-    // Gives on_lost time, in steps, since one sleep could end together with a pause.
-    for (int step = 0; !held && step < 5; ++step) sleep_for(2ms);
+    // Waiting for the stop signal gives on_lost time too, which work that ends at once does not.
+    if (held || one_in(2)) signal.finish(held);
     if (!held) worker.world.checker.on_lost(call, *guard.loss(), options);
     return held;
   }
@@ -176,23 +196,7 @@ struct Attempt {
     return plain;
   }
 
-  // A waiter sends its last request a little early, so that the reply comes in time. It goes by the round trips that it
-  // has measured, which a fault can make as long as the whole wait.
-  void expect_whole_wait() const {
-    if (worker.world.checker.availability.applies_since(call.begin)) return;
-    const Duration waited = call.machine.host.monotonic_time() - call.local_begin;
-    if (waited < options.wait - 30ms - 40 * worker.world.scenario.latency)
-      report_violation("wait", call.key, fmt::format("of {}: the wait ended after {}", worker.name, in_millis(waited)));
-  }
-
-  // A request has failed.
-  void expect_fault(std::string_view what) const {
-    const Checker& checker = worker.world.checker;
-    if (options.op_timeout_or_default() < worker.world.scenario.min_timeout ||
-        checker.availability.applies_since(call.begin) || checker.exclusion.applies_since(call.key, call.begin))
-      return;
-    report_violation("outcome", call.key, fmt::format("of {}: {} failed, and no fault explains it", worker.name, what));
-  }
+  void expect_fault(std::string_view what) const { worker.expect_fault(call, options, what); }
 
   const Worker& worker;
   const Call& call;

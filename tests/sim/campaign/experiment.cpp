@@ -14,12 +14,16 @@ ExperimentKind choose_kind(const Scenario& scenario) {
   return kinds[*scenario.experiment % kinds.size()];
 }
 
+Client make_client(World& world, const Process& process, ClientOptions options) {
+  options.quarantine = world.scenario.max_ttl;
+  if (world.scenario.passwords)
+    options.credentials = [&](const Endpoint&) { return Credentials{.password = world.provider.password}; };
+  return Client(world.url(process), options);
+}
+
 std::jthread start_client(World& world, Process& process, std::function<void(const Worker&)> body) {
   return process.host.spawn([&world, &process, run = std::move(body)] {
-    ClientOptions options{.quarantine = world.scenario.max_ttl};
-    if (world.scenario.passwords)
-      options.credentials = [&](const Endpoint&) { return Credentials{.password = world.provider.password}; };
-    Client client(world.url(process), options);
+    Client client = make_client(world, process, {});
     run({world, process, client, process.name});
   });
 }
@@ -28,6 +32,10 @@ std::jthread start_client(World& world, Process& process, std::function<void(con
 
 std::jthread Experiment::start_rival(std::function<void(const Worker&)> body) const {
   return start_client(world, world.processes[1], std::move(body));
+}
+
+Client Experiment::new_client(Millis fence_retention) const {
+  return make_client(world, process, {.fence_retention = fence_retention});
 }
 
 // Long names make long requests, so that few of them overload a server.
@@ -68,6 +76,7 @@ void Experiment::cause_outage(Duration duration) const {
 
 void run_experiment(World& world) {
   start_client(world, world.processes[0], [&](const Worker& worker) {
+    holds_beyond_retention({worker});  // it costs so little that each such run begins with it
     choose_kind(world.scenario)({worker});
     record_milestone("the experiment is over");
     for (Node* const node : world.nodes) node->capacity = {};

@@ -12,6 +12,8 @@ namespace redlease::sim {
 struct Experiment : Worker {
   /// Runs `body` in a second process with its own Client.
   std::jthread start_rival(std::function<void(const Worker&)> body) const;
+  /// Returns a further Client of this process.
+  Client new_client(Millis fence_retention) const;
   /// A name that nobody has used. In a cluster it belongs to that shard.
   std::string new_name(std::size_t of_shard) const;
   /// The primary of `shard`, or all servers of a quorum.
@@ -24,6 +26,7 @@ struct Experiment : Worker {
 };
 
 // Each is described where it is defined.
+void holds_beyond_retention(const Experiment&);
 void outage_under_load(const Experiment&);
 void overload(const Experiment&);
 void outage_with_waiters(const Experiment&);

@@ -6,6 +6,9 @@ namespace redlease::sim {
 namespace {
 
 using detail::take_word;
+using namespace std::chrono_literals;
+
+constexpr std::int64_t fences_per_second = 1 << 20;
 
 // A fence may be followed by a slash and a slot, which no check needs.
 std::int64_t take_number(std::string_view& text) {
@@ -27,6 +30,15 @@ std::string_view without_version(std::string_view text) {
 }  // namespace
 
 std::string_view name_of(std::string_view key) { return key.substr(0, key.find(":{")); }
+
+std::chrono::nanoseconds time_of(FencingToken fence) {
+  const auto number = static_cast<std::int64_t>(fence);
+  return number / fences_per_second * 1s + number % fences_per_second * 1us;
+}
+
+FencingToken fence_at(std::chrono::nanoseconds wall_time) {
+  return static_cast<FencingToken>(wall_time / 1s * fences_per_second + wall_time % 1s / 1us);
+}
 
 std::vector<StoredHolder> holders_in(const Entry& lease) {
   if (lease.type == Entry::Type::string) return {{lease.text, lease.expires_at}};

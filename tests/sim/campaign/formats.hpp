@@ -1,4 +1,5 @@
 #pragma once
+#include <chrono>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,10 @@ namespace redlease::sim {
 
 /// Returns the name of the lease that a key belongs to. No name of the workload has a hash tag.
 std::string_view name_of(std::string_view key);
+
+/// Convert between a fence and the time of a server's clock that it stands for.
+std::chrono::nanoseconds time_of(FencingToken);
+FencingToken fence_at(std::chrono::nanoseconds wall_time);
 
 /// The holder of an exclusive lease, or of a share.
 struct StoredHolder {

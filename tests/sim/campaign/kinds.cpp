@@ -3,6 +3,7 @@
 #include <list>
 
 #include "history.hpp"
+#include "loss_check.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
@@ -18,7 +19,10 @@ using testing_support::GuardView;
 constexpr Millis job_retention = std::chrono::days(400);
 
 GuardRequest choose_request(const World& world, const std::string& key, const std::string& other) {
-  return testing_support::random_request(dice(), key, other, !world.scenario.is(Topology::quorum));
+  GuardRequest request = testing_support::random_request(dice(), key, other, !world.scenario.is(Topology::quorum));
+  // Only three or more names are tried in a pipeline.
+  if (request.keys.size() > 1 && one_in(3)) request.keys.emplace_back(other + 'c');
+  return request;
 }
 
 Claim claim_of(const Guard& guard, const Call& call, const Share& share) {
@@ -36,8 +40,10 @@ struct Turn {
       calls.back().record(fmt::format("as {} of {}, names {}, asynchronous {}", share.permits, share.limit,
                                       request.keys.size(), request.async));
       world.checker.on_request(calls.back());
+      if (options.fence_floor) world.checker.on_floor(key.str(), *options.fence_floor);
     }
-    request.run(client, options, stop, [&](const GuardView& view) {
+    OnLostCheck on_lost(call);
+    request.run(client, on_lost.added_to(options), stop, [&](const GuardView& view) {
       const Guard& guard = view.guard;
       on_grant();
       std::deque<Checker::Holder> holders;
@@ -49,8 +55,10 @@ struct Turn {
       // The guard does not tell which name was lost, so a fault at any of them explains it.
       const auto explains = [&](const Call& each) { return world.checker.explains_loss(each, *cause, options); };
       if (cause) world.checker.on_lost(*std::find_if(calls.begin(), calls.end() - 1, explains), *cause, options);
+      if (cause && !request.async) on_lost.on_loss();
       call.record("is released");
     });
+    on_lost.after_release();
   }
 
   void lead() const {
@@ -86,9 +94,9 @@ struct Turn {
     check_job_result(result, token);
   }
 
-  // A result may reach the server long after its lease has ended, when another run has started. With run_once that
-  // takes a rare delay, so this job uses the single steps, and releases its lease before it records the result.
-  void run_job_with_late_result() const {
+  // A start, a result or a cancellation may reach the server after its lease has ended, when another run has started.
+  // With run_once that takes a rare delay, so this job uses the single steps, and releases its lease between them.
+  void run_job_with_late_record() const {
     detail::OnceRun job(client, call.key, once_options(), options);
     LeaseOptions lease = options;
     AcquireResult guard;
@@ -98,12 +106,19 @@ struct Turn {
       return guard.error();
     };
     auto wait_left = std::chrono::ceil<Millis>(options.wait);
-    if (!job.prepare(wait_left, stop) || !job.acquire(wait_left, request, stop) || !job.begin(*guard, stop))
+    if (!job.prepare(wait_left, stop) || !job.acquire(wait_left, request, stop))
       return check_job_result(job.result(), {});
-    const int exit_code = do_job(*guard, *job.result().last_run);
+    if (one_in(4)) (void)guard->release();
+    if (!job.begin(*guard, stop)) return check_job_result(job.result(), {});
+    const bool cancels = one_in(3);
+    const int exit_code = cancels ? 0 : do_job(*guard, *job.result().last_run);
     (void)guard->release();
-    call.record("is released before its result is recorded");
+    call.record("is released before the end of its run is recorded");
     sleep_for(dice().up_to(1s));
+    if (cancels) {
+      (void)job.cancel();
+      return;
+    }
     job.finish(*guard, exit_code);
     check_job_result(job.result(), guard->token().str());
   }
@@ -152,6 +167,29 @@ struct Turn {
   Duration hold_time;
 };
 
+void take_guard(const Worker& worker, const Turn& turn, const RandomStop& stop) {
+  const Call& call = turn.call;
+  const LeaseOptions& options = turn.options;
+  const std::string other = call.key.starts_with("job:") ? worker.world.shared_key() : call.key;
+  const GuardRequest request = choose_request(worker.world, call.key, other == call.key ? other + 'b' : other);
+  const bool has_several = request.keys.size() > 1;
+  const auto on_return = [&] {
+    // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
+    const Millis op_timeout = options.op_timeout_or_default();
+    call.expect_within(std::chrono::ceil<Millis>(options.wait) + 4 * op_timeout, "a guard's acquire");
+    stop.on_return(call, has_several ? 2 * op_timeout : 0ms);
+  };
+  try {
+    turn.hold(request, on_return);
+  } catch (const AcquireError& error) {
+    call.record(error.what());
+    on_return();
+    // A name may reach its max_hold, expire or be broken before the call has all of them.
+    const bool may_have_ended = options.max_hold || (has_several && error.code() == Errc::lost);
+    if (!stop.is_requested() && !may_have_ended) worker.check_refusal(call, options, error.outcome());
+  }
+}
+
 }  // namespace
 
 void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions options) {
@@ -161,7 +199,7 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   Turn turn{world, worker.client, call, options, stop.token(), worker.hold_time(options)};
   const bool is_job = call.key.starts_with("job:");
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) {
-    if (one_in(8)) return turn.run_job_with_late_result();
+    if (one_in(5)) return turn.run_job_with_late_record();
     return turn.run_job();
   }
 
@@ -171,18 +209,11 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
     options = {.ttl = std::chrono::ceil<Millis>(6 * world.scenario.min_timeout), .wait = options.wait, .renew = false};
     turn.hold_time = 2 * options.ttl;
   }
-  // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
-  const auto on_return = [&] {
-    call.expect_within(std::chrono::ceil<Millis>(options.wait) + 4 * options.op_timeout_or_default(),
-                       "a guard's acquire");
-  };
-  const std::string other = is_job ? world.shared_key() : call.key;
+  if (!leads) return take_guard(worker, turn, stop);
   try {
-    leads ? turn.lead()
-          : turn.hold(choose_request(world, call.key, other == call.key ? other + 'b' : other), on_return);
+    turn.lead();
   } catch (const AcquireError& error) {
     call.record(error.what());
-    if (!leads) on_return();
   }
 }
 

@@ -29,7 +29,7 @@ void Ledger::on_write(const Node& node, std::string_view key, const std::optiona
   if (!entry) return;
   if (key.ends_with(detail::meta_suffix)) {
     const StoredGrant grant = grant_in(*entry);
-    fences_.emplace(grant.fence, grant.token);
+    fences_[std::string(grant.token)].emplace(grant.fence, &node);
   } else if (key.ends_with(detail::once_suffix)) {
     const StoredRecord record = record_in(*entry);
     const Stage stage = record.has_result ? Stage::result : Stage::start;
@@ -39,7 +39,7 @@ void Ledger::on_write(const Node& node, std::string_view key, const std::optiona
 
 void Ledger::add_holders(const Node& node, const Entry& entry) {
   for (const StoredHolder& holder : holders_in(entry)) {
-    if (holder.fence != FencingToken{0}) fences_.emplace(holder.fence, holder.token);
+    if (holder.fence != FencingToken{0}) fences_[std::string(holder.token)].emplace(holder.fence, &node);
     const std::int64_t expires_at = std::min(holder.expires_at, entry.expires_at);
     leases_.push_back({&node, std::string(holder.token), to_monotonic(node, expires_at)});
   }
@@ -61,6 +61,17 @@ Duration Ledger::promised_from(std::string_view token, Millis ttl, std::size_t s
     if (counted.size() == servers) return start;
   }
   return Duration::min();
+}
+
+std::size_t Ledger::stored_at(FencingToken fence, const std::string& token) const {
+  if (!fences_.contains(token)) return 0;
+  std::set<const Node*> nodes;
+  bool was_given = false;
+  for (const auto& [stored, node] : fences_.at(token)) {
+    if (stored == fence) was_given = true;
+    if (stored >= fence) nodes.insert(node);
+  }
+  return was_given ? nodes.size() : 0;
 }
 
 bool Ledger::depends_on(const Node& node, std::size_t others) const {

@@ -21,8 +21,8 @@ class Ledger {
   /// The latest true time from which `servers` servers have all promised this token a whole ttl, or Duration::min().
   /// A server that has lost its data still counts, because the holder cannot know of that.
   Duration promised_from(std::string_view token, Millis ttl, std::size_t servers) const;
-  /// Whether any server has ever stored this fence for this token.
-  bool has_given(FencingToken fence, const std::string& token) const { return fences_.contains({fence, token}); }
+  /// How many servers have ever stored this fence or a higher one for this token, or 0 if none has stored exactly it.
+  std::size_t stored_at(FencingToken, const std::string& token) const;
   /// Whether this server has a lease that fewer than `others` other servers keep for as long.
   bool depends_on(const Node&, std::size_t others) const;
 
@@ -44,7 +44,7 @@ class Ledger {
   void add_holders(const Node&, const Entry&);
 
   std::vector<Copy> leases_;
-  std::set<std::pair<FencingToken, std::string>> fences_;  // two servers may give one fence to different tokens
+  std::map<std::string, std::set<std::pair<FencingToken, const Node*>>> fences_;  // by token
   std::map<Stage, std::vector<Copy>> records_;
 };
 

@@ -1,5 +1,6 @@
 // A client process: its Client, and the threads that share it.
 #include "history.hpp"
+#include "loss_check.hpp"
 #include "redlease/observer.hpp"
 #include "worker.hpp"
 
@@ -13,7 +14,7 @@ ClientOptions random_client_options(World& world) {
       .acks = scenario.acks,
       .observer =
           one_in(3) ? std::make_shared<Logger>([](Logger::Level, std::string_view) {}, Logger::Level::error) : nullptr,
-      .fence_retention = scenario.fence_retention};
+      .fence_retention = one_in(3) ? 10min : scenario.fence_retention};
   if (!scenario.passwords) return options;
   const auto valid_for = one_in(2) ? std::optional(millis_between(1s, 4s)) : std::nullopt;
   options.credentials = [&provider = world.provider, valid_for](const Endpoint&) {
@@ -24,9 +25,7 @@ ClientOptions random_client_options(World& world) {
   return options;
 }
 
-void run_process(World& world, Process& process) {
-  const std::string url = world.url(process);
-  Client client(url, random_client_options(world));
+void run_workers(World& world, Process& process, Client client) {
   std::stop_source exit;
   std::vector<std::jthread> threads;
   for (std::size_t number = 0, count = 3 + dice().one_of(4); number < count; ++number) {
@@ -43,6 +42,14 @@ void run_process(World& world, Process& process) {
   }
   while (!process.exiting) sleep_for(100ms);
   exit.request_stop();
+}
+
+void run_process(World& world, Process& process) {
+  ClientOptions options = random_client_options(world);
+  const auto lost_events = std::make_shared<LostEventCheck>();
+  if (options.observer.front()) options.observer.push_back(lost_events);
+  run_workers(world, process, Client(world.url(process), options));
+  lost_events->finish();
 }
 
 }  // namespace

@@ -49,12 +49,15 @@ struct Scenario {
   bool passwords{one_in(3)};
   bool drift{one_in(2)};
   Millis max_ttl{durable ? 5min : 15s};  ///< also a quorum's quarantine
-  Millis fence_retention{one_in(4) && !is(Topology::quorum) ? 1s : 10min};
+  /// The shortest that any Client has.
+  Millis fence_retention{(one_in(4) && !is(Topology::quorum)) || experiment ? 1s : 10min};
   std::size_t clients{2 + dice().one_of(3)}, keys{1 + dice().one_of(6)};
   Duration latency{between(20us, 2ms)};
   Duration min_timeout{20ms + 30 * latency};  ///< enough to connect, without faults
   Duration fault_phase{between(2s, 12s)};
   Duration max_fault_interval{between(30ms, 3s)};
+  /// Whether calls ask for fences ahead of the clocks. Less is promised for those, so most runs have none.
+  bool floors{one_in(3)};
 };
 
 }  // namespace redlease::sim

@@ -117,6 +117,7 @@ void fail_single_commands(Fault& fault) {
   const bool hits_all_reads = one_in(2);
   fault.strike(fmt::format("{} answers {} with {}", node.host().ip,
                            hits_all_reads ? "GET and GETRANGE" : "some commands", error.text));
+  if (!hits_all_reads && !error.command_runs) fault.waive(fault.checker.meta.of_shard(fault.servers.shard_with(node)));
   node.interference = [=](std::string_view command) {
     const bool is_hit = hits_all_reads ? command.starts_with("get") : dice().chance(30);
     return is_hit ? std::optional(error) : std::nullopt;

@@ -1,6 +1,7 @@
 // Which calls a worker makes, and with which options.
 #include "worker.hpp"
 
+#include "formats.hpp"
 #include "history.hpp"
 #include "redlease/client.hpp"
 
@@ -22,7 +23,9 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   if (one_in(8)) options.stop_before = dice().up_to(options.ttl / 2);
   if (one_in(16)) options.max_hold = options.stop_before + millis_between(1ms, 3s);
   if (one_in(16) && !is_order) options.min_hold = millis_between(1ms, 500ms);
-  if (one_in(16)) options.fence_floor = FencingToken{dice().one_of(1'000)};
+  // A floor makes a difference only if it is still ahead of the server's clock at the grant.
+  if (worker.world.scenario.floors && one_in(8))
+    options.fence_floor = fence_at(worker.process.host.wall_time() + between(10ms, 5s));
   options.renew = !one_in(16);
   options.await_release = !one_in(4);
   return options;
@@ -44,6 +47,7 @@ void contend_for(const Worker& worker, std::string key, const LeaseOptions& opti
                           options.ttl.count(), std::chrono::ceil<Millis>(options.wait).count(),
                           options.op_timeout_or_default().count(), options.min_hold.value_or(0ms).count(),
                           options.max_hold.value_or(0ms).count(), options.stop_before.count()));
+  if (options.fence_floor) worker.world.checker.on_floor(call.key, *options.fence_floor);
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
   if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
   LeaseOptions plain = options;
@@ -66,8 +70,10 @@ void administer(const Worker& worker) {
     record_milestone(fmt::format("{} breaks {}", worker.name, key));
     worker.within(1s, key, "break_lease", [&] { return worker.client.break_lease(key).has_value(); });
   }
-  worker.within(1s, key, "inspect or ping",
-                [&] { return one_in(2) ? worker.client.inspect(key).has_value() : worker.client.ping().has_value(); });
+  const Call call{worker.process, worker.name, key};
+  const bool has_worked = one_in(2) ? worker.client.inspect(key).has_value() : worker.client.ping().has_value();
+  call.expect_within(1s, "inspect or ping");
+  if (!has_worked) worker.expect_fault(call, {}, "inspect or ping");
 }
 
 // The Client may have to find out first that an idle connection is dead.
@@ -88,6 +94,26 @@ Call Worker::begin(std::string key) const {
   return call;
 }
 
+bool Worker::is_undisturbed(const Call& call, const LeaseOptions& options) const {
+  if (options.op_timeout_or_default() < world.scenario.min_timeout) return false;
+  return !world.checker.availability.applies_since(call.begin) &&
+         !world.checker.exclusion.applies_since(call.key, call.begin);
+}
+
+void Worker::expect_fault(const Call& call, const LeaseOptions& options, std::string_view what) const {
+  if (is_undisturbed(call, options))
+    report_violation("outcome", call.key, fmt::format("of {}: {} failed, and no fault explains it", name, what));
+}
+
+void Worker::check_refusal(const Call& call, const LeaseOptions& options, AcquireOutcome outcome) const {
+  if (outcome != AcquireOutcome::busy) return expect_fault(call, options, "the acquire");
+  const Millis wait = std::chrono::ceil<Millis>(options.wait);
+  const Duration waited = process.host.monotonic_time() - call.local_begin;
+  if (waited < wait)
+    report_violation("wait", call.key, fmt::format("of {}: the wait ended after {}", name, in_millis(waited)));
+  if (is_undisturbed(call, options)) call.expect_within(wait + world.scenario.min_timeout, "the end of the wait");
+}
+
 Duration Worker::hold_time(const LeaseOptions& options) const {
   if (lingers) return dice().up_to(3 * options.ttl);
   return one_in(long_hold_one_in) ? dice().up_to(std::min<Duration>(2 * options.ttl, 3s)) : between(10us, 5ms);
@@ -102,8 +128,8 @@ RandomStop::RandomStop(const Worker& worker) {
   }).detach();
 }
 
-void RandomStop::on_return(const Call& call) const {
-  if (state_->source.stop_requested()) call.expect_by(state_->at + 60ms, "the return after a stop request");
+void RandomStop::on_return(const Call& call, Duration clean_up) const {
+  if (is_requested()) call.expect_by(state_->at + 60ms + clean_up, "the return after a stop request");
 }
 
 void run_random_calls(const Worker& worker) {

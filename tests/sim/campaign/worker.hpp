@@ -19,6 +19,13 @@ struct Worker {
     call.expect_within(limit, what);
     return result;
   }
+  /// Whether the call has met no fault, and its op_timeout is long enough, so that none of its requests may fail.
+  bool is_undisturbed(const Call&, const LeaseOptions&) const;
+  /// Call it when a request has failed. Reports a violation if the call was undisturbed.
+  void expect_fault(const Call&, const LeaseOptions&, std::string_view what) const;
+  /// Call it when an acquire has failed without a stop request. If it was undisturbed, it must have found the lease
+  /// busy at the end of its wait.
+  void check_refusal(const Call&, const LeaseOptions&, AcquireOutcome) const;
   Duration hold_time(const LeaseOptions&) const;
   /// Whether the faults are going on, and the process is not about to exit.
   bool is_contending() const { return world.phase == World::Phase::faults && !process.exiting; }
@@ -39,7 +46,9 @@ class RandomStop {
  public:
   explicit RandomStop(const Worker&);
   std::stop_token token() const { return state_->source.get_token(); }
-  void on_return(const Call&) const;
+  bool is_requested() const { return state_->source.stop_requested(); }
+  /// `clean_up` is the time that the call may need to release the names that it had got.
+  void on_return(const Call&, Duration clean_up = {}) const;
 
  private:
   struct State {

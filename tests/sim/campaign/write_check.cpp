@@ -45,6 +45,36 @@ class Step {
     }
   }
 
+  // Only a request with the holder's token changes when an exclusive lease expires.
+  void check_extension(const std::string& name, const Entry& lease) const {
+    const Entry* const old_lease = find_before(name);
+    if (lease.type != Entry::Type::string || old_lease == nullptr || old_lease->text != lease.text) return;
+    if (std::ranges::count(command(), lease.text) == 0)
+      report("exclusion", name, fmt::format("of {} was extended by somebody else", lease.text));
+  }
+
+  // A fence is kept until the clock is one retention past it. Otherwise the next fence would fall after a step of the
+  // clock, which seldom comes at just the right moment to show that.
+  void check_retention(const std::string& key, const std::optional<Entry>& meta, Duration retention) const {
+    // The scripts spread a second's 2^20 fences evenly over it, although the clock uses only the first million.
+    constexpr Millis rounding{50};
+    const Entry* const last = meta ? &*meta : find_before(key);
+    if (last == nullptr) return;
+    const Duration kept_for = Millis(meta ? meta->expires_at : now_ms_) - time_of(grant_in(*last).fence);
+    if (kept_for < retention - rounding)
+      report("fence", name_of(key), fmt::format("is forgotten when the clock is {} past it", in_millis(kept_for)));
+  }
+
+  void check_meta(const std::string& name, std::string_view token) const {
+    for (const StoredHolder& holder : holders_before(name)) {
+      if (holder.token != token) continue;
+      const Entry* const meta = find_before(detail::helper_name(name, detail::meta_suffix));
+      if (meta == nullptr) report("meta", name, "is held without its meta");
+      if (meta->expires_at < holder.expires_at)
+        report("meta", name, fmt::format("outlasts its meta by {} ms", holder.expires_at - meta->expires_at));
+    }
+  }
+
   // If the key ended before one of its shares, the server would forget a holder that still counts on its ttl.
   void check_shares(const std::string& name, const Entry& lease) const {
     for (const StoredHolder& share : holders_in(lease)) {
@@ -147,24 +177,30 @@ void WriteCheck::on_changes(Node& node, const Changes& changes, Clocks clocks) {
   if (!node.redis().running_command().empty()) {
     const Step step(node, copy);
     for (const auto& [key, entry] : changes.keys) {
+      if (key.ends_with(detail::meta_suffix) && clocks == Clocks::agree)
+        step.check_retention(key, entry, fence_retention_);
       if (!entry) continue;
       if (key.ends_with(detail::queue_suffix)) remember_arrivals(*entry);
       if (key.ends_with(detail::once_suffix)) step.check_record(key, *entry);
       if (detail::is_helper_name(key)) continue;
       step.check_fenced_value(key, *entry);
+      step.check_extension(key, *entry);
       step.check_order(key, *entry, arrivals_);
       if (clocks == Clocks::agree) step.check_shares(key, *entry);
     }
   }
 
   for (const auto& [key, entry] : changes.keys) {
-    if (key.ends_with(detail::meta_suffix)) continue;  // no check reads it, and it is written most often
     if (entry) {
       copy[key] = *entry;
     } else {
       copy.erase(key);
     }
   }
+}
+
+void WriteCheck::check_meta(Node& node, const std::string& name, std::string_view token) {
+  Step(node, copies_[node.redis().run_id()]).check_meta(name, token);
 }
 
 void WriteCheck::remember_arrivals(const Entry& queue) {

@@ -1,0 +1,88 @@
+// Leases that are held for longer than their helper key `meta` would last if nobody extended it. Each holder comes by
+// its lease in another way, and mostly it is another Client that has written `meta`.
+#include "experiment.hpp"
+#include "fault.hpp"
+#include "redlease/lease_guard.hpp"
+#include "redlease/share_guard.hpp"
+
+namespace redlease::sim {
+namespace {
+
+struct LongHold {
+  void take_free_lease() const { keep(LeaseGuard(own, call.key, options)); }
+
+  void wait_for_release() const {
+    LeaseGuard before(other, call.key, options);
+    const std::jthread ending([&] {
+      sleep_for(300ms);
+      (void)before.release();
+    });
+    keep(wait());
+  }
+
+  void wait_for_break() const {
+    const LeaseGuard before(own, call.key, options);
+    const std::jthread ending([&] {
+      sleep_for(300ms);
+      (void)other.break_lease(call.key);
+    });
+    keep(wait());
+  }
+
+  void adopt() const {
+    auto before = other.acquire<Lease>(call.key, options);
+    Lease adopted = own.adopt(call.key, before.token(), options);
+    before.abandon();
+    if (adopted.renew() != RenewOutcome::renewed) report_violation("outcome", call.key, "could not be adopted");
+    keep(LeaseGuard(own, std::move(adopted), options));
+  }
+
+  void read_beside_another() const {
+    const SharedLeaseGuard reader(own, call.key, options);
+    SharedLeaseGuard second(other, call.key, options);
+    if (second.release() != ReleaseOutcome::released) report_violation("outcome", call.key, "could not be released");
+    keep(reader);
+  }
+
+  LeaseGuard wait() const { return {own, call.key, {.ttl = options.ttl, .wait = 2s}}; }
+
+  void keep(const Guard& guard) const {
+    const Checker::Holder holder(world.checker, call, options, guard);
+    sleep_for(5 * world.scenario.fence_retention);
+    if (!guard.held()) world.checker.on_lost(call, *guard.loss(), options);
+  }
+
+  World& world;
+  const Client& own;
+  const Client& other;
+  const Call call;
+  // A quorum needs a fence_retention above the ttl.
+  const LeaseOptions options{.ttl = millis_between(600ms, world.scenario.fence_retention)};
+};
+
+}  // namespace
+
+void holds_beyond_retention(const Experiment& experiment) {
+  World& world = experiment.world;
+  const Client brief = experiment.new_client(world.scenario.fence_retention);
+  const Client lasting = experiment.new_client(10min);
+  std::vector ways{&LongHold::take_free_lease, &LongHold::wait_for_release, &LongHold::wait_for_break,
+                   &LongHold::adopt};
+  if (!world.scenario.is(Topology::quorum)) ways.push_back(&LongHold::read_beside_another);
+
+  std::vector<std::jthread> holders;
+  holders.reserve(ways.size());
+  for (const auto way : ways) {
+    holders.emplace_back([&, way] {
+      const Client& own = one_in(2) ? brief : lasting;
+      const Client& other = &own == &brief ? lasting : brief;
+      std::invoke(way, LongHold{world, own, other, experiment.begin(experiment.new_name(experiment.shard))});
+    });
+  }
+  sleep_for(dice().up_to(2s));
+  ++summary().faults;
+  record_milestone("SCRIPT FLUSH");
+  for (Node* const node : experiment.servers()) send(*node, {"SCRIPT", "FLUSH"});
+}
+
+}  // namespace redlease::sim
