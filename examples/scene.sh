@@ -25,3 +25,12 @@ line_until_end() { # line
   echo "$1"
   while [ -d "$dir" ] && [ ! -e "$dir/$1.end" ]; do sleep 0.025; done
 }
+
+# Prints a line, but not before `tell CUE` has been called. Until then, a program that reads the line stays where it is.
+line_when_told() { # cue line
+  while [ -d "$dir" ] && [ ! -e "$dir/$1.cue" ]; do sleep 0.025; done
+  echo "$2"
+}
+tell() { touch "$dir/$1.cue"; } # cue
+
+redis() { redis-cli -s "${REDLEASE_URL#unix://}" "$@"; }

@@ -43,6 +43,8 @@ if(NOT output MATCHES "^fence [1-9][0-9]*\n$")
   message(FATAL_ERROR "The consumer printed '${output}'")
 endif()
 
+run(${SOURCE}/examples/with_server ${WORK}/consumer/cpp17/cpp17)
+
 run(${WORK}/consumer/logging)
 if(NOT output MATCHES "skipped: lease .report. at .* is held")
   message(FATAL_ERROR "Beside spdlog, the consumer printed '${output}'")

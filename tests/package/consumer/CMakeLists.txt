@@ -57,6 +57,9 @@ endif()
 add_executable(consumer main.cpp)
 target_link_libraries(consumer PRIVATE redlease::redlease)
 
+# The cookbook's C++17 program, which does not compile if redlease raises its standard.
+add_subdirectory(${REDLEASE_SOURCE}/examples/cpp17 cpp17)
+
 # A program that has fmt itself.
 find_package(spdlog REQUIRED)
 add_executable(logging logging.cpp)

@@ -1,0 +1,74 @@
+// Many threads, in any number of processes, need a value that is missing from the cache. One of them computes it, and
+// the others wait for it. The argument is the number of threads.
+#include <chrono>
+#include <cstdlib>
+#include <functional>
+#include <future>
+#include <iostream>
+#include <redlease/redlease.hpp>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "data_connection.hpp"
+
+using namespace std::chrono_literals;
+
+namespace {
+
+std::string get_or_fill(const redlease::Client& redis, DataConnection& cache, const std::string& key,
+                        const std::function<std::string()>& compute) {
+  if (const auto cached = cache.send({"GET", key})) return *cached;
+
+  const auto fill = [&](const redlease::LeaseGuard& lease) {
+    if (const auto cached = cache.send({"GET", key})) return *cached;  // The last holder may have stored it.
+    std::string value = compute();
+    try {
+      cache.send(redlease::if_held(lease, {{"SET", key, value, "EX", "300"}}));
+    } catch (const redlease::LeaseLost&) {
+      // Our own caller can use the value, but it must not replace a newer one in the cache.
+    }
+    return value;
+  };
+
+  // 1. Try to become the filler. If the acquire has failed for another reason than a busy lease, *result throws.
+  const std::string name = "lock:{" + key + "}";
+  if (const auto result = redis.try_acquire(name, {.ttl = 5s, .max_hold = 30s}); !result.busy()) return fill(*result);
+
+  // 2. Wait as a reader, because the filler's release wakes all readers together.
+  auto reader = redis.acquire(redlease::shared_lease(name), {.ttl = 5s, .wait = 1min});
+  reader.release();
+  if (const auto cached = cache.send({"GET", key})) return *cached;
+
+  // 3. The filler has failed, so wait for the lease itself. Going back to step 1 would spin for as long as any
+  // reader keeps the lease busy.
+  const auto lease = redis.acquire(name, {.ttl = 5s, .wait = 1min, .max_hold = 30s});
+  return fill(lease);
+}
+
+// Your slow query goes here.
+std::string ask_for_forecast() {
+  std::cout << "What is the forecast?" << std::endl;
+  std::string forecast;
+  std::getline(std::cin, forecast);
+  if (forecast.empty()) throw std::runtime_error("the input has no forecast");
+  return forecast;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const char* from_environment = std::getenv("REDLEASE_URL");
+  const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
+  const redlease::Client redis{url};
+  const auto serve = [&] {
+    DataConnection cache{url};  // Threads cannot share a hiredis connection.
+    return get_or_fill(redis, cache, "forecast", ask_for_forecast);
+  };
+  std::vector<std::future<std::string>> requests(argc > 1 ? std::stoul(argv[1]) : 1);
+  for (auto& request : requests) request = std::async(std::launch::async, serve);
+  for (auto& request : requests) std::cout << request.get() << '\n';
+} catch (const std::exception& error) {  // The query, a Redis command or an acquire has failed.
+  std::cerr << error.what() << '\n';
+  return EXIT_FAILURE;
+}

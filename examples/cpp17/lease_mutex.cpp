@@ -1,0 +1,64 @@
+// This is the only file of the program that includes redlease, and so the only one that needs C++20.
+#include "lease_mutex.hpp"
+
+#include <cstdlib>
+#include <mutex>
+#include <optional>
+#include <redlease/redlease.hpp>
+#include <utility>
+
+namespace {
+
+const redlease::Client& shared_client() {
+  static const char* const url = std::getenv("REDLEASE_URL");
+  static const redlease::Client client{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  return client;
+}
+
+}  // namespace
+
+struct LeaseMutex::State {
+  std::string name;
+  std::chrono::milliseconds ttl;
+  redlease::Client redis{shared_client()};
+  // Without this mutex, a second thread could lock after a loss, and the first would take the new lease for its own.
+  std::timed_mutex local{};
+  std::optional<redlease::LeaseGuard> lease{};
+};
+
+LeaseMutex::LeaseMutex(std::string name, std::chrono::milliseconds ttl) : state_(new State{std::move(name), ttl}) {}
+LeaseMutex::~LeaseMutex() = default;
+
+void LeaseMutex::lock() {
+  std::unique_lock local{state_->local};
+  state_->lease = state_->redis.acquire(state_->name, {.ttl = state_->ttl, .wait = redlease::forever});
+  local.release();  // The local mutex stays locked until unlock().
+}
+
+bool LeaseMutex::try_lock() { return try_lock_for(std::chrono::milliseconds(0)); }
+
+bool LeaseMutex::try_lock_for(std::chrono::milliseconds wait) {
+  const auto deadline = std::chrono::steady_clock::now() + wait;
+  std::unique_lock local{state_->local, deadline};
+  if (!local) return false;
+  const auto remaining = deadline - std::chrono::steady_clock::now();
+  auto result = state_->redis.try_acquire(state_->name, {.ttl = state_->ttl, .wait = remaining});
+  if (result.busy()) return false;
+  state_->lease = std::move(*result);  // throws if the acquire has failed
+  local.release();
+  return true;
+}
+
+void LeaseMutex::unlock() noexcept {
+  state_->lease.reset();
+  state_->local.unlock();
+}
+
+void LeaseMutex::ensure_held() const { state_->lease.value().ensure_held(); }
+
+std::vector<std::string> LeaseMutex::if_held(const std::vector<std::vector<std::string>>& commands) const {
+  const auto command = redlease::if_held(state_->lease.value(), commands);
+  return {command.begin(), command.end()};
+}
+
+std::uint64_t LeaseMutex::fencing_token() const { return redlease::to_integer(state_->lease.value().fencing_token()); }
