@@ -33,6 +33,11 @@ namespace redlease::inline v0 {
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.
+  ///
+  /// A program without a loop may call the function at once instead. Handlers then run on the one thread that serves
+  /// the Client's asynchronous operations, so they should be short, and must not wait for another such operation. Their
+  /// exceptions are ignored. They can also run inside release() and inside the destructor of the last AsyncClient, so
+  /// do not hold a mutex there that a handler locks.
   using Post = std::function<void(std::function<void()>)>;
 
   /// Makes an AsyncClient that uses the Client's connections, and delivers its results through `post`. Throws

@@ -1,4 +1,5 @@
 // AsyncClient with callbacks: outcomes, and that no lease stays without an owner.
+#include <future>
 #include <memory>
 #include <thread>
 
@@ -90,6 +91,32 @@ TEST_F(AsyncCallback, NoCallWaitsForStoppedServer) {
   leases.reset();
   EXPECT_EQ(loop.await(outcome), ReleaseOutcome::unknown);
   server.resume();
+  EXPECT_TRUE(becomes_free());
+}
+
+void run_at_once(const std::function<void()>& task) { task(); }
+
+TEST_F(AsyncCallback, HandlerThatRunsInsidePostMayStartAnotherOperation) {
+  std::promise<ReleaseOutcome> released;
+  auto outcome = released.get_future();
+  const AsyncClient direct(*client, run_at_once);
+  direct.try_acquire(key, no_wait, [&](AsyncResult granted) {
+    direct.release(*std::move(granted), [&](ReleaseOutcome how) { released.set_value(how); });
+  });
+  EXPECT_EQ(outcome.get(), ReleaseOutcome::released);
+}
+
+TEST_F(AsyncCallback, HandlerThatRunsInsidePostMayThrowAndOwnTheAsyncClient) {
+  LeaseGuard holder = occupy();
+  auto direct = std::make_shared<AsyncClient>(*client, run_at_once);
+  const std::weak_ptr<AsyncClient> weak = direct;
+  direct->try_acquire(key, long_wait, [direct](const AsyncResult& granted) {
+    EXPECT_TRUE(granted);
+    throw std::range_error("handler");
+  });
+  direct.reset();
+  holder.release();
+  EXPECT_TRUE(detail::eventually([&] { return weak.expired(); }, 60s));
   EXPECT_TRUE(becomes_free());
 }
 
