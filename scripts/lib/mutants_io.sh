@@ -25,7 +25,8 @@ done
 
 rules=()
 # SOURCE: below include/redlease/detail, or for Lua below src. CHANGE: a command of sed that takes the rule away. The TEST of the PROGRAM must notice.
-# For the program `simulate`, TEST is a topology, and seeds from --seed on have five minutes.
+# For the program `simulate`, TEST is `ci`: one of the seeds that CI simulates must notice. For a bug that few seeds
+# reveal, it is a topology instead, and the seeds from --seed on have five minutes.
 mutant() { # RULE SOURCE CHANGE PROGRAM TEST [LINES]
   if [[ "$1 $2 $4" == *"$only"* ]]; then rules+=("$(printf '%s\t' "$@")"); fi
 }
@@ -99,13 +100,14 @@ change_source() { # RULE SOURCE CHANGE
 }
 
 # Prints the first violation, and how long it took to find.
-search() { # PROGRAM TOPOLOGY
-  local began=$SECONDS check found
-  LD_LIBRARY_PATH="$dir" timeout 300 "$1" --topology "$2" --seed "$seed" --runs 1000000 >"$dir/log" 2>&1 || true
+search() { # PROGRAM TEST
+  local began=$SECONDS check found command=(timeout 300 "$1" --topology "$2" --seed "$seed" --runs 1000000)
+  if [ "$2" = ci ]; then command=("$1" --seed 1 --runs 100); fi
+  LD_LIBRARY_PATH="$dir" "${command[@]}" >"$dir/log" 2>&1 || true
   check=$(sed -n '/VIOLATION/ { s/.*VIOLATION *//p; q }' "$dir/log")
   found=$(sed -n '/^seed .* failed/ { s/^seed \([0-9]*\).*/\1/p; q }' "$dir/log")
   [ -n "$check" ] && echo "${check:0:80}: seed $found, after $((SECONDS - began)) s" &&
-    "$(program simulate)" --topology "$2" --seed "$found" --runs 1 >/dev/null
+    "$(program simulate)" --topology "${2/#ci/all}" --seed "$found" --runs 1 >/dev/null
 }
 
 one() { # DIR RULE SOURCE CHANGE PROGRAM TEST [LINES]

@@ -701,30 +701,30 @@ mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
-  simulate single
+  simulate ci
 script 'kinds: the lowest limit binds' lib/grant_share 's/math.min(limit, totals.limit)/limit/' \
-  simulate single
+  simulate ci
 script 'kinds: a writer waits for readers' lib/grant_share 's/kind == totals.kind and/limit == 1 or/' \
-  simulate single
+  simulate ci
 script 'kinds: a slot has one holder' lib/totals "s/with_digit(block, index, '1')/with_digit(block, index, '0')/" \
-  simulate single
+  simulate ci
 script "kinds: a slot's fence grows" lib/meta 's/next_fence(last_fence, request/next_fence(0, request/' \
-  simulate single
+  simulate ci
 script 'kinds: nobody passes a waiter' shares/acquire 's/if is_next and fits/if fits/' \
-  simulate single
+  simulate ci
 script 'kinds: a renewal extends the share' lib/extend_share "/redis.call('HSET'/d" \
-  simulate single
+  simulate ci
 script "kinds: a job's record expires" common/record "s/desired, 'PX', retention_ms/desired/" \
-  simulate single
-mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
-mutant 'kinds: a leader stands again' lease/leader.ipp 's/if (term.stop_requested()) return true;/return false;/' simulate single
+  simulate ci
+mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate ci
+mutant 'kinds: a leader stands again' lease/leader.ipp 's/if (term.stop_requested()) return true;/return false;/' simulate ci
 mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
-  simulate single
-mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate single
+  simulate ci
+mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate ci
 
 # --- Deadlines, which the simulation compares with the servers' expiries ---
 mutant 'a renewal does not count from its reply' plan/renewal_plan.ipp 's/deadline_after(counted_from, term_)/deadline_after(now, term_)/' \
-  simulate single
+  simulate ci
 mutant 'a published grant does not count from its arrival' plan/wait_plan.ipp 's/return from;/return now;/' simulate single
 
 # --- Former bugs, which random seeds of the simulation must find ---
@@ -733,18 +733,18 @@ mutant 'a cluster node is not trusted for its address' backend/redis/cluster_rou
 mutant 'one host name may stand for all sentinels' route/sentinel/sentinel_query.ipp \
   's/if (std::ranges::count(sentinels, .* == 0)/if (sentinels.empty())/' simulate sentinel
 script "a quorum's fence does not come from the client's guess of the time" quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
-  simulate quorum
-mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/outage_ = true;//' simulate single
+  simulate ci
+mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/outage_ = true;//' simulate ci
 mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
-  simulate quorum
+  simulate ci
 mutant 'a reply proves which request it answers' resp/request_id.hpp \
   's/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 2
 mutant 'a withdrawal does not carry the text of its script' backend/redis/commands.ipp '/withdraw/s/out.must_run = true/out.by_text = true/' \
   simulate single
-mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
-mutant 'attempts to connect back off' resp/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
+mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate ci
+mutant 'attempts to connect back off' resp/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate ci
 mutant 'the health of each server is known separately' backend/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
-  simulate cluster
+  simulate ci
 # The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
 requeue="pop_entry() redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)"
 requeue+=" redis.pcall('PEXPIRE', queue_key, 15000) if waiter.token == caller.token and redis.pcall('ZCARD', queue_key) ~= 1"
@@ -758,7 +758,7 @@ resend+=' auto cold = state_; cold.missing_scripts = ~0U; Encoder again{text, co
 resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 4096][(completed_ - 1) % 16];'
 resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
-mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3
+mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate ci 3
 mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/late{request.late_until/late{Deadline::min()/' \
   topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/brief > max_leave_after_stop/false/' \
@@ -768,28 +768,28 @@ mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer
 
 # --- The order of the queue, the options of a guard and the stored state, in the simulation ---
 mutant 'a lease without a fence does not count from a repeated SET' backend/redis/redis_queue.ipp \
-  's/if (attempt.was_sent) waiter/if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter/' simulate single
+  's/if (attempt.was_sent) waiter/if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter/' simulate ci
 mutant 'a lease without a fence does not count from its reply' backend/redis/redis_backend.ipp \
-  's/counted_from = first_set;/counted_from = router_->lease_time();/' simulate single
+  's/counted_from = first_set;/counted_from = router_->lease_time();/' simulate ci
 script 'a try does not overtake a waiter' queue/acquire "s/if first and first.token ~= token and/if first and action ~= 'try' and first.token ~= token and/" \
-  simulate single
+  simulate ci
 script 'acquire.lua does not overtake a waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" \
-  simulate single
+  simulate ci
 mutant 'no renewal keeps a guard beyond its max_hold' plan/renewal_plan.ipp \
-  's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' simulate single
-mutant 'the work gets all of its stop_before' plan/renewal_plan.ipp 's/-Millis(stop_before_)/-Millis(stop_before_ \/ 2)/' simulate single
+  's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' simulate ci
+mutant 'the work gets all of its stop_before' plan/renewal_plan.ipp 's/-Millis(stop_before_)/-Millis(stop_before_ \/ 2)/' simulate ci
 mutant 'a renewal without a reply does not delay the stop signal' background/renewer_requests.ipp \
-  's/overdue_at, entry.plan.signal().at}/overdue_at}/; s/if (signal_at <= now) schedule/if (false) schedule/' simulate single 2
+  's/overdue_at, entry.plan.signal().at}/overdue_at}/; s/if (signal_at <= now) schedule/if (false) schedule/' simulate ci 2
 script "a result does not overwrite another run's record" common/record "s/^if record == expected .*/if token == '' and desired ~= '' or record == expected and token == owner then/" \
-  simulate single
+  simulate ci
 script 'a stale fence writes no value' fenced/set "/return {'stale'/d" \
-  simulate single
+  simulate ci
 mutant 'a wait does not end early' plan/wait_plan.ipp 's/if (over_) return/if (over_ || (asked_ \&\& deadline_after(now, 50 * reply_slack_) >= config_.give_up)) return/' \
-  simulate single
-mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate single
-mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single
+  simulate ci
+mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate ci
+mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate ci
 script 'the key outlives each share after a sweep' lib/totals 's/digits(longest_ms + 1)/digits(totals.sweep_ms - now_ms + 1)/' \
-  simulate single
+  simulate ci
 script 'shares: a sweep leaves the key as long as the longest' lib/totals 's/math.max(longest_ms, remaining_ms)/remaining_ms/' \
   script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
 script 'shares: the key outlives a share that is kept for a waiter' lib/extend_share "/redis.call('PEXPIRE'/d" \
@@ -798,3 +798,104 @@ mutant 'the wait for one silent node does not end the silence of another' backen
   topology_test HungNode.GuardsAtTwoHungNodesWaitOnceForEachNode
 mutant 'a renewal that the deadline cut short does not replace the reason of the loss' background/renewer_requests.ipp \
   '/was_cut_short && /d' metrics_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy
+
+# --- The other rules that docs/proof.md lists as simulated. Each begins with the name of its check there ---
+simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
+simulated 'exclusion: a held lease is not granted' lua/acquire.lua "s/'EXISTS', key, queue_key/'EXISTS', queue_key/; s/'NX', //" 2
+simulated 'exclusion: a plain SET does not overwrite' backend/redis/commands.ipp 's/request.token, "NX", /request.token, /'
+simulated 'exclusion: only the holder releases' lua/release.lua '/^if stored_token ~= owner_token/d'
+simulated 'exclusion: only the holder hands over' lua/queue/release.lua '/if owner ~= token then/d'
+simulated 'exclusion: only the holder releases at a quorum' lua/quorum/release.lua '/^if owner and owner ~= token/d'
+simulated 'exclusion: only the holder renews' lua/renew.lua '/^if stored_token ~= owner_token/d'
+simulated 'exclusion: a grant needs a majority' plan/quorum_round.ipp 's/agree >= ballot_.majority()/agree + 1 >= ballot_.majority()/'
+simulated 'expiry: the holder leaves a margin for drift' lease/core.ipp 's/drift(options.drift)/drift(options.drift \/ 2)/'
+simulated 'expiry: a renewal extends the key' lua/renew.lua "/^redis.call('PEXPIRE'/d"
+simulated 'expiry: a waiter that claims its reservation gets the whole ttl' lua/lib/extend.lua '/^  extend_key(request.ttl_ms)/d'
+simulated 'expiry: a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp \
+  's/ || needs_reservation(waiter.request)//'
+simulated 'expiry: a renewal does not shorten the key' lua/renew.lua '/^if remaining_ms > /d'
+simulated 'expiry: all acks are needed' backend/redis/replica_acks.ipp 's/if (replicas >= /if (replicas + 1 >= /'
+simulated 'expiry: a renewal needs its acks' backend/redis/redis_backend.ipp 's/if (config_.acks && renewal/if (false \&\& renewal/'
+simulated 'expiry: a renewal needs a majority' backend/quorum/quorum_renew.ipp \
+  's/if (!votes.ballot().has_majority())/if (votes.ballot().count(Ballot::Vote::yes) == 0)/'
+simulated 'shares: a grant does not shorten the key' lua/lib/grant_share.lua '/key_ttl_ms = covering_ttl_ms/d'
+simulated 'shares: a renewal does not shorten the key' lua/lib/extend_share.lua 's/covering_ttl_ms(remaining_ms)/remaining_ms/'
+simulated 'fence: a free lease counts on from the last fence' lua/acquire.lua 's/math.max(last_fence + 1, /math.max(/'
+simulated 'fence: a quorum counts on from the last fence' lua/quorum/acquire.lua 's/next_fence(meta.fence,/next_fence(0,/'
+simulated 'fence: the clock replaces a lost fence' lua/acquire.lua 's/ + 1, clock_fence)/ + 1)/'
+simulated 'fence: a release keeps the fence for the retention' backend/redis/commands.ipp 's/ + held_for + retention;/ + held_for;/'
+simulated 'fence: the other releases keep it too' lua/lib/ending.lua 's/needed_ms + retention_ms/needed_ms + 1/'
+simulated 'fence: it is kept until the clock has passed it' lua/lib/ending.lua 's/ms_until_fence(meta.fence, now_us)/0/'
+simulated 'fence: a free lease respects the floor' lua/acquire.lua 's/tonumber(fence_floor) + 1/tonumber(fence_floor)/'
+simulated 'fence: the other grants respect the floor' lua/lib/meta.lua 's/fence_floor + 1/fence_floor/'
+simulated "fence: a hand-over respects the waiter's floor" lua/lib/queue.lua 's/tonumber(fence_floor)/0/'
+simulated 'fence: a share respects the floor' lua/shares/acquire_uncontended.lua 's/tonumber(fence_floor)/0/'
+simulated 'fence: a quorum respects the floor' lua/quorum/acquire.lua 's/tonumber(fence_floor)/0/'
+simulated 'fence: an asynchronous call respects the floor' lease/async_acquire.ipp '/fence_floor = options.fence_floor/d'
+simulated 'fence: a waiter is told the stored fence' lua/lib/hand_over.lua 's/= digits(fence)$/= digits(fence - 1)/'
+simulated 'fence: an adopter is told the stored fence' lua/exclusive/adopt.lua "s/'adopted', fence,/'adopted', fence + 1,/"
+simulated 'fence: a majority stores the fence' plan/quorum_round.ipp 's/ && fence <= nodes_\[j\].stored//'
+simulated 'order: a try for a share does not overtake a waiter' lua/shares/acquire_uncontended.lua "/'EXISTS', queue_key/d"
+simulated 'order: a new waiter joins at the end' lua/lib/join.lua \
+  's/(other_score) or now_us/(other_score) or now_us - 2 * (now_us % 100000)/'
+simulated 'order: a heartbeat keeps a waiter alive' lua/lib/queue.lua 's/if not alive_until_ms then/if true then/'
+simulated 'min_hold: a release keeps the key for all of it' lua/lib/ending.lua 's/(min_hold_ms - held_ms)/(min_hold_ms * 0.9 - held_ms)/'
+simulated 'min_hold: a quorum keeps the key' lua/quorum/release.lua '/if min_hold_ms then ends_in_ms/d'
+simulated 'min_hold: it outlasts a shorter ttl' lease/wait.ipp 's/std::max(context_.ttl, context_.min_hold)/context_.ttl/'
+simulated 'max_hold: it limits the first deadline' plan/renewal_plan.ipp 's/std::min(deadline, config.cap)/deadline/'
+simulated 'max_hold: renew = false is obeyed' plan/renewal_plan.ipp 's/renew_(config.renew)/renew_(true)/'
+simulated 'deadline: a wait ends in time' lease/wait.ipp \
+  's/deadline_after(begun_, limit)/deadline_after(deadline_after(begun_, limit), limit \/ 10)/'
+simulated 'deadline: a try ends within op_timeout' lease/wait.ipp 's/whole = context_.op_timeout;/whole = context_.op_timeout * 5 \/ 4;/'
+simulated 'deadline: a renewal ends within op_timeout' lease/lease_state.ipp 's/\.op_timeout = context.op_timeout/& * 5 \/ 4/'
+simulated 'deadline: a release ends within op_timeout' lease/lease_state.ipp 's/cached_now() + context.op_timeout/& * 5 \/ 4/'
+simulated 'deadline: other calls end within call_timeout' lease/core.ipp 's/call_timeout(options.call_timeout/& * 5 \/ 4/'
+simulated 'deadline: a stop request ends a wait' lease/wait.ipp 's/next.until), stop_)/next.until), std::stop_token())/'
+simulated 'deadline: a stop request ends a wait for several names' lease/guard_builder.ipp 's/on_stop(caller, /on_stop(std::stop_token(), /'
+simulated 'wait: an asynchronous wait does not end early' lease/async_acquire.ipp 's/\.wait = options.wait/& * 3 \/ 4/'
+simulated 'wait: a wait for a second name does not end early' lease/guard_builder.ipp 's/key(), left, /key(), left \/ 2, /'
+simulated 'outcome: a release does not fail' lua/release.lua "s/return {'released'/return {'gone'/"
+simulated 'outcome: the release of a share does not fail' lua/shares/release_uncontended.lua "s/was_held and 'released' or //"
+simulated 'outcome: a try for a share does not fail' lua/shares/acquire_uncontended.lua "s/'busy', shared_by/'full', shared_by/"
+simulated 'outcome: the last request of a wait does not fail' lua/queue/acquire.lua \
+  "s/^if action == 'leave' then leave_queue(token, entry)/& error('no')/"
+simulated 'outcome: fenced_set does not fail' lua/fenced/set.lua "s/version ~= '1'/version ~= '2'/"
+simulated 'completion: a call completes' lease/async_acquire.ipp 's/^    receiver.complete(std::move(result_));/if (result_) &/'
+simulated 'completion: a call whose client is destroyed completes' lease/async_acquire.ipp 's/{ receiver.complete(Unknown{owned}); }/{}/'
+simulated 'completion: a call completes only once' lease/async.hpp 's/std::move(\(continuation_\.[a-z]*\))/\1/' 2
+simulated 'loss: on_lost is called' background/loss_callback.hpp 's/on_lost_(cause);//'
+simulated 'loss: on_lost is called only once' background/loss_callback.hpp 's/on_lost_(cause);/& &/'
+simulated 'loss: on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
+simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp '/->lose_at_release(/d'
+simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
+simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
+simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, plan.deadline())/plan.deadline()/'
+simulated 'loss: a guard is renewed again and again' plan/renewal_plan.ipp 's/^  schedule(counted_from);/renew_at(Deadline::max());/'
+simulated "loss: a failed renewal does not move a guard's deadline" plan/renewal_plan.ipp \
+  's/^  failures_ = std::min.*/& deadline_ = std::min(deadline_ + Millis(10), cap_);/'
+simulated "loss: a failed renewal does not move a Lease's deadline" lease/lease_state.ipp \
+  's/return renewal.outcome;/deadline += Millis(1); &/'
+simulated 'once: only the holder records a start' lua/common/record.lua "s/ and (token == '' or token == owner)//"
+simulated 'once: the start is recorded before the work' lease/once_run.ipp 's/if (recorded && reply.value().held && /if (/'
+simulated "once: a cancellation does not overwrite another run's record" lua/common/record.lua \
+  "s/^if record == expected/if (record == expected or string.find(desired, 'cancelled='))/"
+simulated 'once: a record is kept for its retention' lua/common/record.lua "s/'PX', retention_ms/'PX', retention_ms \/ 2/"
+simulated 'progress: a release hands the lease over' lua/queue/release.lua 's/first = has_time and/first = false and/'
+simulated 'progress: a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d'
+simulated 'starvation: a waiting writer is admitted' lua/lib/grant_share.lua \
+  's/if totals.holders == 0 then return true/if totals.holders == 0 then return is_share_token(token)/'
+simulated 'leftover: an acquire in doubt is withdrawn' lease/wait.ipp 's/if (.* > left_at_)/if (false)/'
+simulated 'leftover: a failed release is repeated' lease/lease_state.ipp '/^    withdraw_after(releasing);/d'
+simulated 'leftover: a waiter that gives up leaves the queue' lua/queue/acquire.lua "/^if action == 'leave' then leave_queue/d"
+simulated 'leftover: a waiter that gives up removes its heartbeat' lua/lib/queue.lua "/'HDEL', seen_key, token/d"
+simulated 'leftover: an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d'
+simulated 'leftover: connections are closed' os/fork.ipp '/fd >= 0) ::shutdown/d; s/(vacant); fd >= 0)/(vacant); false)/' 2
+simulated 'leftover: a call that gets only some names releases them' lease/guard_builder.ipp \
+  's/^  if (!loss) return Access::refused/if (!loss \&\& last_ != nullptr) last_->lease.abandon(); &/'
+simulated 'meta: keep_meta.lua extends it' lua/common/keep_meta.lua '/^if remaining_ms/d'
+simulated "meta: a quorum's renewal extends it" lua/quorum/renew.lua '/^  extend_meta(/d'
+simulated 'meta: it is extended after SCRIPT FLUSH' resp/encoder.ipp 's/missing |= ~connection/missing = ~connection/'
+simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/ && !granted.handed_over//'
+simulated 'meta: a renewal by hand extends it' lease/lease_state.ipp '/request.beyond_meta = /d'
+simulated 'meta: a waiter that claims its reservation extends it' lua/lib/extend.lua '/^  extend_meta(request.ttl_ms/d'
+simulated 'meta: a new share does not shorten it' lua/lib/meta.lua '/if min_meta_ttl_ms then/d'

@@ -17,7 +17,8 @@ void expect_released(const Experiment& experiment, const std::string& key) {
 }
 
 // `acquire` returns a guard whose destructor has released the lease after at most `delay`.
-void end_guards_together(const Experiment& experiment, std::size_t max_at_hung_node, Duration delay, auto acquire) {
+void end_guards_together(const Experiment& experiment, std::size_t max_at_healthy_node, std::size_t max_at_hung_node,
+                         Duration delay, auto acquire) {
   Deployment& servers = experiment.world.servers;
   const std::size_t hung_shard = (experiment.shard + 1) % servers.shards();
   const auto acquire_many = [&](std::size_t shard, std::size_t max) {
@@ -26,7 +27,7 @@ void end_guards_together(const Experiment& experiment, std::size_t max_at_hung_n
       guards.push_back(acquire(experiment.begin(experiment.new_name(shard)).key));
     return guards;
   };
-  auto healthy = acquire_many(experiment.shard, 2'000);
+  auto healthy = acquire_many(experiment.shard, max_at_healthy_node);
   if (servers.shards() > 1) {
     auto stuck = acquire_many(hung_shard, max_at_hung_node);
     ++summary().faults;
@@ -48,11 +49,16 @@ void end_guards_together(const Experiment& experiment, std::size_t max_at_hung_n
 // Many guards end at once. In a cluster another node hangs, and at a quorum one of the servers.
 void guards_end_together(const Experiment& experiment) {
   if (one_in(2))
-    return end_guards_together(experiment, 4, 0s,
+    return end_guards_together(experiment, 2'000, 4, 0s,
                                [&](const std::string& key) { return LeaseGuard(experiment.client, key); });
   testing_support::AsyncCaller caller(experiment.client);
-  end_guards_together(experiment, 1'000, 50ms + 40 * experiment.world.scenario.latency,
+  end_guards_together(experiment, 2'000, 1'000, 50ms + 40 * experiment.world.scenario.latency,
                       [&](const std::string& key) { return caller.hold(key, {}); });
+}
+
+// The same happens to only a few guards.
+void few_guards_end_together(const Experiment& experiment) {
+  end_guards_together(experiment, 4, 4, 0s, [&](const std::string& key) { return LeaseGuard(experiment.client, key); });
 }
 
 // The servers reach maxclients between a grant and its first renewal. The connection of the grant still works.

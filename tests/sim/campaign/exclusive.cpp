@@ -133,8 +133,11 @@ struct Attempt {
 
   void hold_in_guard(Lease lease) const {
     OnLostCheck on_lost(call);
+    LeaseOptions of_guard = on_lost.added_to(options);
+    of_guard.fence_floor
+        .reset();  // the guard would throw for a fence that is too low, before the checker can report it
     try {
-      LeaseGuard guard(worker.client, std::move(lease), on_lost.added_to(options));
+      LeaseGuard guard(worker.client, std::move(lease), of_guard);
       if (!work(guard)) on_lost.on_loss();
       if (options.await_release) {
         release(std::move(guard));
@@ -161,7 +164,10 @@ struct Attempt {
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
-    signal.watch_for(worker.hold_time(options));
+    Duration hold_time = worker.hold_time(options);
+    // Work that ends right at the deadline may notice the loss before the library's own threads do.
+    if (one_in(4)) hold_time = std::min<Duration>(hold_time, guard.deadline() - LeaseClock::now());
+    signal.watch_for(hold_time);
     if (one_in(16)) {
       const auto written = worker.within(1s, call.key, "fenced_set", [&] {
         return fenced_set(worker.client, "data:" + call.key, worker.name, fence);

@@ -76,7 +76,10 @@ void Experiment::cause_outage(Duration duration) const {
 
 void run_experiment(World& world) {
   start_client(world, world.processes[0], [&](const Worker& worker) {
-    holds_beyond_retention({worker});  // it costs so little that each such run begins with it
+    // These cost so little that each such run begins with them.
+    holds_beyond_retention({worker});
+    busy_name_among_several({worker});
+    if (world.scenario.is(Topology::cluster)) few_guards_end_together({worker});
     choose_kind(world.scenario)({worker});
     record_milestone("the experiment is over");
     for (Node* const node : world.nodes) node->capacity = {};

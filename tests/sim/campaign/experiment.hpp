@@ -27,6 +27,8 @@ struct Experiment : Worker {
 
 // Each is described where it is defined.
 void holds_beyond_retention(const Experiment&);
+void busy_name_among_several(const Experiment&);
+void few_guards_end_together(const Experiment&);
 void outage_under_load(const Experiment&);
 void overload(const Experiment&);
 void outage_with_waiters(const Experiment&);

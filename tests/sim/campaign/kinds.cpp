@@ -108,7 +108,7 @@ struct Turn {
     auto wait_left = std::chrono::ceil<Millis>(options.wait);
     if (!job.prepare(wait_left, stop) || !job.acquire(wait_left, request, stop))
       return check_job_result(job.result(), {});
-    if (one_in(4)) (void)guard->release();
+    if (one_in(4)) end_unnoticed(*guard);
     if (!job.begin(*guard, stop)) return check_job_result(job.result(), {});
     const bool cancels = one_in(3);
     const int exit_code = cancels ? 0 : do_job(*guard, *job.result().last_run);
@@ -121,6 +121,12 @@ struct Turn {
     }
     job.finish(*guard, exit_code);
     check_job_result(job.result(), guard->token().str());
+  }
+
+  // Ends the lease at the server, while its guard still counts on it. If that fails, the guard is released instead.
+  void end_unnoticed(LeaseGuard& guard) const {
+    Lease twin = client.adopt(call.key, guard.token(), {.ttl = options.ttl});
+    if (twin.release() != ReleaseOutcome::released) (void)guard.release();
   }
 
   OnceOptions once_options() const {

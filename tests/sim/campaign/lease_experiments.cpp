@@ -1,8 +1,7 @@
-// Leases that are held for longer than their helper key `meta` would last if nobody extended it. Each holder comes by
-// its lease in another way, and mostly it is another Client that has written `meta`.
+// Experiments with a few leases, in situations that the random workload seldom gets into.
 #include "experiment.hpp"
 #include "fault.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 
 namespace redlease::sim {
@@ -62,6 +61,8 @@ struct LongHold {
 
 }  // namespace
 
+// Leases are held for longer than their helper key `meta` would last if nobody extended it. Each holder comes by its
+// lease in another way, and mostly it is a Client with another fence_retention that has written `meta`.
 void holds_beyond_retention(const Experiment& experiment) {
   World& world = experiment.world;
   const Client brief = experiment.new_client(world.scenario.fence_retention);
@@ -83,6 +84,27 @@ void holds_beyond_retention(const Experiment& experiment) {
   ++summary().faults;
   record_milestone("SCRIPT FLUSH");
   for (Node* const node : experiment.servers()) send(*node, {"SCRIPT", "FLUSH"});
+}
+
+// A call for three names waits in vain for the second. If it held the third meanwhile, it could deadlock with another
+// call. It waits for long enough to write a heartbeat, and must leave nothing behind.
+void busy_name_among_several(const Experiment& experiment) {
+  const Call first = experiment.begin("order:a");
+  const Call second = experiment.begin("order:b");
+  const Call third = experiment.begin("order:c");
+  const auto is_free = [&](const Call& name) {
+    const AcquireResult result = experiment.client.try_acquire(name.key);
+    return result.outcome() == AcquireOutcome::acquired;
+  };
+  const LeaseGuard obstacle(experiment.client, second.key);
+  const std::jthread meanwhile([&] {
+    sleep_for(1s);
+    if (!is_free(third)) report_violation("progress", third.key, "is held by a call that waits for an earlier name");
+  });
+  const auto all =
+      experiment.client.try_acquire(multi_lease(first.key, second.key, third.key), {.ttl = 6s, .wait = 2s});
+  if (all.outcome() != AcquireOutcome::busy) report_violation("outcome", second.key, "was not found busy");
+  if (!is_free(first)) report_violation("leftover", first.key, "is held by a call that has given up");
 }
 
 }  // namespace redlease::sim
