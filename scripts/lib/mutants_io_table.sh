@@ -853,7 +853,7 @@ simulated 'deadline: other calls end within call_timeout' lease/core.ipp 's/call
 simulated 'deadline: a stop request ends a wait' lease/wait.ipp 's/next.until), stop_)/next.until), std::stop_token())/'
 simulated 'deadline: a stop request ends a wait for several names' lease/guard_builder.ipp 's/on_stop(caller, /on_stop(std::stop_token(), /'
 simulated 'wait: an asynchronous wait does not end early' lease/async_acquire.ipp 's/\.wait = options.wait/& * 3 \/ 4/'
-simulated 'wait: a wait for a second name does not end early' lease/guard_builder.ipp 's/key(), left, /key(), left \/ 2, /'
+simulated 'wait: a wait for a second name does not end early' lease/guard_builder.ipp 's/key(), limit, /key(), limit \/ 2, /'
 simulated 'outcome: a release does not fail' lua/release.lua "s/return {'released'/return {'gone'/"
 simulated 'outcome: the release of a share does not fail' lua/shares/release_uncontended.lua "s/was_held and 'released' or //"
 simulated 'outcome: a try for a share does not fail' lua/shares/acquire_uncontended.lua "s/'busy', shared_by/'full', shared_by/"

@@ -254,6 +254,8 @@ void Checker::check_leftovers() const {
       const auto lease = keys_.find(name_of(name));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
+      // At a server whose clock is behind its arrival, a waiter writes an early heartbeat, which is left to expire.
+      if (name.ends_with(":seen") && max_lag_ > 0s && scenario_.is_replicated()) continue;
       // A withdrawal is given up after the ttl, so only a long one leaves no dead entry in a queue.
       const bool may_stay = name.ends_with(":meta") || (name != lease->first && !name.starts_with("order:"));
       if (!may_stay && !cleanup.applies_since(lease->first, lease->second.first_request))

@@ -8,9 +8,9 @@
 namespace redlease::sim {
 namespace {
 
-// A waiter sends its last request when the wait ends, and may have to withdraw it afterwards.
+// A request may be on its way when the wait ends. The waiter then sends its last one, and may have to withdraw that.
 Duration acquire_limit(const LeaseOptions& options) {
-  return std::chrono::ceil<Millis>(options.wait) + 2 * options.op_timeout_or_default();
+  return std::chrono::ceil<Millis>(options.wait) + 3 * options.op_timeout_or_default();
 }
 
 // One call and what follows from its result.
