@@ -134,8 +134,8 @@ struct Attempt {
   void hold_in_guard(Lease lease) const {
     OnLostCheck on_lost(call);
     LeaseOptions of_guard = on_lost.added_to(options);
-    of_guard.fence_floor
-        .reset();  // the guard would throw for a fence that is too low, before the checker can report it
+    // With a floor, the guard would throw for a fence that is too low before the checker can report it.
+    of_guard.fence_floor.reset();
     try {
       LeaseGuard guard(worker.client, std::move(lease), of_guard);
       if (!work(guard)) on_lost.on_loss();
