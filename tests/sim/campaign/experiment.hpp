@@ -29,6 +29,7 @@ struct Experiment : Worker {
 void holds_beyond_retention(const Experiment&);
 void busy_name_among_several(const Experiment&);
 void few_guards_end_together(const Experiment&);
+void hand_over_after_restart(const Experiment&);
 void outage_under_load(const Experiment&);
 void overload(const Experiment&);
 void outage_with_waiters(const Experiment&);

@@ -107,4 +107,29 @@ void busy_name_among_several(const Experiment& experiment) {
   if (!is_free(first)) report_violation("leftover", first.key, "is held by a call that has given up");
 }
 
+// The server is down for so long that a waiter gives up its subscription and polls. It must subscribe again as soon as
+// the server is back, so that it learns of its turn at once.
+void hand_over_after_restart(const Experiment& experiment) {
+  const std::string key = experiment.begin(experiment.new_name(experiment.shard)).key;
+  LeaseGuard holder(experiment.client, key);
+  Duration released_at{};
+  const std::jthread waiter = experiment.start_rival([&](const Worker& rival) {
+    const LeaseGuard guard(rival.client, key, {.ttl = 6s, .wait = forever});  // with a heartbeat of 1 s
+    const Duration hand_over = now() - released_at;
+    if (hand_over > 5ms + 20 * rival.world.scenario.latency)
+      report_violation("recovery", key, fmt::format("needed {} for a hand-over", in_millis(hand_over)));
+  });
+  sleep_for(500ms);
+
+  ++summary().faults;
+  record_milestone("the server restarts");
+  Node& server = *experiment.servers().front();
+  server.kill();
+  sleep_for(between(2s, 4s));
+  server.restart(Node::Data::kept);
+  sleep_for(2s);
+  released_at = now();
+  (void)holder.release();
+}
+
 }  // namespace redlease::sim
