@@ -3,7 +3,8 @@
 # changed.
 #
 # The server gets a script exactly as it is in its file, except that a line "-- include lib/NAME.lua" is replaced by that
-# file. `cmake -Dwhole=FOLDER -P embed_lua.cmake` also writes these complete scripts into a folder, for luacheck.
+# file. `cmake -Dwhole=FOLDER -P embed_lua.cmake` also writes these complete scripts into a folder, for luacheck and
+# for the mutants.
 cmake_minimum_required(VERSION 3.22...3.25)
 set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/lua)
 set(lua_header ${CMAKE_CURRENT_LIST_DIR}/../include/redlease/detail/backend/redis/lua_text.hpp)
@@ -12,6 +13,8 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
   list(TRANSFORM scripts PREPEND ${lua_source}/ OUTPUT_VARIABLE lua_files)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lua_files})
 endif()
+set(libraries ${scripts})
+list(FILTER libraries INCLUDE REGEX "^lib/")
 list(FILTER scripts EXCLUDE REGEX "^lib/")
 
 set(header "#pragma once
@@ -21,13 +24,36 @@ set(header "#pragma once
 
 namespace redlease::inline v0::detail::lua {
 ")
+
+# The file lib/meta.lua is embedded once, as the macro REDLEASE_LUA_META. The compiler joins adjacent string literals
+# at no cost, whereas joining constants would take a constexpr loop over each character.
+function(macro_of library out)
+  cmake_path(GET library STEM stem)
+  string(TOUPPER "REDLEASE_LUA_${stem}" macro)
+  set(${out} ${macro} PARENT_SCOPE)
+endfunction()
+
+set(undefines "")
+foreach(library IN LISTS libraries)
+  macro_of(${library} macro)
+  # Each line becomes an ordinary literal, because g++ before 13 allows no raw string of several lines in a macro.
+  file(READ ${lua_source}/${library} text)
+  string(REGEX REPLACE "([\\\"])" "\\\\\\1" text "${text}")
+  string(REPLACE "\n" "\\n\" \\\n  \"" text "${text}")
+  string(APPEND header "\n#define ${macro} \\\n  \"${text}\"\n")
+  string(APPEND undefines "#undef ${macro}\n")
+endforeach()
+
 foreach(script IN LISTS scripts)
   file(READ ${lua_source}/${script} text)
-  string(REGEX MATCHALL "-- include lib/[a-z_]+\\.lua\n" include_lines "${text}")
+  set(literal "R\"lua(${text})lua\"")
+  string(REGEX MATCHALL "-- include lib/[a-z_]+\\.lua" include_lines "${text}")
   foreach(line IN LISTS include_lines)
-    string(REGEX MATCH "lib/[a-z_]+\\.lua" included "${line}")
-    file(READ ${lua_source}/${included} functions)
-    string(REPLACE "${line}" "${functions}\n" text "${text}")
+    string(REGEX MATCH "lib/[a-z_]+\\.lua" library "${line}")
+    file(READ ${lua_source}/${library} functions)
+    string(REPLACE "${line}" "${functions}" text "${text}")
+    macro_of(${library} macro)
+    string(REPLACE "${line}" ")lua\" ${macro} R\"lua(" literal "${literal}")
   endforeach()
 
   # The script queue/acquire.lua gets the name queue_acquire.
@@ -37,10 +63,11 @@ foreach(script IN LISTS scripts)
     file(WRITE ${whole}/${name}.lua "${text}")
   endif()
   string(SHA1 sha "${text}")
-  string(APPEND header "\ninline constexpr std::string_view ${name}_script = R\"lua(${text})lua\";\n")
+  string(APPEND header "\ninline constexpr std::string_view ${name}_script = ${literal};\n")
   string(APPEND header "inline constexpr std::string_view ${name}_sha = \"${sha}\";\n")
 endforeach()
 string(APPEND header "
+${undefines}
 }  // namespace redlease::inline v0::detail::lua
 ")
 

@@ -56,6 +56,7 @@ work=$build/changed
 rm -rf "$work"
 mkdir "$work"
 trap 'rm -rf "$work"' EXIT
+cmake -Dwhole="$work/lua" -P cmake/embed_lua.cmake
 
 # Seconds for one test. Each takes far less.
 limit=60
@@ -71,10 +72,9 @@ change_script() { # RULE SOURCE CHANGE PROGRAM
   cp cmake/embed_lua.cmake "$dir/cmake"
   cp -r src/lua "$dir/src"
   change_line "$1" "src/$2" "$3" "$dir/src/$2" || return
-  cmake -P "$dir/cmake/embed_lua.cmake"
+  cmake -Dwhole="$dir/lua" -P "$dir/cmake/embed_lua.cmake"
   cp "$build/$library" "$4" "$dir"
-  python3 scripts/lib/replace_lua.py {,"$dir/"}"$detail/backend/redis/lua_text.hpp" \
-    "$dir/$(basename "$library")" "$dir/$(basename "$4")"
+  python3 scripts/lib/replace_lua.py "$work/lua" "$dir/lua" "$dir/$(basename "$library")" "$dir/$(basename "$4")"
 }
 
 # Compiles what includes the changed file, and links the library again. The library is compiled in groups of sources: each
@@ -130,7 +130,7 @@ one() { # DIR RULE SOURCE CHANGE PROGRAM TEST [LINES]
     complain "$rule: $test hangs, so it has not noticed"
   fi
   echo "| $rule | \`$source\` | \`$test\` |" >"$dir/row"
-  rm -rf "$dir/src" "$dir/include" "$dir"/*.cxx* "$dir"/*.so "$dir/$5"
+  rm -rf "$dir/lua" "$dir/src" "$dir/include" "$dir"/*.cxx* "$dir"/*.so "$dir/$5"
 }
 
 # Without a mutant all of them pass.

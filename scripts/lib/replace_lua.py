@@ -1,18 +1,18 @@
 """Replaces Lua scripts, and their digests, inside compiled programs.
 
-replace_lua.py OLD_HEADER NEW_HEADER PROGRAM...
+replace_lua.py OLD_FOLDER NEW_FOLDER PROGRAM...
 
-The headers are two versions of lua_text.hpp. A new script takes the place of the old one, so it loses its comments to
-make room.
+The folders have two versions of the complete scripts, as cmake/embed_lua.cmake writes them. A new script takes the place
+of the old one, so it loses its comments to make room.
 """
 import hashlib
 import re
 import sys
+from pathlib import Path
 
 
-def scripts(header):
-    with open(header, "rb") as file:
-        return dict(re.findall(rb'(\w+) = R"lua\((.*?)\)lua"', file.read(), re.S))
+def scripts(folder):
+    return {file.name: file.read_bytes() for file in Path(folder).iterdir()}
 
 
 def digest(script):
@@ -28,7 +28,7 @@ for program in sys.argv[3:]:
                 continue
             after = re.sub(rb"(?m)^ *--.*$", b"", new[name]).ljust(len(before))  # spaces at the end mean nothing
             if len(after) > len(before):
-                sys.exit(f"error: {name.decode()} is longer than before")
+                sys.exit(f"error: {name} is longer than before")
             content = content.replace(before, after).replace(digest(before), digest(after))
         file.seek(0)
         file.write(content)

@@ -4,6 +4,7 @@ redlease_test(deployment_test
   protocol/newer_format_test.cpp protocol/older_release_test.cpp sentinel_address_test.cpp thread_names_test.cpp tls_files_test.cpp url_test.cpp
   ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
 target_link_libraries(deployment_test PRIVATE redlease_wall_clocks)
+target_compile_definitions(deployment_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(topology_test VIRTUAL_TIME
   exit_time_test.cpp failover_test.cpp overload_test.cpp rotation_test.cpp sick_connection_test.cpp slow_network_test.cpp)
 redlease_test(recovery_test

@@ -5,14 +5,15 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <fstream>
 #include <future>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
-#include "deployment/protocol/scripts_0_1_0.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/outcome.hpp"
@@ -27,6 +28,20 @@ using Words = std::vector<std::string>;
 
 const LeaseOptions one_try{.ttl = 1min, .op_timeout = 20s}, patient{.ttl = 1min, .wait = 1min, .op_timeout = 20s};
 
+// Reads a script, and the files that it includes, from the folder 0.1.0. That folder is a copy of src/lua as it was
+// released, and must never change.
+std::string old_script(const std::string& name) {
+  const std::string include = "-- include ";
+  std::ifstream file(REDLEASE_SOURCE_DIR "/tests/deployment/protocol/0.1.0/" + name);
+  if (!file) throw std::runtime_error("release 0.1.0 has no script " + name);
+  std::string text;
+  for (std::string line; std::getline(file, line);) {
+    text += line.starts_with(include) ? old_script(line.substr(include.size())) : line;
+    text += '\n';
+  }
+  return text;
+}
+
 // A process of release 0.1.0 that uses the name "job". It uses nothing of today's code, so that it stays as it was.
 class OldClient {
  public:
@@ -37,34 +52,32 @@ class OldClient {
   // Each returns the fence if the lease is granted.
   std::optional<std::uint64_t> try_acquire() {
     if (is_share()) return fence_in(ask("try"));
-    const RawReply reply =
-        run(lua_0_1_0::acquire_script, keys_, {token_, "60000", "old:1 label", "0", never, "1260000"});
+    const RawReply reply = run("acquire.lua", keys_, {token_, "60000", "old:1 label", "0", never, "1260000"});
     return fence_in(word_of(reply) == "waiters" ? ask("try") : reply);
   }
   std::optional<std::uint64_t> wait_in_queue() { return fence_in(ask("join")); }
   std::optional<std::uint64_t> try_acquire_in_quorum() {
-    return fence_in(run(lua_0_1_0::quorum_acquire_script, {"job", meta_},
-                        {token_, "60000", "old:1 label", "0", never, "600000", "0"}));
+    return fence_in(
+        run("quorum/acquire.lua", {"job", meta_}, {token_, "60000", "old:1 label", "0", never, "600000", "0"}));
   }
 
-  bool renew() { return word_of(run(lua_0_1_0::renew_script, {"job"}, {token_, "60000"})) == "renewed"; }
+  bool renew() { return word_of(run("renew.lua", {"job"}, {token_, "60000"})) == "renewed"; }
   bool release() {
-    if (is_share()) return word_of(run(lua_0_1_0::shares_release_script, keys_, {token_, "600000", ""})) == "released";
-    RawReply reply = run(lua_0_1_0::release_script, keys_, {token_, "keep"});
-    if (word_of(reply) == "waiters")
-      reply = run(lua_0_1_0::queue_release_script, keys_, {token_, "600000", "", "none"});
+    if (is_share()) return word_of(run("shares/release.lua", keys_, {token_, "600000", ""})) == "released";
+    RawReply reply = run("release.lua", keys_, {token_, "keep"});
+    if (word_of(reply) == "waiters") reply = run("queue/release.lua", keys_, {token_, "600000", "", "none"});
     return word_of(reply) == "released";
   }
   bool release_in_quorum() {
-    return word_of(run(lua_0_1_0::quorum_release_script, {"job", meta_},
-                       {token_, "600000", "in_order", "silent", "none"})) == "released";
+    return word_of(run("quorum/release.lua", {"job", meta_}, {token_, "600000", "in_order", "silent", "none"})) ==
+           "released";
   }
   bool fenced_set(const std::string& fence, const std::string& value) {
-    return word_of(run(lua_0_1_0::fenced_set_script, {"stock"}, {fence, value})) == "written";
+    return word_of(run("fenced/set.lua", {"stock"}, {fence, value})) == "written";
   }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
-    run(lua_0_1_0::common_record_script, {"job", "job:{job}lease:once"},
+    run("common/record.lua", {"job", "job:{job}lease:once"},
         {"", "v1 " + token_ + " " + id + " - 1 17 1800000000000 0 5 previous= - - old:1 label", "600000", ""});
   }
 
@@ -81,11 +94,11 @@ class OldClient {
   bool is_share() const { return token_.find('+') != std::string::npos; }
   RawReply ask(const std::string& action) {
     const std::string entry = "v1 " + token_ + " 60000 60000 0 - old:1 label";
-    return run(is_share() ? lua_0_1_0::shares_acquire_script : lua_0_1_0::queue_acquire_script, keys_,
+    return run(is_share() ? "shares/acquire.lua" : "queue/acquire.lua", keys_,
                {token_, "60000", "old:1 label", "0", never, "600000", action, entry, "0", "60000", "-"});
   }
-  RawReply run(std::string_view script, const Words& keys, const Words& arguments) {
-    Words command{"EVAL", std::string(script), std::to_string(keys.size())};
+  RawReply run(const std::string& script, const Words& keys, const Words& arguments) {
+    Words command{"EVAL", old_script(script), std::to_string(keys.size())};
     command.insert(command.end(), keys.begin(), keys.end());
     command.insert(command.end(), arguments.begin(), arguments.end());
     return raw_.run_script(command);

@@ -1,0 +1,56 @@
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
+end
