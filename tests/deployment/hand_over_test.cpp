@@ -81,6 +81,9 @@ TEST(HandOver, ErrorSaysWhenTheWaitingProcessIsTheHolder) {
   };
   const LeaseGuard holder(client, "ours", {.label = "outer scope"});
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "this process", error_of_wait("ours"));
+  // The library cannot tell whether the caller or another thread has the guard, so it must not accuse the caller.
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "another thread", error_of_wait("ours"));
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "reentrant", error_of_wait("ours"));
   RawClient(server.url()).command({"SET", "theirs", "token"});
   EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "this process", error_of_wait("theirs"));
 }

@@ -113,6 +113,23 @@ TEST_F(OnceRules, IdThatSortsLowerAsTextIsExplained) {
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, R"(compared as text, so "10" comes before "9")", result.message);
 }
 
+TEST_F(OnceRules, OnlyIdsThatMaySortWronglyGetAdviceOnTheirFormat) {
+  const auto advises_format = [&](const std::string& recorded, const std::string& refused) {
+    EXPECT_TRUE(reset_last_run(client, "job").has_value());
+    EXPECT_EQ(call(client, {.period_id = recorded}).outcome, succeeded);
+    const OnceResult result = call(client, {.period_id = refused});
+    EXPECT_EQ(result.outcome, superseded);
+    return result.message.find("pad numbers") != std::string::npos;
+  };
+  EXPECT_FALSE(advises_format("2027-03-29", "2027-03-28"));
+  EXPECT_FALSE(advises_format("2028-01-01", "2027-12-31"));
+  EXPECT_FALSE(advises_format("v2-2027-03-29T0500", "v2-2027-03-28T0500"));
+  EXPECT_FALSE(advises_format("batch-0010", "batch-0009"));
+  EXPECT_TRUE(advises_format("2027-9-30", "2027-10-1"));
+  EXPECT_TRUE(advises_format("31.03.2027", "01.04.2027"));
+  EXPECT_TRUE(advises_format("2027-Mar", "2027-Apr"));
+}
+
 TEST_F(OnceRules, UnsoundCallsAreRefused) {
   Client quorum("quorum:redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3");
   EXPECT_THROW((void)call(quorum), std::invalid_argument);

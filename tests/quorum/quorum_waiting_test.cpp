@@ -1,12 +1,14 @@
 // Waiting for a lease of a quorum.
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "quorum_calls.hpp"
 #include "redlease/client.hpp"
+#include "redlease/testing/fault_proxy.hpp"
 #include "support/children.hpp"
 #include "support/shared_page.hpp"
 
@@ -115,6 +117,28 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
     // If the stop comes while a request is on its way, its outcome is unknown.
     EXPECT_TRUE(failure.starts_with("unknown") || failure.find("a stop was requested") != std::string::npos) << failure;
     if (one_is_hung) servers[2].resume();
+  }
+}
+
+// The stop comes at each step of a wait in turn: while it connects, has requests in flight, subscribes and sleeps.
+TEST_F(QuorumWaiting, AStopIsNotBlamedOnHealthyServers) {
+  const LeaseGuard holder(Client(servers.url(), without_quarantine()), "turn");
+  std::deque<FaultProxy> proxies;
+  std::vector<std::string> urls;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    proxies.emplace_back(servers[i].unix_url()).delay(Millis(3 + i));
+    urls.push_back(proxies.back().url());
+  }
+  for (Millis delay{1}; delay < Millis(100); delay += Millis(3)) {
+    const Client client(quorum_of(urls), without_quarantine());
+    std::stop_source stop;
+    const std::jthread stopper([&] {
+      std::this_thread::sleep_for(delay);
+      stop.request_stop();
+    });
+    const std::string failure = failure_of(client.try_acquire<Lease>("turn", {.wait = forever}, stop.get_token()));
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "a stop was requested", failure);
+    EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "did not reply", failure);
   }
 }
 

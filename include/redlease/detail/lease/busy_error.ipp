@@ -48,10 +48,10 @@ std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view
   }
   if (busy.remaining) text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
   if (busy.holder.substr(0, busy.holder.find(' ')) == this_process) {
-    // The holder need not be this very process, because a restarted container has the same host name and pid.
+    // We cannot tell which thread has the guard, and usually this is ordinary contention, so we give no advice. The
+    // holder need not even be this very process, because a restarted container has the same host name and pid.
     text +=
-        ". That is this process, or an earlier one with its host name and pid. Leases are not reentrant: if the caller "
-        "holds it already, pass its guard on";
+        ". That is this process (another thread, or the caller itself), or an earlier one with its host name and pid";
   }
   return text;
 }

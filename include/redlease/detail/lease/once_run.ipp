@@ -34,6 +34,21 @@ bool sleep_caller(Core& core, LeaseClock::duration time, const Cancellation& can
   return loop.run([&] { return sleep_within(loop, time, cancellation); });
 }
 
+// Whether two period ids may sort differently as text than in time. We trust ids that differ only in their digits, as
+// padded numbers do, unless they differ ahead of their first long number. That number is probably a year, which ought
+// to come first.
+bool may_sort_wrongly(const std::string& one, const std::string& other) {
+  const auto shape_of = [](std::string id) {
+    std::ranges::replace_if(
+        id, [](char c) { return c >= '0' && c <= '9'; }, '0');
+    return id;
+  };
+  const std::string shape = shape_of(one);
+  if (shape != shape_of(other)) return true;
+  const std::size_t year = shape.find("0000");
+  return year != std::string::npos && one.substr(0, year) != other.substr(0, year);
+}
+
 Millis wait_left(Deadline deadline, Deadline now) {
   return deadline == Deadline::max() ? forever : std::chrono::ceil<Millis>(time_left(deadline, now));
 }
@@ -102,10 +117,12 @@ bool OnceRun::State::skip(OnceOutcome reason) {
   const std::string last = last_ ? run_text(*last_) : "its record may have expired";
   if (reason != OnceOutcome::superseded) return conclude(reason, "not started again: " + last);
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);
-  if (last_ && options_.period_id) {
+  if (last_ && options_.period_id && may_sort_wrongly(period_.name, last_->period)) {
     text += fmt::format(
         ". Ids are compared as text, so {} comes before {}: pad numbers with zeros, and begin dates with the year",
         in_quotes(period_.name), in_quotes(last_->period));
+  } else if (last_ && options_.period_id) {
+    text += ". That id sorts later, so this caller is late, or the two disagree about the date";
   } else if (last_ && last_->started_at > found_.now) {
     text += fmt::format(". That is in the future: the clock of {} says {}, and is or was wrong", core_->server,
                         utc_text(found_.now));

@@ -86,6 +86,7 @@ class FanOut {
   bool has_result() const noexcept { return finished_ != 0; }
   bool is_pending(std::size_t server) const noexcept { return ((running_ | finished_) & only(server)) != 0; }
   Deadline deadline() const noexcept { return cancellation_.deadline; }
+  bool is_stopped() const noexcept { return cancellation_.stop.stop_requested(); }
   ServerSet running() const noexcept { return running_; }
   // Returns the ID of the connection on which the latest request to this server was sent, or 0 if none was sent.
   std::uint64_t connection(std::size_t server) const noexcept { return connections_[server]; }

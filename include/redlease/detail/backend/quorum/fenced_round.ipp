@@ -39,6 +39,8 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
     }
   }
 
+  if (requests.is_stopped()) errors.on_stop();
+
   // Cancelling discards the requests that are still unsent, so we can be sure that their servers granted nothing.
   requests.cancel();
   for (std::size_t i = 0; i < servers_.size(); ++i) {

@@ -18,6 +18,9 @@ class NodeErrors {
  public:
   explicit NodeErrors(const QuorumNodes& nodes) noexcept : nodes_(nodes) {}
   void set(std::size_t node, Error error) { errors_[node] = std::move(error); }
+  // Records that a stop request has ended the operation, so that the servers which had not replied yet are not called
+  // slow.
+  void on_stop() noexcept { is_stopped_ = true; }
 
   // Combines the servers' errors into one, such as "1 of 3 servers granted it, and 2 are needed", followed by each
   // server's reason. In this example, `what_yes_means` is "granted it".
@@ -34,6 +37,7 @@ class NodeErrors {
 
   const QuorumNodes& nodes_;
   std::array<Error, max_nodes> errors_{};
+  bool is_stopped_{false};
 };
 
 // Waits for the results of a request that was sent to all servers, and counts them as votes.

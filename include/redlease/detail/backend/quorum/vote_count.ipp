@@ -31,6 +31,8 @@ bool NodeErrors::slow_servers_matter(const Ballot& ballot) const noexcept {
 std::optional<Error> NodeErrors::failure_of(const Ballot& ballot, std::size_t node) const {
   const Ballot::Vote vote = ballot.vote(node);
   if (vote == Ballot::Vote::yes || vote == Ballot::Vote::no) return std::nullopt;
+  if (vote == Ballot::Vote::open && is_stopped_)
+    return Error{Errc::cancelled, "a stop was requested while replies were still expected"};
   if (vote == Ballot::Vote::open)
     return Error{Errc::timed_out, fmt::format("{} did not reply in time", nodes_.server(node))};
   if (errors_[node].detail.empty()) return std::nullopt;
@@ -90,6 +92,7 @@ Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {
     if (until == Until::all_but_stragglers && replies >= ballot_.majority())
       give_up = std::min(give_up, straggler_deadline(begun, loop_.now()));
   }
+  if (requests.is_stopped()) errors_.on_stop();
 }
 
 Ballot::Vote vote_of(ReleaseOutcome outcome) noexcept {
