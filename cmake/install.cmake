@@ -23,6 +23,7 @@ if(fmt_is_installed)
   get_property(fmt_debug_library TARGET fmt::fmt PROPERTY LOCATION_DEBUG)
   get_property(fmt_release_library TARGET fmt::fmt PROPERTY LOCATION_RELEASE)
 endif()
+string(REGEX MATCH "^[0-9]+" hiredis_major "${hiredis_VERSION}")
 configure_package_config_file(cmake/redlease-config.cmake.in ${PROJECT_BINARY_DIR}/redlease-config.cmake
   INSTALL_DESTINATION ${package_dir} NO_SET_AND_CHECK_MACRO)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/redlease-config-version.cmake COMPATIBILITY SameMinorVersion)
@@ -34,6 +35,11 @@ install(FILES
 
 # pkg-config: what the library itself needs is private to a shared one, and part of each program that links a static one.
 set(needs "fmt hiredis")
+if(NOT BUILD_SHARED_LIBS AND hiredis_major EQUAL 0)  # redlease-config.cmake.in says why the major version matters
+  string(APPEND needs " < 1")
+elseif(NOT BUILD_SHARED_LIBS AND hiredis_major)
+  string(APPEND needs " >= ${hiredis_major}")
+endif()
 if(tls_libraries)
   string(APPEND needs " openssl")
 endif()
