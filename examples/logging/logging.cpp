@@ -27,10 +27,10 @@ int main() try {
 
   const auto lease = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
   if (!lease) {
-    spdlog::info("no invoices tonight: {}", lease.outcome());  // fmt can format redlease's enums and fences.
+    spdlog::info("no invoices tonight: {}", lease.outcome());  // fmt can format redlease's enums.
     return EXIT_SUCCESS;
   }
-  spdlog::info("sending invoices with fence {}", lease->fencing_token());
+  spdlog::info("sending invoices with fence {}", redlease::to_integer(lease->fencing_token()));
 } catch (const std::exception& error) {  // The URL is invalid.
   spdlog::error(error.what());
   return EXIT_FAILURE;
