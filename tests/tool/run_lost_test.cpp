@@ -251,7 +251,7 @@ TEST_F(ToolRunLost, SignalEndsTheRetriesOfAJob) {
 
 TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {
   const Stopwatch watch;
-  Tool tool(line({"--ttl", "30s", "--grace", "3s", "--max-hold", "5s"},
+  Tool tool(line({"--ttl", "30s", "--grace", "3s", "--max-hold", "2s"},
                  {"sh", "-c", "trap 'echo $$ > $D/told' TERM; while :; do sleep 0.02; done"}),
             with({}));
   ASSERT_GT(pid_in("told"), 0);

@@ -39,6 +39,51 @@ TEST_F(ToolRun, TerminationSignalsGoToGroupAndOthersToCommand) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
+// Like a task queue's main process, it lets its worker finish when it is told to stop. SIGTERM would kill the worker.
+constexpr auto service =
+    "(while ! test -e $D/end; do sleep 0.02; done; echo > $D/finished) & worker=$!;"
+    "trap 'echo > $D/told' TERM; echo $worker > $D/pid; while kill -0 $worker 2> /dev/null; do wait; done; exit 0";
+
+TEST_F(ToolRun, SignalCommandOnlyLetsAServiceFinishItsTask) {
+  REDLEASE_RUNNING(tool, Words{"--signal-command-only"}, service);
+  tool.signal(SIGTERM);
+  ASSERT_TRUE(becomes([&] { return has("told"); }));
+  EXPECT_TRUE(raw_.exists("nightly"));
+  std::ofstream(file("end")) << "";
+  EXPECT_EQ(tool.wait().exit, 0);
+  EXPECT_TRUE(has("finished"));
+}
+
+TEST_F(ToolRun, SignalCommandOnlyAppliesToMaxHold) {
+  REDLEASE_RUNNING(tool, (Words{"--signal-command-only", "--max-hold", "2s"}), service);
+  ASSERT_TRUE(becomes([&] { return has("told"); }));
+  std::ofstream(file("end")) << "";
+  EXPECT_EQ(tool.wait().exit, 79);
+  EXPECT_TRUE(has("finished"));
+}
+
+TEST_F(ToolRun, SignalCommandOnlyStopsWhatTheCommandLeavesBehind) {
+  // Within the time that we wait, only SIGTERM can end the first worker, and only SIGKILL the second.
+  for (const auto& [trap, grace] : {std::pair{"", "5m"}, std::pair{"trap '' TERM;", "100ms"}}) {
+    const ToolResult result = script(std::string(trap) + "sleep 60 & echo $! > $D/pid; exit 6",
+                                     {"--signal-command-only", "--ttl", "10m", "--grace", grace});
+    ASSERT_EQ(result.exit, 6) << trap;
+    EXPECT_TRUE(gone(pid_in("pid")));
+    EXPECT_FALSE(raw_.exists("nightly"));
+  }
+}
+
+TEST_F(ToolRun, SignalCommandOnlyDoesNotShieldWorkersFromAnEndingLease) {
+  REDLEASE_RUNNING(
+      tool, (Words{"--signal-command-only", "--ttl", "4s", "--grace", "2s"}),
+      "sh -c 'trap \"echo > $D/told\" TERM; echo $$ > $D/pid; while :; do sleep 0.02; done' & trap '' TERM; wait");
+  server_.pause();
+  EXPECT_TRUE(becomes([&] { return gone(child); }));
+  EXPECT_TRUE(has("told"));
+  server_.resume();
+  EXPECT_EQ(tool.wait().exit, 79);
+}
+
 TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
     ::unlink(file("pid").c_str());
@@ -104,8 +149,11 @@ TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
 }
 
 TEST_F(ToolRun, RemainingProcessesKeepLeaseUntilTheyExit) {
-  Tool tool(line({"--ttl", "6s"}, {"sh", "-c", "(while ! test -e $D/end; do sleep 0.02; done) & exit 6"}), with({}));
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--quiet"}),
+                   "(while ! test -e $D/end; do sleep 0.02; done) & echo $! > $D/pid; exit 6");
   ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; })) << tool.err();
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, ": sh (pid " + std::to_string(child) + ").", tool.err());
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "setsid", tool.err());
   EXPECT_TRUE(is_renewed());
   std::ofstream(file("end")) << "";
   EXPECT_EQ(tool.wait().exit, 6);

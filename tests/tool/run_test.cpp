@@ -271,7 +271,7 @@ TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
       {"run", "--", "true"},
       {"run", "nightly", "--grace", "6s", "--ttl", "10s", "--", "true"},
       {"run", "nightly", "--stop-before", "6s", "--ttl", "10s", "--", "true"},
-      {"run", "nightly", "--max-hold", "10s", "--", "true"},
+      {"run", "nightly", "--max-hold", "0", "--", "true"},
       {"run", "nightly", "--grace", "soon", "--", "true"},
       {"run", "nightly", "--busy-exit", "-1", "--", "true"},
       {"run", "", "--", "true"},
@@ -281,6 +281,7 @@ TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
     EXPECT_EQ(result.exit, 64) << ::testing::PrintToString(arguments) << result.err;
   }
   EXPECT_EQ(raw_.keys(), Words{});
+  EXPECT_EQ(run({"true"}, {"--max-hold", "10s"}).exit, 0);
   EXPECT_EQ(run({"true"}, {"--ttl", "10s", "--grace", "5s", "--stop-before", "5s"}).exit, 0);
 }
 

@@ -36,25 +36,23 @@ struct RunInput {
   std::optional<Millis> grace, max_hold;
   std::optional<OnceOptions> once;
   int busy_exit{number(Exit::busy)};
+  bool signal_command_only{};
 };
 
-TimeLimits limits_of(const RunInput& given) {
-  TimeLimits limits;
-  limits.grace = given.grace.value_or(std::min<Millis>(given.options.ttl / 3, 10s));
-  limits.stop = std::max(limits.grace, given.options.stop_before);
-  if (limits.stop > given.options.ttl / 2) {
+StopPolicy policy_of(const RunInput& given) {
+  StopPolicy policy;
+  policy.grace = given.grace.value_or(std::min<Millis>(given.options.ttl / 3, 10s));
+  policy.stop = std::max(policy.grace, given.options.stop_before);
+  if (policy.stop > given.options.ttl / 2) {
     throw Failure(Exit::usage, "usage",
                   fmt::format("the command would get SIGTERM {} before the end of a ttl of {}: --grace and "
                               "--stop-before may be at most half the --ttl",
-                              show(limits.stop), show(given.options.ttl)));
+                              show(policy.stop), show(given.options.ttl)));
   }
-  if (given.max_hold && *given.max_hold <= limits.stop) {
-    throw Failure(Exit::usage, "usage",
-                  fmt::format("with --max-hold {} the command would get SIGTERM at once: --max-hold must be longer "
-                              "than --grace and --stop-before ({})",
-                              show(*given.max_hold), show(limits.stop)));
-  }
-  return limits;
+  if (given.max_hold == 0ms)
+    throw Failure(Exit::usage, "usage", "--max-hold 0 would stop the command at once: omit it for no limit");
+  policy.signal_command_only = given.signal_command_only;
+  return policy;
 }
 
 // Returns the environment for the user's command: that of this process, plus the variables that describe the lease. If
@@ -113,9 +111,9 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const auto skipped = once.begin(guard, signals)) return *skipped;
   if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
   Events events;
-  TimeLimits limits = limits_of(given);
-  if (given.max_hold) limits.cap = deadline_in(*given.max_hold);
-  limits.renewal = given.options.op_timeout_or_default(context.on_disk());
+  StopPolicy policy = policy_of(given);
+  if (given.max_hold) policy.cap = deadline_in(*given.max_hold);
+  policy.renewal = given.options.op_timeout_or_default(context.on_disk());
   guard.ensure_held();
   const std::string names = names_of(guard);
   Watchdog watchdog(context.inherited, guard.deadline(), names);
@@ -124,7 +122,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   Command command(context.command, environment_of(context, lease_variables(request, guard), once.run()),
                   context.inherited, watchdog, terminal, in_foreground);
   work.begun = true;
-  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, limits);
+  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, policy);
   const int status = supervisor.run();
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
@@ -163,7 +161,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
 }
 
 int run(const Context& context, const Request& request, const RunInput& given) {
-  const TimeLimits limits = limits_of(given);
+  const StopPolicy policy = policy_of(given);
   if (context.command.empty()) {
     throw Failure(Exit::usage, "usage", "no command given: put it after --, at the end of the line");
   }
@@ -179,7 +177,7 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   const Client client = context.client({.observer = {renewals, report, retries}});
   LeaseOptions options = given.options;
   // Tell the library when the command would get SIGTERM, so that it renews the lease before then.
-  options.stop_before = limits.stop;
+  options.stop_before = policy.stop;
   // Wake the Supervisor when the lease is lost. The guard's stop token is not enough for that, because it fires only
   // once. It already fires `stop_before` ahead of the lease's deadline, and could not report a loss after that.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
@@ -211,7 +209,11 @@ void add_run(CLI::App& app, Context& context) {
                "Send SIGTERM this long before the lease would expire");
   add_duration(*command, "--grace", given->grace,
                "The time between SIGTERM and SIGKILL; default a third of the ttl, at most 10s");
-  add_duration(*command, "--max-hold", given->max_hold, "Stop the command after this long");
+  add_duration(*command, "--max-hold", given->max_hold,
+               "Send the command SIGTERM after this long, and SIGKILL after --grace more");
+  command->add_flag("--signal-command-only", given->signal_command_only,
+                    "For a service that stops its own workers: forward signals only to the command, and stop what is "
+                    "left when it has ended");
   add_duration(*command, "--min-hold", given->options.min_hold,
                "Keep the lease busy for at least this long, even if the command ends sooner");
   add_busy_exit(*command, given->busy_exit);

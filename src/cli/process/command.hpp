@@ -43,6 +43,8 @@ class Command {
   std::optional<Failure> start_failure() const;
   /// Whether the leader and all processes that it has started in this session have ended.
   bool over() const { return over_; }
+  /// Once the leader has ended, returns the processes that it has left behind, without their own descendants.
+  std::vector<Process> leftovers() const { return descendants_.children(); }
   /// Returns the signal that has stopped the leader since the last call, or 0 if none has.
   int stopped_by();
 

@@ -17,16 +17,17 @@
 namespace redlease::cli {
 namespace {
 
-// Reads a process's parent and group from /proc. Returns nothing if it has ended or is in another session.
+// Reads a process's name, parent and group from /proc. Returns nothing if it has ended or is in another session.
 std::optional<Process> process_of(pid_t id) {
   if (::getsid(id) != ::getsid(0)) return std::nullopt;  // this test is much faster than reading the file
   std::ifstream in("/proc/" + std::to_string(id) + "/stat");
   char text[512] = {};
   in.read(text, sizeof text - 1);
   // The file begins with "pid (name) state parent group", and the name may itself contain parentheses.
+  const char* const name_begin = std::strchr(text, '(');
   const char* const name_end = std::strrchr(text, ')');
-  if (name_end == nullptr) return std::nullopt;
-  Process out{.id = id, .parent = 0, .group = 0};
+  if (name_begin == nullptr || name_end == nullptr) return std::nullopt;
+  Process out{.id = id, .parent = 0, .group = 0, .name = std::string(name_begin + 1, name_end)};
   if (std::sscanf(name_end, ") %*c %d %d", &out.parent, &out.group) != 2) return std::nullopt;
   return out;
 }
@@ -84,9 +85,13 @@ bool Descendants::counts(const Process& process) const {
 bool Descendants::any() const {
   // Without pidfds, signal() cannot end any descendants, so the caller must not wait for them.
   if (!ProcessHandle(::getpid()).exists()) return false;
-  const auto all = processes_of_our_session();
-  return std::any_of(all.begin(), all.end(),
-                     [&](const Process& process) { return process.parent == ::getpid() && counts(process); });
+  return !children().empty();
+}
+
+std::vector<Process> Descendants::children() const {
+  std::vector<Process> out = processes_of_our_session();
+  std::erase_if(out, [&](const Process& process) { return process.parent != ::getpid() || !counts(process); });
+  return out;
 }
 
 void Descendants::signal(int number, pid_t group) const {

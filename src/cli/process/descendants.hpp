@@ -4,6 +4,7 @@
 // them, on the main thread.
 #include <sys/types.h>
 
+#include <string>
 #include <vector>
 
 namespace redlease::cli {
@@ -11,6 +12,7 @@ namespace redlease::cli {
 /// A process in the same session as the tool.
 struct Process {
   pid_t id, parent, group;
+  std::string name;  ///< the name of its program, which the kernel cuts to 15 bytes
 };
 
 /// The descendants of this process that are in its session and were started after this object was created.
@@ -26,6 +28,8 @@ class Descendants {
   /// Whether any descendant is left. Only direct children of this process are looked for, because a descendant becomes
   /// such a child when its own parent ends.
   bool any() const;
+  /// Returns the descendants that are direct children of this process.
+  std::vector<Process> children() const;
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;

@@ -40,6 +40,15 @@ bool is_pending(int signal) {
   return ::sigpending(&set) == 0 && sigismember(&set, signal) == 1;
 }
 
+// Names the first of the processes, and counts the others. The list is empty if /proc cannot be read.
+std::string process_list(const std::vector<Process>& processes) {
+  std::string see_all = fmt::format("see ps --ppid {}", ::getpid());
+  if (processes.empty()) return see_all;
+  std::string first = fmt::format("{} (pid {})", printable(processes.front().name), processes.front().id);
+  if (processes.size() == 1) return first;
+  return fmt::format("{} and {} more ({})", first, processes.size() - 1, see_all);
+}
+
 }  // namespace
 
 void LastRenewal::on_event(const Event& event) noexcept {
@@ -81,7 +90,7 @@ Guard::Grant most_at_risk(const Guard& guard) {
 }
 
 Supervisor::Supervisor(const Context& context, Events& events, Terminal& terminal, bool in_foreground, Command& command,
-                       Watchdog& watchdog, const Guard& guard, LastRenewal& renewals, const TimeLimits& limits)
+                       Watchdog& watchdog, const Guard& guard, LastRenewal& renewals, const StopPolicy& policy)
     : context_(context),
       events_(events),
       terminal_(terminal),
@@ -89,7 +98,7 @@ Supervisor::Supervisor(const Context& context, Events& events, Terminal& termina
       watchdog_(watchdog),
       guard_(guard),
       renewals_(renewals),
-      limits_(limits),
+      policy_(policy),
       in_foreground_(in_foreground) {
   renewals_.set_events(&events_);  // each renewal wakes run(), which tells the watchdog the new deadline
   // If the lease was lost before the call above, the loss has woken nobody. So make run() check the lease at once.
@@ -115,16 +124,20 @@ int Supervisor::run() {
   return *command_.status();
 }
 
-// Returns when the command is killed: at the lease's deadline, which each renewal moves, or at the end of --max-hold.
-Deadline Supervisor::kill_time() const { return std::min(guard_.deadline(), limits_.cap); }
+// Returns when the command is killed: at the lease's deadline, which each renewal moves, or one grace period after the
+// end of --max-hold.
+Deadline Supervisor::kill_time() const { return std::min(guard_.deadline(), deadline_in(policy_.grace, policy_.cap)); }
 
-// Returns when the command gets SIGTERM. After this process was paused, SIGTERM may be put off to give an overdue
-// renewal time to succeed. The SIGTERM for --max-hold is never put off, since no renewal extends that limit.
+// Returns when all processes get SIGTERM because the lease is about to expire. After this process was paused, that may
+// be put off to give an overdue renewal time to succeed.
 Deadline Supervisor::stop_time() const {
-  const Deadline for_lease = std::max(deadline_in(-limits_.stop, guard_.deadline()), term_deferred_until_);
-  const Deadline for_max_hold = deadline_in(-limits_.stop, limits_.cap);
-  return std::min(for_lease, for_max_hold);
+  if (all_terminated_) return Deadline::max();
+  return std::max(deadline_in(-policy_.stop, guard_.deadline()), term_deferred_until_);
 }
+
+// Returns when the command gets SIGTERM because of --max-hold. A command that is being stopped already gets no second
+// one.
+Deadline Supervisor::max_hold_stop_time() const { return cut_short_ ? Deadline::max() : policy_.cap; }
 
 // Returns when run() must wake up if no signal or renewal wakes it earlier.
 Deadline Supervisor::next_wakeup() const {
@@ -132,21 +145,21 @@ Deadline Supervisor::next_wakeup() const {
   // (setsid). We get no signal when one leaves, so wake up regularly to check.
   const Deadline look = leader_ended_ ? deadline_in(leftover_backoff_) : Deadline::max();
   if (killed_at_) return std::min(look, deadline_in(kill_timeout, *killed_at_));
-  return std::min({look, kill_leftovers_at_, cut_short_ ? kill_time() : stop_time()});
+  return std::min({look, kill_leftovers_at_, kill_time(), stop_time(), max_hold_stop_time()});
 }
 
-// Sends the command SIGTERM if the lease is about to end, and SIGKILL once it has ended.
+// Sends the command SIGTERM if the lease is about to end, and SIGKILL once it has ended. It also enforces --max-hold.
 void Supervisor::watch_the_lease() {
   command_.reap();
   if (command_.over()) return;
   const Deadline now = LeaseClock::now();
-  const bool lost = guard_.loss() || now >= kill_time();
-  const bool late = !cut_short_ && now > deadline_in(pause_threshold - limits_.stop, kill_time());
+  const bool lost = guard_.loss() || now >= guard_.deadline();
+  const bool late = !all_terminated_ && now > deadline_in(pause_threshold - policy_.stop, guard_.deadline());
   // A process that has just woken from a pause has had no chance to renew. Put off SIGTERM for a moment, because the
   // command need not stop if the overdue renewal succeeds.
   const bool has_just_woken = late && !was_paused_;
   if (has_just_woken && !lost) {
-    term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (kill_time() - now) / 2);
+    term_deferred_until_ = now + std::min<LeaseClock::duration>(policy_.renewal, (guard_.deadline() - now) / 2);
   }
   was_paused_ = late;
   const Guard::Grant at_risk = most_at_risk(guard_);
@@ -160,15 +173,30 @@ void Supervisor::watch_the_lease() {
   } else if (lost) {
     kill();
     cut_short_ = true;
-    note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", printable(at_risk.key.str()),
-                     !guard_.loss() && now >= limits_.cap ? "must be released" : "is lost", why_lost(at_risk)));
+    note(fmt::format("{} is lost, so the command was killed (SIGKILL): {}", printable(at_risk.key.str()),
+                     why_lost(at_risk)));
+  } else if (now >= kill_time()) {
+    kill();
+    cut_short_ = true;
+    note(fmt::format("{} must be released, so the command was killed (SIGKILL): --max-hold and --grace are over",
+                     names_of(guard_)));
   } else if (now >= kill_leftovers_at_) {
     kill();
-  } else if (!cut_short_ && now >= stop_time()) {
+  } else if (now >= stop_time()) {
     terminate();
     cut_short_ = true;
+    all_terminated_ = true;
     note(fmt::format("{} will be lost in {}, so the command was sent SIGTERM and will be killed then: {}",
                      printable(at_risk.key.str()), show(until(kill_time())), why_lost(at_risk)));
+  } else if (now >= max_hold_stop_time()) {
+    ask_to_stop(SIGTERM);
+    command_.signal_all(SIGCONT);
+    cut_short_ = true;
+    all_terminated_ = !policy_.signal_command_only;
+    note(
+        fmt::format("--max-hold is reached, so the command was sent SIGTERM and will be killed in {}: {} stays held "
+                    "until it has ended",
+                    show(policy_.grace), names_of(guard_)));
   }
 }
 
@@ -182,9 +210,24 @@ void Supervisor::terminate() {
   command_.signal_all(SIGCONT);  // a stopped process could not act on SIGTERM
 }
 
-// Handles a signal sent to this process. Signals that end or stop a job are forwarded to all processes of the command.
-// Most others go only to its first process, because the other processes may not expect such a signal, and would be
-// killed by it.
+// Tells the command to end while the lease is safe. A service may want its workers to finish their tasks, and they
+// could not if they got the signal too.
+void Supervisor::ask_to_stop(int signal) {
+  if (policy_.signal_command_only) {
+    command_.signal_leader(signal);
+  } else {
+    command_.signal_all(signal);
+  }
+}
+
+void Supervisor::stop_leftovers() {
+  terminate();
+  kill_leftovers_at_ = std::min(kill_leftovers_at_, deadline_in(policy_.grace));
+}
+
+// Handles a signal sent to this process. Signals that end or stop a job are normally forwarded to all processes of the
+// command. Most others go only to its first process, because the other processes may not expect such a signal, and
+// would be killed by it.
 void Supervisor::handle_signal(int signal) {
   switch (signal) {
     case SIGCHLD:  // run() calls reap() in each round
@@ -212,13 +255,12 @@ void Supervisor::forward_stop_signal(int signal) {
   const bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT;
   if (is_keyboard_signal && !leader_ended_) passed_on_ = true;
   if (!command_.status()) {
-    command_.signal_all(signal);
+    ask_to_stop(signal);
     return;
   }
   // Processes that the command left behind may ignore Ctrl-C, as `job &` in a script does. So they get SIGTERM instead,
   // and SIGKILL after the grace period.
-  terminate();
-  kill_leftovers_at_ = std::min(kill_leftovers_at_, deadline_in(limits_.grace));
+  stop_leftovers();
 }
 
 // Is called when the signal `stop` has suspended the command. If the signal came from the terminal, the tool suspends
@@ -262,24 +304,26 @@ void Supervisor::leader_ended() {
   had_terminal_ = terminal_.belongs_to(command_.group());
   report_leftovers_at_ = deadline_in(leftover_report_delay);
   terminal_.take_back();
+  if (policy_.signal_command_only) stop_leftovers();
 }
 
 // Tells the user once about processes that outlive the command. It waits a little before it does, because a daemon that
 // the command started may be about to leave the session, and cron would mail the needless message.
+// Even --quiet does not hide it, since such a process can keep a job from ever running again.
 void Supervisor::report_leftovers() {
   leftover_backoff_ = std::min<Millis>(leftover_backoff_ * 2, 1'000ms);
-  if (command_.over() || killed_at_ || context_.quiet() || LeaseClock::now() < report_leftovers_at_) return;
+  const bool are_being_stopped = killed_at_ || kill_leftovers_at_ != Deadline::max();
+  if (command_.over() || are_being_stopped || LeaseClock::now() < report_leftovers_at_) return;
   report_leftovers_at_ = Deadline::max();
-  note(
-      fmt::format("the command has ended, but processes that it started are still running (see ps --ppid {}): {} stays "
-                  "held until they exit. To stop them, send SIGTERM to this process",
-                  ::getpid(), names_of(guard_)));
+  note(fmt::format(
+      "the command has ended, but {} stays held until the processes that it started have exited: {}. To stop them, "
+      "run `kill {}`. To let a process run on without the lease, start it with: setsid PROGRAM >/dev/null 2>&1 &",
+      names_of(guard_), process_list(command_.leftovers()), ::getpid()));
 }
 
 std::string Supervisor::why_lost(const Guard::Grant& grant) const {
   if (grant.loss == LossCause::gone) return "the key is gone (broken, released, evicted, or lost by the server)";
   if (grant.loss == LossCause::taken) return "another client holds it now";
-  if (LeaseClock::now() >= deadline_in(-limits_.stop, limits_.cap)) return "--max-hold is reached";
   const std::string last_error = renewals_.last_error(grant.key);
   if (!last_error.empty()) return "renewals are failing: " + last_error;
   return was_paused_ ? "this process was paused and did not renew it" : "the server has not replied to its renewal";

@@ -40,12 +40,13 @@ std::string names_of(const Guard&);
 /// Of a guard's grants, returns one that is lost, or else the one with the earliest deadline.
 Guard::Grant most_at_risk(const Guard&);
 
-/// The time limits of a command.
-struct TimeLimits {
-  Millis grace{};                 ///< the time from SIGTERM to SIGKILL for processes that outlive the command
-  Millis stop{};                  ///< SIGTERM is sent this long before the lease's deadline or `cap`
-  Millis renewal{};               ///< how long one renewal may take
-  Deadline cap{Deadline::max()};  ///< when --max-hold runs out
+/// When and how a command is stopped.
+struct StopPolicy {
+  Millis grace{};    ///< the time from SIGTERM to SIGKILL, at `cap` and for processes that outlive the command
+  Millis stop{};     ///< SIGTERM is sent this long before the lease's deadline
+  Millis renewal{};  ///< how long one renewal may take
+  Deadline cap{Deadline::max()};  ///< when --max-hold runs out, and SIGTERM is sent
+  bool signal_command_only{};     ///< while the lease is safe, the command is left to stop its own descendants
 };
 
 /// Supervises a command that runs while we hold a lease, until nothing of it is left. All decisions are made in
@@ -54,7 +55,7 @@ class Supervisor {
  public:
   /// If `in_foreground` is true, the command gets the terminal whenever this process has it.
   Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const Guard&, LastRenewal&,
-             const TimeLimits&);
+             const StopPolicy&);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
@@ -71,10 +72,13 @@ class Supervisor {
  private:
   Deadline kill_time() const;
   Deadline stop_time() const;
+  Deadline max_hold_stop_time() const;
   Deadline next_wakeup() const;
   void watch_the_lease();
   void kill();
   void terminate();
+  void ask_to_stop(int signal);
+  void stop_leftovers();
   void handle_signal(int signal);
   void forward_stop_signal(int signal);
   void resume();
@@ -91,12 +95,13 @@ class Supervisor {
   Watchdog& watchdog_;
   const Guard& guard_;
   LastRenewal& renewals_;
-  const TimeLimits limits_;
+  const StopPolicy policy_;
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
   int stop_signal_{0};
-  bool passed_on_{false};   // whether this process got SIGINT or SIGQUIT and forwarded it
-  bool was_paused_{false};  // whether this process woke up well after SIGTERM was due
+  bool all_terminated_{false};  // whether all processes were sent SIGTERM because of the lease or --max-hold
+  bool passed_on_{false};       // whether this process got SIGINT or SIGQUIT and forwarded it
+  bool was_paused_{false};      // whether this process woke up well after SIGTERM was due
   // After such a pause, SIGTERM is put off until this time, so that the overdue renewal has a chance to succeed.
   Deadline term_deferred_until_{};
   std::optional<Deadline> killed_at_;
