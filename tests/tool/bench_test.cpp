@@ -58,6 +58,13 @@ class ToolBench : public ::testing::Test {
   RawClient raw_{server_.unix_url()};
 };
 
+TEST_F(ToolBench, TheHistogramCannotScrollTheTableOffTheScreen) {
+  const std::string out = run_tool({"bench", "--for", "100ms"}, {.url = server_.unix_url()}).out;
+  const auto table = out.find("round trip (PING)");
+  ASSERT_NE(table, out.npos) << out;
+  EXPECT_EQ(std::ranges::count(out.substr(table), '\n'), 3) << out;
+}
+
 void check(const Json& json) {
   for (const auto* what : {"ping", "cycle", "hand_over"}) {
     const Json& figures = json.at(what);

@@ -203,8 +203,10 @@ TEST_F(ToolLs, LsWithoutLeasesPrintsEmptyList) {
 }
 
 TEST_F(ToolLs, LsOutputFitsTerminal) {
-  hold("a name that is rather long for a terminal of so few columns: " + std::string(80, 'x'));
-  hold("日本語の名前" + std::string(60, 'y'));
+  const std::string too_wide = "a name that is rather long for a terminal of so few columns: " + std::string(80, 'x');
+  const std::string japanese = "日本語の名前" + std::string(60, 'y');
+  hold(too_wide);
+  hold(japanese);
   for (const unsigned short columns : std::initializer_list<unsigned short>{20, 40, 60, 80, 132}) {
     Terminal terminal({"ls", "--quiet"}, server_.unix_url(), 24, columns);
     ASSERT_EQ(terminal.wait(), 0);
@@ -212,6 +214,11 @@ TEST_F(ToolLs, LsOutputFitsTerminal) {
     std::string text = terminal.seen();
     for (auto at = text.find("\x1b["); at != text.npos; at = text.find("\x1b[")) {
       text.erase(at, text.find('m', at) - at + 1);
+    }
+    // A name that has a line of its own is left for the terminal to wrap.
+    for (const std::string& name : {too_wide, japanese}) {
+      EXPECT_PRED_FORMAT2(::testing::IsSubstring, name, text);
+      if (const auto at = text.find(name + "\r\n"); at != text.npos) text.erase(at, name.size() + 2);
     }
     std::size_t lines = 0;
     for (std::size_t at = 0; at < text.size(); ++lines) {
@@ -238,6 +245,17 @@ TEST_F(ToolLs, NamesWithAUuidAreWholeAt80Columns) {
   for (const std::string& name : names) EXPECT_NE(seen.find(name + "  "), std::string::npos) << seen;
   EXPECT_NE(seen.find("HELD FOR"), std::string::npos) << seen;
   EXPECT_EQ(seen.find("EXPIRES IN"), std::string::npos) << seen;
+}
+
+TEST_F(ToolLs, ColumnsAreDroppedToKeepTheNamesOfLeasesAndJobsWhole) {
+  const std::string lease = "lock:sales-order:6f1c2a9e-03b7-4c55-9d1e-5a8f0c7b2e41";
+  const std::string job = "job:sales-report:6f1c2a9e-03b7-4c55-9d1e-5a8f0c7b2e41";
+  hold(lease);
+  ASSERT_EQ(run({"run", job, "--period-id", "1", "--", "true"}).exit, 0);
+  Terminal terminal({"ls"}, server_.unix_url());
+  ASSERT_EQ(terminal.wait(), 0);
+  for (const std::string& name : {lease, job})
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, name + "  ", terminal.seen());
 }
 
 TEST_F(ToolLs, InterruptEndsLongScan) {

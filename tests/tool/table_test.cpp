@@ -13,8 +13,8 @@ class TableLines : public ::testing::Test {
   std::vector<std::string> lines(std::size_t width) const {
     const std::vector<std::vector<Cell>> rows{{{"nightly report of all"}, {"host:1"}, {"17"}},
                                               {{"b"}, {"another host:2"}, {"4"}}};
-    return table_lines({{"KEY", false, true, 0}, {"HOLDER", false, true, 0}, {"N", true, false, 1}}, rows, width,
-                       Screen(-1));
+    return table_lines({{"KEY"}, {"HOLDER", false, true, 0}, {"N", true, false, 1}}, rows, width, Screen(-1),
+                       Wrapping::by_table);
   }
 };
 
@@ -27,18 +27,22 @@ TEST_F(TableLines, TableUsesNaturalWidthIfItFits) {
 
 TEST_F(TableLines, NarrowTableDropsAColumnBeforeItCutsText) {
   EXPECT_EQ(lines(38)[1], "nightly report of all  host:1");
-  EXPECT_EQ(lines(31)[1], "nightly… of all  host:1");
-  EXPECT_EQ(lines(12)[2], "b      an…:2");
+  EXPECT_EQ(lines(12).back(), "b    ano…t:2");
 }
 
-TEST(TableNames, NamesThatWouldLookTheSameArePrintedWhole) {
-  const std::vector<std::vector<Cell>> rows{
-      {{"customer:1:invoice:lock"}, {"a"}}, {{"customer:2:invoice:lock"}, {"b"}}, {{"customer:2:invoice:mail"}, {"c"}}};
-  EXPECT_EQ(table_lines({{"KEY", false, true, 0}, {"N"}}, rows, 16, Screen(-1)),
-            (std::vector<std::string>{"KEY            N",                                 //
-                                      "customer:1:invoi", "ce:lock", "               a",  //
-                                      "customer:2:invoi", "ce:lock", "               b",  //
-                                      "custom…e:mail  c"}));
+TEST_F(TableLines, ANameThatCannotFitGetsItsOwnLineAndCostsNoColumn) {
+  EXPECT_EQ(lines(31), (std::vector<std::string>{"KEY  HOLDER           N",  //
+                                                 "nightly report of all",    //
+                                                 "     host:1          17",  //
+                                                 "b    another host:2   4"}));
+}
+
+TEST(TableNames, NamesWiderThanTheScreenArePrintedWhole) {
+  const std::vector<std::vector<Cell>> rows{{{"customer:1:invoice:lock"}, {"a"}}};
+  EXPECT_EQ(table_lines({{"KEY"}, {"N"}}, rows, 16, Screen(-1), Wrapping::by_terminal),
+            (std::vector<std::string>{"KEY  N", "customer:1:invoice:lock", "     a"}));
+  EXPECT_EQ(table_lines({{"KEY"}, {"N"}}, rows, 16, Screen(-1), Wrapping::by_table),
+            (std::vector<std::string>{"KEY  N", "customer:1:invoi", "ce:lock", "     a"}));
 }
 
 TEST_F(TableLines, TableIsNeverWiderThanScreen) {

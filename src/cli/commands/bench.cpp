@@ -210,13 +210,18 @@ void print_figures(const Figures& figures, const Context& context) {
   row("hand-over", figures.hand_over);
   std::string text = fmt::format("{}, {:.0f} cycles/s by one client\n\n", context.server(), per_second(figures));
   const std::vector<Column> columns{
-      {.head = "", .cut = true},      {.head = "COUNT", .right = true, .drop = 1},
-      {.head = "P50", .right = true}, {.head = "P90", .right = true},
-      {.head = "P99", .right = true}, {.head = "MAX", .right = true},
+      {.head = ""},
+      {.head = "COUNT", .right = true, .drop = 1},
+      {.head = "P50", .right = true},
+      {.head = "P90", .right = true},
+      {.head = "P99", .right = true},
+      {.head = "MAX", .right = true},
   };
-  for (const auto& line : table_lines(columns, rows, width, screen)) text += line + "\n";
-  text += "\nacquire + release\n";
+  // The table comes last, because the histogram of a troubled server is tall enough to scroll it off the screen.
+  text += "acquire + release\n";
   for (const auto& line : histogram(figures.cycle.buckets(), width)) text += line + "\n";
+  text += "\n";
+  for (const auto& line : table_lines(columns, rows, width, screen)) text += line + "\n";
   print(text);
 }
 

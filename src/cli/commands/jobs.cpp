@@ -58,7 +58,7 @@ Jobs last_runs(const Client& client, const std::set<std::string>& names, const s
 
 std::vector<std::string> job_lines(const Jobs& jobs, std::size_t width, const Screen& screen) {
   constexpr std::size_t utc_columns = 20;  // the width of a time such as "2027-03-28T03:00:00Z"
-  const std::vector<Column> columns{{.head = "JOB", .cut = true},
+  const std::vector<Column> columns{{.head = "JOB"},
                                     {.head = "PERIOD", .cut = true, .drop = 2, .min_width = utc_columns},
                                     {.head = "STATE"},
                                     {.head = "STARTED", .drop = 4},

@@ -86,7 +86,7 @@ Json listing_json(const Listing& found, SortBy order) {
 
 // When a long listing scrolls, only its end stays on the screen. This summary is printed there, and repeats what people
 // look for in an incident.
-std::vector<std::string> listing_summary(const Listing& found, std::size_t width) {
+std::vector<std::string> listing_summary(const Listing& found) {
   std::vector<std::string> lines{lease_totals(found.leases)};
   if (!found.leases.empty()) {
     const std::string hottest = sorted_names(found.leases, SortBy::waiters).front();
@@ -97,9 +97,14 @@ std::vector<std::string> listing_summary(const Listing& found, std::size_t width
     const std::optional<Millis> age = first_holder(found.leases.at(oldest)).held_for;
     if (age) lines.push_back(fmt::format("held longest: {} ({})", printable(oldest), show(*age)));
   }
-  if (const std::vector<std::string> jobs = troubled_jobs(found.jobs); !jobs.empty()) {
+  if (std::vector<std::string> jobs = troubled_jobs(found.jobs); !jobs.empty()) {
+    constexpr std::size_t max_named_jobs = 5;
     const std::string count = counted(std::ssize(jobs), "job");
-    lines.push_back(fitted(fmt::format("{} overdue or failed: {}", count, fmt::join(jobs, ", ")), width));
+    if (jobs.size() > max_named_jobs) {
+      jobs.resize(max_named_jobs);
+      jobs.emplace_back("…");
+    }
+    lines.push_back(fmt::format("{} overdue or failed: {}", count, fmt::join(jobs, ", ")));
   }
   return lines;
 }
@@ -118,7 +123,7 @@ std::string listing_text(Listing found, const LsArguments& given) {
   // Two lines follow the tables: the note about leases without a fence, and the shell's prompt.
   constexpr int lines_below = 2;
   const bool scrolls = screen.terminal && std::ranges::count(text, '\n') + lines_below > screen.rows();
-  if (scrolls) add_table(listing_summary(found, width));
+  if (scrolls) add_table(listing_summary(found));
   return text;
 }
 

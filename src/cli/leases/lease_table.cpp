@@ -7,7 +7,6 @@
 
 #include "cli/input/quantity.hpp"
 #include "cli/leases/holders.hpp"
-#include "cli/terminal/table.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -57,8 +56,8 @@ std::vector<LeaseInfo::Holder> shown_holders(const LeaseInfo& info, RowsFor rows
 }  // namespace
 
 std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, SortBy order, RowsFor rows_for,
-                                     std::size_t width, const Screen& screen) {
-  std::vector<Column> columns{{.head = "KEY", .cut = true},
+                                     std::size_t width, const Screen& screen, Wrapping wrapping) {
+  std::vector<Column> columns{{.head = "KEY"},
                               {.head = "HOLDER", .cut = true},
                               {.head = "LABEL", .cut = true, .drop = 2},
                               {.head = "HELD FOR", .right = true, .drop = 1},
@@ -76,7 +75,7 @@ std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& lea
       if (any_shared) rows.back().push_back(share_cell(holder, use));
     }
   }
-  return table_lines(columns, rows, width, screen);
+  return table_lines(columns, rows, width, screen, wrapping);
 }
 
 std::string lease_totals(const std::map<std::string, LeaseInfo>& leases) {

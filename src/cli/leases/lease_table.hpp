@@ -9,6 +9,7 @@
 #include "cli/input/context.hpp"
 #include "cli/leases/lease_order.hpp"
 #include "cli/terminal/output.hpp"
+#include "cli/terminal/table.hpp"
 
 namespace redlease::cli {
 
@@ -18,9 +19,9 @@ enum class RowsFor : std::uint8_t {
   each_name,  ///< one row, which has the number of holders and the times of the oldest one
 };
 
-/// Returns the lines of the table. They have no line ends, and are at most `width` columns wide, unless `width` is 0.
+/// Returns the lines of the table, as table_lines() formats them.
 std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, SortBy, RowsFor, std::size_t width,
-                                     const Screen&);
+                                     const Screen&, Wrapping = Wrapping::by_terminal);
 
 /// Counts the held leases and their waiters, as in "100 held, 5 waiting".
 std::string lease_totals(const std::map<std::string, LeaseInfo>&);

@@ -1,8 +1,7 @@
 #include "cli/terminal/table.hpp"
 
 #include <algorithm>
-#include <map>
-#include <set>
+#include <utility>
 
 namespace redlease::cli {
 namespace {
@@ -43,21 +42,27 @@ bool drop_column(Layout& layout) {
   return true;
 }
 
+// Returns how wide the names can be beside the columns that are never dropped.
+std::size_t width_for_names(Layout layout, std::size_t width) {
+  std::erase_if(layout, [](const ShownColumn& column) { return column.drop > 0; });
+  layout.front().width = 0;
+  return width - std::min(width, total(narrowed(layout, 0)));
+}
+
 // Fits a table into `width`. A table that is too wide always loses its least important column. After that, texts are
-// shortened. Further columns are dropped only as long as the names in the first column would otherwise have to be
-// shortened to less than 55% of the width. On a terminal of 80 columns, that is enough for a name such as "order:"
-// followed by a UUID.
-Layout fitted_layout(Layout layout, std::size_t width) {
+// shortened to their min_width, then further columns are dropped, and finally texts are shortened even more.
+Layout fitted_layout(Layout layout, const std::vector<std::vector<Cell>>& rows, std::size_t width) {
+  // A name that cannot fit gets a line of its own, so it need not cost the other rows their columns.
+  const std::size_t widest_name = width_for_names(layout, width);
+  layout.front().width = columns_of(layout.front().head);
+  for (const auto& row : rows) {
+    const std::size_t name = columns_of(row.front().text);
+    if (name <= widest_name) layout.front().width = std::max(layout.front().width, name);
+  }
   if (total(layout) > width) drop_column(layout);
-  layout.front().min_width = width * 55 / 100;
   while (total(narrowed(layout, width)) > width) {
     if (!drop_column(layout)) break;
   }
-  // While the table is too wide, first narrow the columns other than the names, then the names, and finally all of them
-  // below their min_width.
-  layout.front().min_width = layout.front().width;
-  layout = narrowed(layout, width);
-  layout.front().min_width = Column{}.min_width;
   layout = narrowed(layout, width);
   for (ShownColumn& column : layout) column.min_width = narrowest;
   return narrowed(layout, width);
@@ -81,21 +86,15 @@ std::string table_line(const Layout& layout, const std::vector<Cell>& row, std::
   return out;
 }
 
-// The names in the first column that would look like another name if they were cut to this width.
-std::set<std::string> ambiguous_names(const std::vector<std::vector<Cell>>& rows, std::size_t width) {
-  std::map<std::string, std::set<std::string>> by_short_name;
-  for (const auto& row : rows) by_short_name[fitted_in_middle(row.front().text, width)].insert(row.front().text);
-  std::set<std::string> ambiguous;
-  for (auto& [short_name, names] : by_short_name) {
-    if (names.size() > 1) ambiguous.merge(names);
-  }
-  return ambiguous;
+std::vector<std::string> name_lines(const std::string& name, std::size_t width, Wrapping wrapping) {
+  if (wrapping == Wrapping::by_terminal) return {name};
+  return split_at_width(name, width);
 }
 
 }  // namespace
 
 std::vector<std::string> table_lines(const std::vector<Column>& columns, const std::vector<std::vector<Cell>>& rows,
-                                     std::size_t width, const Screen& screen) {
+                                     std::size_t width, const Screen& screen, Wrapping wrapping) {
   Layout layout;
   std::vector<Cell> heads;
   for (std::size_t i = 0; i < columns.size(); ++i) {
@@ -104,12 +103,11 @@ std::vector<std::string> table_lines(const std::vector<Column>& columns, const s
     layout.push_back({columns[i], i, max_width});
     heads.push_back({columns[i].head, Tint::faint});
   }
-  if (width > 0) layout = fitted_layout(layout, width);
-  const std::set<std::string> ambiguous = ambiguous_names(rows, layout.front().width);
+  if (width > 0) layout = fitted_layout(layout, rows, width);
   std::vector<std::string> lines{table_line(layout, heads, width, screen)};
   for (std::vector<Cell> row : rows) {
-    if (ambiguous.contains(row.front().text)) {
-      for (std::string& part : split_at_width(row.front().text, width)) lines.push_back(std::move(part));
+    if (columns_of(row.front().text) > layout.front().width) {
+      for (std::string& part : name_lines(row.front().text, width, wrapping)) lines.push_back(std::move(part));
       row.front().text.clear();
     }
     lines.push_back(table_line(layout, row, width, screen));

@@ -158,10 +158,10 @@ class LiveTable : public View {
     out.emplace_back();
     const std::size_t other_lines = out.size() + (scans_ ? 1 : 0);
     const std::size_t left = height > other_lines ? height - other_lines : 1;
-    auto table = lease_lines(leases_, SortBy::waiters, RowsFor::each_holder, width, screen_);
+    auto table = lease_lines(leases_, SortBy::waiters, RowsFor::each_holder, width, screen_, Wrapping::by_table);
     // The holders of one semaphore must not push the other contended leases off the screen.
     if (table.size() > left && leases_.size() > 1)
-      table = lease_lines(leases_, SortBy::waiters, RowsFor::each_name, width, screen_);
+      table = lease_lines(leases_, SortBy::waiters, RowsFor::each_name, width, screen_, Wrapping::by_table);
     if (table.size() > left) {
       const std::size_t missing = table.size() - left + 1;
       table.resize(left);
