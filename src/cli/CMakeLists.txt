@@ -17,6 +17,7 @@ endif()
 add_library(redlease_tool_parts OBJECT
   commands/acquire.cpp
   commands/bench.cpp
+  commands/break.cpp
   commands/command_line.cpp
   commands/help.cpp
   commands/jobs.cpp

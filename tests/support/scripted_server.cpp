@@ -61,6 +61,12 @@ std::string with_request_ids(std::string_view bytes, std::deque<std::string>& id
 
 }  // namespace
 
+std::string relayed(const ScriptedServer::Command& command, RawReply reply) {
+  // The ScriptedServer is going to add the request's ID again.
+  if (has_request_id(command) && !reply.elements.empty()) reply.elements.pop_back();
+  return to_bytes(reply);
+}
+
 ScriptedServer::ScriptedServer(Script script) : script_(std::move(script)) {
   address_.port = free_port();
   listener_ = listen_at(address_);

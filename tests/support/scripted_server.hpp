@@ -55,4 +55,8 @@ class ScriptedServer {
   mutable detail::EventLoop loop_;  // last: its thread uses all of the above
 };
 
+/// Turns a real server's reply into what a Script must return to pass it on. With this, a test can act between two
+/// requests of a client.
+std::string relayed(const ScriptedServer::Command&, RawReply);
+
 }  // namespace redlease::inline v0

@@ -79,6 +79,14 @@ TEST_F(ToolQuorum, ScriptsHoldALeaseFromOneCommandToAnother) {
   EXPECT_EQ(json_of({"show", "nightly", "--json"}).at("held"), false);
 }
 
+TEST_F(ToolQuorum, BreakSuggestsNoFenceAndSaysWhomItSawLast) {
+  const Lease lease = acquire_everywhere("nightly");
+  const std::string holder = client_.inspect("nightly").value().holders.at(0).holder;
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "--fence", run({"break", "nightly"}).err);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "from any holder (last seen: " + holder + " (report)",
+                      run({"break", "nightly", "--yes"}).err);
+}
+
 TEST_F(ToolQuorum, TtlAboveQuarantineIsRejectedNamingOption) {
   const auto result = run({"acquire", "nightly", "--ttl", "10s", "--quarantine", "5s"});
   EXPECT_EQ(result.exit, 65);

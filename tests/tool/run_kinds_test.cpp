@@ -153,10 +153,11 @@ TEST_F(ToolKinds, EachHolderIsShownAndCanBeBroken) {
   EXPECT_EQ(lease.at("permits_held"), 4);
   EXPECT_EQ(lease.at("limit"), 4);
   const Words break_narrow{"break", "nightly", "--yes", "--fence", lease.at("holders").at(1).at("fence").dump()};
-  EXPECT_TRUE(says(call(break_narrow), 0, "broken"));
+  EXPECT_TRUE(says(call(break_narrow), 0, "(narrow), who got it"));
   EXPECT_TRUE(says(call(break_narrow), 0, "no holder with that fence"));
   EXPECT_TRUE(says(call({"show", "nightly"}), 0, "held by 2 holders with 3 of 9 permits"));
-  EXPECT_TRUE(says(call({"break", "nightly", "--yes"}), 0, "broken"));
+  EXPECT_TRUE(
+      says(call({"break", "nightly", "--yes"}), 0, "broken: took nightly from any holder (last seen: 2 holders"));
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 

@@ -2,27 +2,44 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "backend/tls_redis_server.hpp"
+#include "redlease/detail/backend/redis/lua_text.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/raw_client.hpp"
+#include "support/scripted_server.hpp"
 #include "tool/tool.hpp"
 
 namespace redlease {
 namespace {
 
 using Json = nlohmann::json;
+using ::testing::IsSubstring;
 
 class ToolShow : public ::testing::Test {
  protected:
   ToolResult run(const std::vector<std::string>& arguments) { return run_tool(arguments, {.url = server_.unix_url()}); }
   Json json_of(const std::vector<std::string>& arguments) { return Json::parse(run(arguments).out); }
+
+  // Runs `break --yes` without a fence. Just before the break reaches the server, the lease goes to a successor.
+  ToolResult break_during_hand_over(Lease& lease) {
+    const ScriptedServer relay([&](const ScriptedServer::Command& command) {
+      if (command.size() > 1 && command[1] == detail::lua::common_break_script) {
+        lease.release();
+        lease = client_.acquire<Lease>("nightly", {.ttl = long_.ttl, .label = "successor"});
+      }
+      return relayed(command, raw_.command(command));
+    });
+    return run_tool({"break", "nightly", "--yes"}, {.url = relay.url()});
+  }
 
   RedisServer server_;
   RawClient raw_{server_.unix_url()};
@@ -101,6 +118,44 @@ TEST_F(ToolShow, BreakRequiresConfirmationThenRemovesLease) {
   EXPECT_EQ(json_of({"break", "nightly", "--yes", "--json"}).at("broken"), false);
   raw_.command({"LPUSH", "list", "1"});
   EXPECT_EQ(run({"break", "list", "--yes"}).exit, 65);
+}
+
+TEST_F(ToolShow, BreakSaysWhomItRemoved) {
+  const auto first = client_.acquire<Lease>("nightly", long_);
+  const std::string holder = client_.inspect("nightly").value().holders.at(0).holder;
+  EXPECT_PRED_FORMAT2(IsSubstring, "took nightly from " + holder + " (the night's run)",
+                      run({"break", "nightly", "--yes"}).err);
+  const auto second = client_.acquire<Lease>("nightly", long_);
+  EXPECT_EQ(json_of({"break", "nightly", "--yes", "--json"}).at("removed").at("fence"),
+            to_integer(second.fencing_token().value()));
+}
+
+TEST_F(ToolShow, BreakSparesASuccessorThatItHasNotSeen) {
+  auto lease = client_.acquire<Lease>("nightly", long_);
+  EXPECT_PRED_FORMAT2(IsSubstring, "(the night's run) no longer holds nightly", break_during_hand_over(lease).err);
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+}
+
+TEST_F(ToolShow, BreakOfALeaseWithoutAFenceDoesNotClaimToKnowTheHolder) {
+  client_.acquire<Lease>("nightly", long_).release();  // leaves a fence that is not the next holder's
+  auto lease = client_.acquire<Lease>("nightly", {.ttl = long_.ttl, .fenced = false});
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "--fence", run({"break", "nightly"}).err);
+  EXPECT_PRED_FORMAT2(IsSubstring, "from any holder (last seen: a holder without a fence)",
+                      break_during_hand_over(lease).err);
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolShow, ALongQueueLeavesTheHolderOnTheScreen) {
+  const LeaseGuard lease(client_, "nightly", long_);
+  std::vector<std::jthread> waiters(29);
+  for (std::jthread& waiter : waiters) {
+    waiter = std::jthread(
+        [&](const std::stop_token& stop) { (void)client_.try_acquire("nightly", {.wait = forever}, stop); });
+  }
+  ASSERT_TRUE(becomes([&] { return json_of({"show", "nightly", "--json"}).at("queue").size() == waiters.size(); }));
+  const std::string shown = run({"show", "nightly"}).out;
+  EXPECT_LT(std::ranges::count(shown, '\n'), 24) << shown;
+  EXPECT_PRED_FORMAT2(IsSubstring, "and 24 more", shown);
 }
 
 TEST_F(ToolShow, EveryCommandSaysThatAKeyMayBeDataAndLeavesItAlone) {

@@ -82,6 +82,26 @@ TEST_F(Suggestion, SuggestedBreakReachesExaminedServer) {
   }
 }
 
+TEST_F(Suggestion, EverySuggestedBreakSparesTheSuccessor) {
+  const ToolSetup setup{.url = server_.unix_url()};
+  Tool hung({"run", "nightly", "--ttl", "10m", "--period-id", "1", "--", "sh", "-c", "echo; exec sleep 60"}, setup);
+  ASSERT_TRUE(becomes([&] { return !hung.out().empty(); })) << hung.err();
+  const std::string fence = std::to_string(to_integer(Client(setup.url).inspect("nightly").value().fence));
+  here_.command({"PERSIST", "nightly"});  // makes doctor suggest a break
+  const std::vector<std::string> lines{
+      suggested(run_tool({"run", "nightly", "--period-id", "2", "--", "true"}, setup).err, "break --", '\n'),
+      suggested(run_tool({"break", "nightly"}, setup).err, "break --", '\n'),
+      suggested(run_tool({"doctor", "--server-only"}, setup).out, "break --", '`')};
+
+  hung.signal(SIGTERM);
+  ASSERT_EQ(run_tool({"acquire", "nightly", "--ttl", "10m", "--wait", "20s", "--label", "successor"}, setup).exit, 0);
+  for (const std::string& line : lines) {
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "--fence " + fence, line);
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "(successor)", paste(line, another_shell_).out);
+    EXPECT_TRUE(here_.exists("nightly")) << line;
+  }
+}
+
 TEST_F(Suggestion, SuggestionOmitsPasswordAndReusesItsSource) {
   here_.config_set("requirepass", secret);
   here_.auth(secret);
@@ -97,7 +117,7 @@ TEST_F(Suggestion, SuggestionOmitsPasswordAndReusesItsSource) {
     const auto refused = run_tool({"break", "nightly"}, setup);
     EXPECT_EQ(refused.exit, 64) << refused.err;
     for (const std::string& word : {secret, secret_in_url}) EXPECT_EQ(refused.err.find(word), std::string::npos);
-    const std::string line = suggested(refused.err, "show", ',');
+    const std::string line = suggested(refused.err, "show", '`');
     ASSERT_NE(line, "") << refused.err;
     const Ran ran = paste(line, variables);
     EXPECT_EQ(ran.exit, 0) << line << ran.out;
@@ -108,7 +128,7 @@ TEST_F(Suggestion, SuggestionPromptsForTypedPasswordWithoutEcho) {
   here_.config_set("requirepass", secret);
   const auto refused =
       run_tool({"break", "nightly", "--url", "unix://:" + secret_in_url + "@" + server_.socket_path()});
-  const std::string line = suggested(refused.err, "show", ',');
+  const std::string line = suggested(refused.err, "show", '`');
   ASSERT_NE(line, "") << refused.err;
   const std::string pasted = "redlease() { '" REDLEASE_TOOL "' \"$@\"; }; " + line;
   JobShell shell({{"/bin/bash", "-c", pasted}}, JobShell::Start::foreground);

@@ -37,8 +37,11 @@ Exit exit_for_skip(const OnceResult& result) {
   }
 }
 
-std::string advice_for(Exit exit, const Context& context, const std::string& key) {
-  if (exit == Exit::overrun) return "If it hangs, stop it, or run: " + context.command_line({"break", "--yes"}, key);
+std::string advice_for(Exit exit, const OnceResult& result, const Context& context, const std::string& key) {
+  if (exit == Exit::overrun) {
+    return "If it hangs, end that process. If it is dead and you cannot wait for its lease to expire, run: " +
+           context.break_line(key, result.last_run->fence);
+  }
   return (exit == Exit::superseded ? "If that record is wrong, run: " : "To repeat it, raise --attempts, or run: ") +
          context.command_line({"reset", "--yes"}, key);
 }
@@ -55,8 +58,9 @@ int reset_one(const Context& context, const ResetArguments& given) {
   if (!given.yes) {
     throw Failure(
         Exit::usage, "usage",
-        fmt::format("reset lets {} run again in a period in which it has already run: check it with {}, then add --yes",
-                    printable(key.str()), context.command_line({"show"}, key.str())));
+        fmt::format(
+            "reset lets {} run again in a period in which it has already run: check it with `{}`, then add --yes",
+            printable(key.str()), context.command_line({"show"}, key.str())));
   }
   const auto reset = reset_last_run(client, key);
   if (!reset.has_value()) throw failure(reset.error());
@@ -224,7 +228,7 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   if (exit == Exit::ok) {
     context_.remark(message);
   } else {
-    message += ". " + advice_for(exit, context_, key_);
+    message += ". " + advice_for(exit, result, context_, key_);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }

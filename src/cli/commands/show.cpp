@@ -1,4 +1,4 @@
-// The commands `show`, which describes one lease, and `break`, which takes a lease away from its holder.
+// The command `show`, which describes one lease.
 #include <fmt/format.h>
 #include <unistd.h>
 #include <CLI/CLI.hpp>
@@ -96,14 +96,17 @@ std::string described(const LeaseKey& key, const LeaseInfo& info, const Screen& 
   return row("key", printable(key.str())) + holders + row("fence", fence_of(info));
 }
 
+// Lists only the first waiters, because a long queue would scroll the holder off the screen.
 std::string queue_of(const LeaseInfo& info) {
+  constexpr std::size_t max_listed_waiters = 5;
   std::string out = row("waiters", fmt::format("{}", info.waiters));
-  int place = 0;
-  for (const LeaseInfo::Waiter& waiter : info.waiting) {
-    out += row("", fmt::format("{}. {}{} for {}", ++place, participant(waiter.holder, waiter.label),
+  const std::size_t listed = std::min(info.waiting.size(), max_listed_waiters);
+  for (std::size_t i = 0; i < listed; ++i) {
+    const LeaseInfo::Waiter& waiter = info.waiting[i];
+    out += row("", fmt::format("{}. {}{} for {}", i + 1, participant(waiter.holder, waiter.label),
                                share_tag(waiter.share), show(waiter.waited)));
   }
-  if (info.waiters > info.waiting.size()) out += row("", "…");
+  if (info.waiters > listed) out += row("", fmt::format("and {} more (see --json)", info.waiters - listed));
   return out;
 }
 
@@ -247,47 +250,6 @@ int show_one(const Context& context, const ShowArguments& given) {
   return number(Exit::no_recent_success);
 }
 
-struct BreakArguments {
-  std::string key;
-  std::optional<FencingToken> fence;
-  bool yes{};
-  bool force{};
-};
-
-int break_one(const Context& context, const BreakArguments& given) {
-  const LeaseKey key = given.key;
-  const std::optional<FencingToken> fence = given.fence;
-  context.require_server();
-  if (fence == FencingToken{})
-    throw Failure(Exit::usage, "usage", "0 is not a valid fence: omit --fence to break the lease for all holders");
-  if (fence && context.on_quorum()) {
-    throw Failure(Exit::usage, "usage",
-                  "--fence cannot be used with a quorum, whose servers may store different fences for one holder");
-  }
-  Client client = context.client();
-  if (!given.yes) {
-    throw Failure(
-        Exit::usage, "usage",
-        fmt::format(
-            "break takes {} from {}, who may keep working until the next renewal: check it with {}, then add --yes",
-            printable(key.str()), fence ? "that holder" : "whoever holds it",
-            context.command_line({"show"}, key.str())));
-  }
-  const BreakMode mode = given.force ? BreakMode::force : BreakMode::leases_only;
-  const auto broken = fence ? client.break_lease(key, *fence) : client.break_lease(key, mode);
-  if (!broken.has_value()) throw failure(broken.error());
-  if (context.json()) {
-    Context::print_json({{"key", key.str()}, {"broken", broken.value()}});
-  } else if (!broken.value()) {
-    context.remark(printable(key.str()) + (fence ? " has no holder with that fence" : " was already free"));
-  } else if (given.force) {
-    context.remark("broken: the value is deleted. If it was a lock, its holder may still be working");
-  } else {
-    context.remark("broken: the holder will notice at its next renewal");
-  }
-  return number(Exit::ok);
-}
-
 }  // namespace
 
 void add_show(CLI::App& app, Context& context) {
@@ -298,22 +260,6 @@ void add_show(CLI::App& app, Context& context) {
   add_duration(*command, "--max-age", given->max_age,
                "For monitors: exit with 84 unless the job of this name has succeeded within this time");
   command->callback([&context, given] { context.action = [&context, given] { return show_one(context, *given); }; });
-}
-
-void add_break(CLI::App& app, Context& context) {
-  auto given = std::make_shared<BreakArguments>();
-  CLI::App* command = app.add_subcommand("break", "Take a lease away from its holder");
-  command->footer("redlease break deploy --yes");
-  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
-  const auto set_fence = [given](std::uint64_t fence) { given->fence = FencingToken{fence}; };
-  command
-      ->add_option_function<std::uint64_t>("--fence", set_fence,
-                                           "Only from the holder with this fencing token; default all holders")
-      ->check(whole_number)
-      ->type_name("N");
-  command->add_flag("--yes", given->yes, "Confirm, although the holder may still be working");
-  command->add_flag("--force", given->force, "Also delete a value that is not a redlease token")->excludes("--fence");
-  command->callback([&context, given] { context.action = [&context, given] { return break_one(context, *given); }; });
 }
 
 }  // namespace redlease::cli

@@ -6,12 +6,14 @@
 
 #include <algorithm>
 #include <array>
+#include <stdexcept>
 #include <unordered_set>
 
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/leases/lease_scan.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
@@ -73,14 +75,25 @@ std::string some_of(const std::vector<std::string>& keys) {
 
 constexpr std::string_view cut_short = "none in the keys checked; there are too many to check them all";
 
+std::optional<FencingToken> holders_fence(const Probe& probe, const std::string& name) {
+  try {
+    const Result<LeaseInfo> info = probe.client().inspect(name);
+    if (info.has_value()) return sole_fence(info.value());
+  } catch (const std::invalid_argument&) {
+    // The scan can find keys that are not valid as the name of a lease.
+  }
+  return std::nullopt;
+}
+
 // Says how to remove a key that never expires. If redlease has not written the key, removing it needs `break --force`
 // and might destroy data, so the advice then includes a warning.
-std::string removal_advice(const Context& context, const std::string& key, bool was_leased) {
+std::string removal_advice(const Probe& probe, const std::string& key, bool was_leased) {
+  const Context& context = probe.context();
   const std::string name = key.substr(context.prefix().size());
   const std::string show = context.command_line({"show"}, name);
   if (was_leased) {
     return fmt::format("inspect it with `{}`. If it is a lease, remove it with `{}`. Do the same for the others", show,
-                       context.command_line({"break", "--yes"}, name));
+                       context.break_line(name, holders_fence(probe, name)));
   }
   return fmt::format(
       "inspect it with `{}`. It may be data, which belongs under another prefix. Only if you are sure that it is a "
@@ -116,7 +129,7 @@ Verdict expiry(Probe& probe) {
   const bool was_leased = names.contains(helper_name(endless.front(), meta_suffix));
   return warn(fmt::format("{} without an expiry: {}", counted(std::ssize(endless), "key"), some_of(endless)),
               "a lease without an expiry stays held forever if its holder dies",
-              removal_advice(probe.context(), endless.front(), was_leased));
+              removal_advice(probe, endless.front(), was_leased));
 }
 
 Verdict fences(Probe& probe) {

@@ -71,6 +71,9 @@ class Context {
   /// connection options. The command contains no password, and prompts for one unless the environment or a file
   /// provides it. A `key` is put last, after "--" if it looks like an option. Throws Failure if the URL is invalid.
   std::string command_line(const std::vector<std::string>& words, const std::string& key = {}) const;
+  /// Returns the command_line() that breaks a lease. Pass the holder's fence if it has one, because the lease may have
+  /// gone to a healthy successor by the time that somebody runs the command.
+  std::string break_line(const std::string& key, std::optional<FencingToken>) const;
   /// Returns a redis-cli command that connects to the given server, to suggest to the user.
   std::string server_shell(const Endpoint&) const;
   std::optional<Millis> op_timeout() const { return op_timeout_; }

@@ -64,6 +64,11 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   return line;
 }
 
+std::string Context::break_line(const std::string& key, std::optional<FencingToken> fence) const {
+  if (!fence) return command_line({"break", "--yes"}, key);
+  return command_line({"break", "--fence", std::to_string(to_integer(*fence)), "--yes"}, key);
+}
+
 std::vector<std::string> given_words(const CLI::App& command) {
   std::vector<std::string> words{command.get_name()};
   for (const CLI::Option* option : command.get_options()) {

@@ -27,6 +27,13 @@ FencingToken own_fence(const LeaseInfo::Holder& holder) noexcept {
   return holder.held_for ? holder.fence : FencingToken{};
 }
 
+std::optional<FencingToken> sole_fence(const LeaseInfo& info) noexcept {
+  if (info.holders.size() != 1) return std::nullopt;
+  const FencingToken fence = own_fence(info.holders.front());
+  if (fence == FencingToken{}) return std::nullopt;
+  return fence;
+}
+
 bool has_grant(const std::vector<LeaseInfo::Holder>& holders, const LeaseInfo::Holder& grant) {
   return std::ranges::find(holders, own_fence(grant), own_fence) != holders.end();
 }

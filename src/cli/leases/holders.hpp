@@ -26,6 +26,8 @@ std::vector<LeaseInfo::Holder> holders_of(const LeaseInfo&);
 /// Returns the fence that this holder was granted, or 0 if it has none. That is the case for another library's lock,
 /// and for a lease that was acquired without a fence.
 FencingToken own_fence(const LeaseInfo::Holder&) noexcept;
+/// Returns the fence of the only holder. It is empty if there are several or none, or if the holder has no fence.
+std::optional<FencingToken> sole_fence(const LeaseInfo&) noexcept;
 /// Whether the list has a holder with the same fence as this one. Holders without a fence cannot be told apart.
 bool has_grant(const std::vector<LeaseInfo::Holder>&, const LeaseInfo::Holder&);
 

@@ -18,16 +18,6 @@ const char* kind_name(Share::Kind kind) {
   return "exclusive";
 }
 
-Json holder_json(const LeaseInfo::Holder& holder) {
-  Json out{{"holder", holder.holder},
-           {"label", holder.label},
-           {"remaining_ms", millis(holder.remaining)},
-           {"held_for_ms", millis(holder.held_for)},
-           {"fence", static_cast<std::uint64_t>(own_fence(holder))}};
-  out.update(share_json(holder.share, holder.slot));
-  return out;
-}
-
 Json last_holder_json(const std::optional<LeaseInfo::LastHolder>& last) {
   if (!last) return nullptr;
   return {{"holder", last->holder}, {"label", last->label}, {"acquired_ago_ms", last->acquired_ago.count()}};
@@ -40,6 +30,16 @@ Json share_json(const Share& share, std::optional<std::uint32_t> slot) {
           {"permits", share.permits},
           {"limit", share.kind != Share::Kind::reader ? Json(share.limit) : Json()},
           {"slot", slot ? Json(*slot) : Json()}};
+}
+
+Json holder_json(const LeaseInfo::Holder& holder) {
+  Json out{{"holder", holder.holder},
+           {"label", holder.label},
+           {"remaining_ms", millis(holder.remaining)},
+           {"held_for_ms", millis(holder.held_for)},
+           {"fence", static_cast<std::uint64_t>(own_fence(holder))}};
+  out.update(share_json(holder.share, holder.slot));
+  return out;
 }
 
 Json lease_json(const std::string& key, const LeaseInfo& info) {

@@ -14,4 +14,7 @@ Json lease_json(const std::string& key, const LeaseInfo&);
 /// Returns the fields kind, permits, limit and slot, which say how a holder or waiter shares a lease with others.
 Json share_json(const Share&, std::optional<std::uint32_t> slot = {});
 
+/// Describes one holder, as in the list `holders` of a lease.
+Json holder_json(const LeaseInfo::Holder&);
+
 }  // namespace redlease::cli

@@ -1,0 +1,157 @@
+// The command `break`, which takes a lease away from its holder and says who that was.
+//
+// The server reports only whether it has removed anybody, so we inspect the lease first. The lease may change hands
+// between the two requests. Wherever we can, we therefore break by the fence that we have seen, which removes that
+// holder or nobody. Otherwise we do not claim to know whom we have removed.
+#include <fmt/format.h>
+#include <CLI/CLI.hpp>
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "cli/commands/commands.hpp"
+#include "cli/input/duration_option.hpp"
+#include "cli/input/exit_code.hpp"
+#include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
+#include "cli/leases/lease_json.hpp"
+#include "cli/terminal/output.hpp"
+
+namespace redlease::cli {
+namespace {
+
+struct BreakArguments {
+  std::string key;
+  std::optional<FencingToken> fence;
+  bool yes{};
+  bool force{};
+};
+
+// Whom a break is aimed at.
+struct Aim {
+  std::optional<FencingToken> fence;        // if it is empty, the break hits whoever holds the lease
+  std::optional<LeaseInfo::Holder> holder;  // the holder with that fence, if we have seen one
+};
+
+Aim aim_of(const Context& context, const BreakArguments& given, const LeaseInfo& seen) {
+  Aim aim;
+  aim.fence = given.fence;
+  const bool can_use_fence = !context.on_quorum() && !given.force;
+  if (!aim.fence && can_use_fence) aim.fence = sole_fence(seen);
+  if (!aim.fence) return aim;
+  const auto holder = std::ranges::find(seen.holders, *aim.fence, own_fence);
+  if (holder != seen.holders.end()) aim.holder = *holder;
+  return aim;
+}
+
+std::string grant_text(const LeaseInfo::Holder& holder) {
+  if (!holder.held_for) return "a holder without a fence";
+  return fmt::format("{}, who got it {} ago", holder_name(holder), show(*holder.held_for));
+}
+
+// Says who has a lease that is held.
+std::string holders_text(const LeaseInfo& info) {
+  if (info.foreign) return "another program";
+  if (info.holders.size() > 1) return holders_summary(info);
+  return grant_text(first_holder(info));
+}
+
+std::string aim_text(const Aim& aim, const LeaseInfo& seen) {
+  if (aim.holder) return grant_text(*aim.holder);
+  if (aim.fence) return fmt::format("the holder with fence {}", to_integer(*aim.fence));
+  if (!seen.held) return "any holder";
+  return fmt::format("any holder (last seen: {})", holders_text(seen));
+}
+
+Failure not_confirmed(const Context& context, const std::string& key, const Aim& aim, const LeaseInfo& seen) {
+  std::string next_step = "add --yes";
+  if (aim.fence) {
+    next_step = "run: " + context.break_line(key, aim.fence);
+  } else if (is_shared(seen)) {
+    next_step = "add --yes, and --fence with that holder's fence";
+  }
+  return {Exit::usage, "usage",
+          fmt::format("break would take {} from {}. A holder that is alive keeps working until its next renewal. Check "
+                      "it with `{}`, and if the holder is dead, {}",
+                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key), next_step)};
+}
+
+std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
+  const std::string taken = fmt::format("broken: took {} from {}", printable(key), aim_text(aim, seen));
+  if (seen.foreign) return taken + ". The value is deleted. If it was a lock, its holder may still be working";
+  if (aim.holder && seen.released) return taken + ". Only its min-hold had kept it busy";
+  return taken + ". A holder that is alive will notice at its next renewal";
+}
+
+std::string not_broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
+  if (aim.holder)
+    return fmt::format("nothing was removed: {} no longer holds {}", holder_name(*aim.holder), printable(key));
+  if (!aim.fence) return printable(key) + " was already free";
+  std::string text = fmt::format("nothing was removed: {} has no holder with that fence", printable(key));
+  if (seen.held && !seen.released) text += ". It is held by " + holders_text(seen);
+  return text;
+}
+
+int break_one(const Context& context, const BreakArguments& given) {
+  const LeaseKey key = given.key;
+  const std::optional<FencingToken> fence = given.fence;
+  context.require_server();
+  if (fence == FencingToken{})
+    throw Failure(Exit::usage, "usage", "0 is not a valid fence: omit --fence to break the lease for all holders");
+  if (fence && context.on_quorum()) {
+    throw Failure(Exit::usage, "usage",
+                  "--fence cannot be used with a quorum, whose servers may store different fences for one holder");
+  }
+  const Client client = context.client();
+  const Result<LeaseInfo> inspected = client.inspect(key);
+  const LeaseInfo seen = inspected.has_value() ? inspected.value() : LeaseInfo{};
+  const Aim aim = aim_of(context, given, seen);
+  if (!given.yes) throw not_confirmed(context, key.str(), aim, seen);
+  // If the lease can never be inspected, the break may still work, or else it has the more helpful error.
+  if (!inspected.has_value() && !inspected.error().is_final()) throw failure(inspected.error());
+
+  // Breaking a free lease could only hit a holder that has come since. But at a quorum, it removes the keys that remain
+  // at a minority.
+  const bool is_free = inspected.has_value() && !seen.held && !context.on_quorum();
+  Result<bool> broken = false;
+  if (aim.fence) {
+    broken = client.break_lease(key, *aim.fence);
+  } else if (!is_free) {
+    broken = client.break_lease(key, given.force ? BreakMode::force : BreakMode::leases_only);
+  }
+  if (!broken.has_value()) throw failure(broken.error());
+
+  if (context.json()) {
+    const Json removed = broken.value() && aim.holder ? holder_json(*aim.holder) : Json();
+    Context::print_json({{"key", key.str()}, {"broken", broken.value()}, {"removed", removed}});
+  } else if (broken.value()) {
+    context.remark(broken_text(key.str(), aim, seen));
+  } else {
+    context.remark(not_broken_text(key.str(), aim, seen));
+  }
+  return number(Exit::ok);
+}
+
+}  // namespace
+
+void add_break(CLI::App& app, Context& context) {
+  auto given = std::make_shared<BreakArguments>();
+  CLI::App* command = app.add_subcommand("break", "Take a lease away from its holder");
+  command->footer("redlease break deploy --fence 1885733141449310 --yes");
+  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  const auto set_fence = [given](std::uint64_t fence) { given->fence = FencingToken{fence}; };
+  command
+      ->add_option_function<std::uint64_t>(
+          "--fence", set_fence,
+          "Only from the holder with this fence, as show prints it, so that a successor is spared; default all holders")
+      ->check(whole_number)
+      ->type_name("N");
+  command->add_flag("--yes", given->yes, "Confirm, although the holder may still be working");
+  command->add_flag("--force", given->force, "Also delete a value that is not a redlease token")->excludes("--fence");
+  command->callback([&context, given] { context.action = [&context, given] { return break_one(context, *given); }; });
+}
+
+}  // namespace redlease::cli
