@@ -6,6 +6,8 @@ endif()
 add_executable(peer_floor peers/floor.cpp)
 target_compile_features(peer_floor PRIVATE cxx_std_20)
 target_link_libraries(peer_floor PRIVATE fmt::fmt hiredis::hiredis)
+add_executable(peer_delay peers/delay.cpp)
+target_link_libraries(peer_delay PRIVATE redlease::testing)
 if(NOT TARGET peer_redlease)  # the tests have it too
   add_executable(peer_redlease peers/redlease.cpp)
   target_link_libraries(peer_redlease PRIVATE redlease::redlease)

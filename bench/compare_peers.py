@@ -37,6 +37,11 @@ def start_server(stack):
     return port
 
 
+def start_delay(stack, program, port):
+    """Returns the port of a proxy through which the server is 1 ms away."""
+    return read_line(start(stack, [program, port], stdin=subprocess.PIPE, stdout=subprocess.PIPE)).strip()
+
+
 def read_line(driver):
     return driver.stdout.readline() or sys.exit(f"{driver.args[0]} ended early")
 
@@ -83,42 +88,54 @@ class Library:
         self.most.append(max(map(len, replies)) / 2)
 
 
+def name_in(library, baseline):
+    """Bare hiredis takes a free lock in one way and takes turns in another, so its rows say which."""
+    return f"hiredis, {baseline}" if library.name.startswith("hiredis") else library.name
+
+
 def tables(libraries, machine):
     cycles = table(["one cycle over TCP", "median", "99th percentile"], [
-        [each.name, duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])] for each in libraries])
+        [name_in(each, "SET NX"), duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])]
+        for each in libraries])
     turns = table([f"{CLIENTS} clients, one key", "hand-over", "longest wait", "turns a second", "turns per client"], [
-        [each.name, duration(median(each.gaps)), duration(median(each.longest_waits)), number(median(each.rates)),
-         f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
+        [name_in(each, "BLPOP"), duration(median(each.gaps)), duration(median(each.longest_waits)),
+         number(median(each.rates)), f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
     return "\n\n".join([machine, cycles, turns])
 
 
-def summary(libraries):
-    """The table that README shows, and with which docs/performance.md opens."""
-    labels = {"hiredis": "{}, as the baseline", "redlease": "{}", "redis-plus-plus": "{}, no fence"}
+def summary(near, far):
+    """The table that README shows, and with which docs/performance.md opens. `far` has some of the libraries in `near`."""
+    on_loopback = {each.name: each for each in near}
     rows = []
-    for each in libraries:
-        label = labels.get(each.name.split()[0])
-        if label:
-            rows.append([label.format(each.name), duration(median(each.cycles)), duration(median(each.longest_waits))])
-    return table(["library", "acquire and release a free lock", f"longest wait of {CLIENTS} contending clients"], rows)
+    for each in far:
+        both = on_loopback[each.name], each
+        label = each.name if each.name.startswith("redlease") else f"{each.name}, no fence"
+        rows.append([label.replace("await_release = false", "`await_release = false`"),
+                     *(duration(median(one.cycles)) for one in both),
+                     *(duration(median(one.longest_waits)) for one in both),
+                     *(number(median(one.rates)) for one in both)])
+    return table(["library", "free lock, loopback", "1 ms away", "longest wait, loopback", "1 ms away",
+                  "turns a second, loopback", "1 ms away"], rows)
 
 
 def draw_picture(libraries):
-    draw("peers.svg", "What a lock costs (medians; bare hiredis is the baseline)", [
+    draw("peers.svg", "What a lock costs on loopback (medians)", [
         ("Acquire and release a free key (shorter is better)", duration,
-         [(each.name, median(each.cycles)) for each in libraries]),
+         [(name_in(each, "SET NX"), median(each.cycles)) for each in libraries]),
         (f"{CLIENTS} clients, one key: longest wait (shorter is better)", duration,
-         [(each.name, median(each.longest_waits)) for each in libraries]),
+         [(name_in(each, "BLPOP"), median(each.longest_waits)) for each in libraries]),
         (f"{CLIENTS} clients, one key: turns a second (longer is better)", number,
-         [(each.name, median(each.rates)) for each in libraries]),
+         [(name_in(each, "BLPOP"), median(each.rates)) for each in libraries]),
         (f"{CLIENTS} clients, one key: hand-over (shorter is better)", duration,
-         [(each.name, median(each.gaps)) for each in libraries])])
+         [(name_in(each, "BLPOP"), median(each.gaps)) for each in libraries])])
 
 
-def measure_all(commands, rounds):
+def measure_all(commands, rounds, delay=None):
     """The libraries take turns, so that a slow moment of the machine does not fall on one of them alone."""
     with ExitStack() as stack:
         port = start_server(stack)
+        if delay:
+            port = start_delay(stack, delay, port)
         # Each library has its own key, so that none meets what another has left on the server.
         libraries = [Library(stack, [*command, port, f"mutex:bench:{index}", "30000"])
                      for index, command in enumerate(commands)]
@@ -140,19 +157,20 @@ def main():
 
     programs = arguments.programs.resolve()
     peers = Path(__file__).resolve().parent / "peers"
-    commands = [[programs / "peer_floor"], [programs / "peer_redlease"], [programs / "peer_redlease", "unfenced"]]
+    in_summary = [[programs / "peer_redlease", *mode] for mode in ([], ["unfenced"], ["unawaited"])]
     if arguments.redis_plus_plus:
-        commands.append([programs / "peer_redis_plus_plus"])
-    commands += [[peers / "redis_py.py"], [peers / "symfony_lock.php"], [peers / "node.js", "redlock"],
-                 [peers / "node.js", "redis-semaphore"]]
+        in_summary.append([programs / "peer_redis_plus_plus"])
+    commands = [[programs / "peer_floor"], *in_summary, [peers / "redis_py.py"], [peers / "symfony_lock.php"],
+                [peers / "node.js", "redlock"], [peers / "node.js", "redis-semaphore"]]
 
     libraries = measure_all(commands, arguments.rounds)
     text = tables(libraries, arguments.machine)
     if arguments.redis_plus_plus:
+        far = measure_all(in_summary, arguments.rounds, programs / "peer_delay")
         replace_section("performance.md", "peers", text)
         for page in "performance.md", "../README.md":
-            replace_section(page, "summary", summary(libraries))
-        draw_picture(libraries)
+            replace_section(page, "summary", summary(libraries, far))
+        draw_picture([each for each in libraries if "await_release" not in each.name])
     else:
         print(text, end="\n\n")
         print("redis-plus-plus was not measured, so docs/performance.md and docs/peers.svg are unchanged.")

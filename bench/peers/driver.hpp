@@ -30,6 +30,14 @@ inline Numbers time_each(std::size_t maximum, const std::function<void()>& cycle
   return times;
 }
 
+// Returns the key for the next cycle. Cycles go round a hundred keys, as a service's requests lock different orders. A
+// Client that does not await its releases would otherwise wait for each of them in the next acquire.
+inline std::string next_free_key(const std::string& key) {
+  static unsigned cycles = 0;
+  ++cycles;
+  return key + ':' + std::to_string(cycles % 100);
+}
+
 inline Numbers take_turns(std::int64_t end, const std::function<void()>& acquire,
                           const std::function<void()>& release) {
   Numbers times;

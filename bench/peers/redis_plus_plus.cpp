@@ -31,8 +31,8 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
   // Each acquisition gets a new RedMutex. The watcher keeps a timer for every acquisition, even after the unlock, so
   // it would renew a reused mutex many times over.
   std::optional<sw::redis::RedMutex> mutex;
-  const auto try_lock = [&] {
-    mutex.emplace(redis, key, /*auto_extend_err_callback=*/nullptr, options, watcher);
+  const auto try_lock = [&](const std::string& name) {
+    mutex.emplace(redis, name, /*auto_extend_err_callback=*/nullptr, options, watcher);
     return mutex->try_lock();
   };
 
@@ -40,7 +40,7 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
     std::size_t maximum = 0;
     words >> maximum;
     return bench::time_each(maximum, [&] {
-      if (!try_lock()) throw std::runtime_error("the key " + key + " should be free, but is held");
+      if (!try_lock(bench::next_free_key(key))) throw std::runtime_error("a key that should be free is held");
       mutex->unlock();
     });
   };
@@ -49,7 +49,7 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
     words >> end;
     const auto acquire = [&] {
       // lock() sleeps for up to 5 ms before its first attempt, even if the key is free.
-      if (!try_lock()) mutex->lock();
+      if (!try_lock(key)) mutex->lock();
     };
     return bench::take_turns(end, acquire, [&] { mutex->unlock(); });
   };

@@ -1,5 +1,5 @@
 // redlease itself. README.md says what a driver does.
-//   peer_redlease [unfenced] <port> <key> <ttl>
+//   peer_redlease [unfenced|unawaited] <port> <key> <ttl>
 //   peer_redlease inside <file>    as the command of `redlease run`: tells a few times that it is inside
 #include "redlease/redlease.hpp"
 
@@ -116,12 +116,8 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
   const auto cycles = [&](std::istream& words) {
     std::size_t maximum = 0;
     words >> maximum;
-    return bench::time_each(maximum, [&] {
-      auto lease = client.try_acquire(key, options);
-      if (!lease || lease->release() != redlease::ReleaseOutcome::released) {
-        throw std::runtime_error("a cycle on a free key did not go through");
-      }
-    });
+    return bench::time_each(
+        maximum, [&] { const redlease::LeaseGuard lease(client, bench::next_free_key(key.str()), options); });
   };
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;
@@ -142,6 +138,7 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
                               '.' + std::to_string(REDLEASE_VERSION_PATCH);
   std::string name = "redlease " + version;
   if (!options.fenced) name += ", no fence";
+  if (!options.await_release) name += ", await_release = false";
   bench::drive(name, {{"cycles", cycles}, {"turns", turns}, {"contend", contend}});
 }
 
@@ -155,8 +152,10 @@ int main(int argc, char** argv) {
       run(argv[1], redlease::LeaseKey(argv[2]), {.ttl = redlease::Millis(std::stoi(argv[3]))});
     } else if (argc == 5 && std::string_view(argv[1]) == "unfenced") {
       run(argv[2], redlease::LeaseKey(argv[3]), {.ttl = redlease::Millis(std::stoi(argv[4])), .fenced = false});
+    } else if (argc == 5 && std::string_view(argv[1]) == "unawaited") {
+      run(argv[2], redlease::LeaseKey(argv[3]), {.ttl = redlease::Millis(std::stoi(argv[4])), .await_release = false});
     } else {
-      std::cerr << "usage: peer_redlease [unfenced] <port> <key> <ttl>, or inside <file>\n";
+      std::cerr << "usage: peer_redlease [unfenced|unawaited] <port> <key> <ttl>, or inside <file>\n";
       return 2;
     }
     return 0;
