@@ -40,9 +40,11 @@ TEST(FencedGet, ForeignDataIsNoFencedValue) {
   RawClient raw(shared_server().url());
   raw.command({"RPUSH", "list", "x"});
   raw.command({"HSET", "no-fence", "value", "x"});
+  raw.command({"HSET", "no-version", "fence", "1", "value", "x"});
   raw.command({"HSET", "no-value", "version", "1", "fence", "1"});
   const Client client(shared_server().url());
-  for (const std::string key : {"list", "no-fence", "no-value"}) {
+  EXPECT_EQ(fenced_get(client, "no-value").value(), std::nullopt) << "a read with a fence leaves such a hash";
+  for (const std::string key : {"list", "no-fence", "no-version"}) {
     const Error error = fenced_get(client, key).error();
     EXPECT_EQ(error.code, Errc::not_a_lease) << error.detail;
     EXPECT_TRUE(error.detail.starts_with("fenced_get \"" + key + "\"")) << error.detail;

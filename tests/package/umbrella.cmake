@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 # The umbrella header gives the compiler little more to read than the standard headers that it uses.
-set(allowed chrono compare concepts cstddef cstdint functional iosfwd memory mutex optional stop_token string string_view
+set(allowed chrono compare concepts cstddef cstdint functional iosfwd memory optional span stop_token string string_view
   system_error type_traits utility variant vector version format initializer_list)
 set(limit 105)
 

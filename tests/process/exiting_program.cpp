@@ -40,6 +40,9 @@ class ObserverWithStaticState final : public Observer {
 
 }  // namespace
 
+// A Client that is never destroyed does not join its threads, and that is what some of these ways to end are about.
+extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }  // NOLINT: the sanitizer's name
+
 int main(int count, char** words) {
   if (count != 4) return 2;
   const std::string url = words[1];
