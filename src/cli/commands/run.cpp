@@ -122,7 +122,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   Command command(context.command, environment_of(context, lease_variables(request, guard), once.run()),
                   context.inherited, watchdog, terminal, in_foreground);
   work.begun = true;
-  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, policy);
+  Supervisor supervisor(events, terminal, in_foreground, command, watchdog, guard, renewals, policy);
   const int status = supervisor.run();
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));

@@ -89,10 +89,9 @@ Guard::Grant most_at_risk(const Guard& guard) {
   return std::ranges::min(guard.grants(), {}, end_of);
 }
 
-Supervisor::Supervisor(const Context& context, Events& events, Terminal& terminal, bool in_foreground, Command& command,
-                       Watchdog& watchdog, const Guard& guard, LastRenewal& renewals, const StopPolicy& policy)
-    : context_(context),
-      events_(events),
+Supervisor::Supervisor(Events& events, Terminal& terminal, bool in_foreground, Command& command, Watchdog& watchdog,
+                       const Guard& guard, LastRenewal& renewals, const StopPolicy& policy)
+    : events_(events),
       terminal_(terminal),
       command_(command),
       watchdog_(watchdog),

@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "cli/input/context.hpp"
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
 #include "cli/terminal/terminal.hpp"
@@ -54,7 +53,7 @@ struct StopPolicy {
 class Supervisor {
  public:
   /// If `in_foreground` is true, the command gets the terminal whenever this process has it.
-  Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const Guard&, LastRenewal&,
+  Supervisor(Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const Guard&, LastRenewal&,
              const StopPolicy&);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
@@ -88,7 +87,6 @@ class Supervisor {
   std::string why_lost(const Guard::Grant&) const;
   void note(std::string_view) const;
 
-  const Context& context_;
   Events& events_;
   Terminal& terminal_;
   Command& command_;
