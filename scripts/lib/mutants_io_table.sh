@@ -801,6 +801,8 @@ mutant 'a renewal that the deadline cut short does not replace the reason of the
 
 # --- The other rules that docs/proof.md lists as simulated. Each begins with the name of its check there ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
+simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not is_held(.*) then/if false then/'
+simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
 simulated 'exclusion: a held lease is not granted' lua/acquire.lua "s/'EXISTS', key, queue_key/'EXISTS', queue_key/; s/'NX', //" 2
 simulated 'exclusion: a plain SET does not overwrite' backend/redis/commands.ipp 's/request.token, "NX", /request.token, /'
 simulated 'exclusion: only the holder releases' lua/release.lua '/^if stored_token ~= owner_token/d'

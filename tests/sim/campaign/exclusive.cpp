@@ -1,5 +1,6 @@
 // The life of one exclusive lease, from the request to the release.
 #include "async/event_loop.hpp"
+#include "counter_update.hpp"
 #include "history.hpp"
 #include "loss_check.hpp"
 #include "redlease/redlease.hpp"
@@ -112,8 +113,10 @@ struct Attempt {
   void hold_by_hand(Lease lease) const {
     {
       const Checker::Holder holder(worker.world.checker, call, options, Claim::of(lease));
+      const CounterUpdate update(worker, call, options, lease);
       for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms)))
         renew_by_hand(lease);
+      update.finish(lease.held());
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
@@ -164,6 +167,7 @@ struct Attempt {
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
+    const CounterUpdate update(worker, call, options, guard);
     Duration hold_time = worker.hold_time(options);
     // Work that ends right at the deadline may notice the loss before the library's own threads do.
     if (one_in(4)) hold_time = std::min<Duration>(hold_time, guard.deadline() - LeaseClock::now());
@@ -175,6 +179,7 @@ struct Attempt {
       if (!written.has_value()) expect_fault("fenced_set");
     }
     const bool held = guard.held();
+    update.finish(held);
     // Waiting for the stop signal gives on_lost time too, which work that ends at once does not.
     if (held || one_in(2)) signal.finish(held);
     if (!held) worker.world.checker.on_lost(call, *guard.loss(), options);
@@ -192,7 +197,7 @@ struct Attempt {
     call.record(fmt::format("release: {}", outcome));
   }
 
-  // A Lease refuses `renew` and `await_release`, which are for the guard that may take it over.
+  // A Lease refuses the options that only a guard can honour. They are for the guard that may take it over.
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();

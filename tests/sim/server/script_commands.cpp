@@ -14,6 +14,7 @@ namespace {
 constexpr const char* prelude = R"lua(
 local pcall = ...
 redis = {pcall = pcall}
+function redis.error_reply(text) return {err = text} end
 function redis.call(...)
   local reply = pcall(...)
   if type(reply) == 'table' and reply.err then

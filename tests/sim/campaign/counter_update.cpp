@@ -1,0 +1,69 @@
+#include "counter_update.hpp"
+
+#include <thread>
+
+#include "history.hpp"
+
+namespace redlease::sim {
+namespace {
+
+// The application's commands go straight to a node, without the redirections of a migration. So they pause meanwhile.
+bool serves_application(World& world, const Node& node) { return node.is_serving() && !world.servers.is_migrating(); }
+
+Node& primary_of(World& world, std::string_view name) { return world.servers.primary(world.servers.shard_of(name)); }
+
+std::int64_t count_at(Node& node, const std::string& counter) {
+  const Entry* const entry = node.redis().find(counter);
+  return entry == nullptr ? 0 : std::stoll(entry->text);
+}
+
+}  // namespace
+
+bool CounterUpdate::read() {
+  World& world = worker_.world;
+  if (world.scenario.is(Topology::quorum) || one_in(3)) return false;
+  Node& node = primary_of(world, call_.key);
+  if (!serves_application(world, node)) return false;
+  const std::string counter = fmt::format("count:{{{}}}", call_.key);
+  write_ = Write{call_.actor, call_.key, counter, call_.begin, options_.fenced, &node, count_at(node, counter)};
+  return true;
+}
+
+void CounterUpdate::finish(bool held) const {
+  if (!write_) return;
+  World& world = worker_.world;
+  if (one_in(8)) {
+    std::thread([&world, write = *write_] {
+      sleep_for(between(10us, 1s));
+      write.deliver(world);
+    }).detach();
+    return;
+  }
+  const Outcome outcome = write_->deliver(world);
+  if (outcome == Outcome::refused && held) worker_.expect_fault(call_, options_, "if_held");
+}
+
+CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
+  // The application keeps its connection for as long as that node takes itself for a primary.
+  Node& node = read_from->primary() == nullptr && world.servers.shard_with(*read_from) == world.servers.shard_of(name)
+                   ? *read_from
+                   : primary_of(world, name);
+  if (!serves_application(world, node)) return Outcome::not_delivered;
+
+  const std::int64_t before = count_at(node, counter);
+  const std::string reply = node.redis().command(words);
+  const bool is_refused = reply.starts_with("-LEASELOST");
+  record_event(actor, fmt::format("{} sets its counter from {} to {} at {}: {}", name, before, read + 1, node.host().ip,
+                                  is_refused ? "refused" : "accepted"));
+  if (is_refused) return Outcome::refused;
+  if (!reply.starts_with('*')) report_violation("if_held", name, "has the reply " + reply);
+
+  // A counter that has fallen was lost by the server. One that has grown was changed by another holder. That is excused
+  // only without a fence, where a delayed request can bring a token back unnoticed (docs/guarantees.md).
+  const bool is_excused = !is_fenced && world.checker.availability.applies_since(requested);
+  if (before > read && !is_excused)
+    report_violation("if_held", name, fmt::format("lost an update: {} read {}, and overwrote {}", actor, read, before));
+  return Outcome::accepted;
+}
+
+}  // namespace redlease::sim

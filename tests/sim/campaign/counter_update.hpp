@@ -1,0 +1,54 @@
+#pragma once
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "redlease/if_held.hpp"
+#include "worker.hpp"
+
+namespace redlease::sim {
+
+/// Adds 1 to a counter that lives beside a lease, as an application would: it reads the counter when the work begins,
+/// and writes it with if_held() when the work ends. It never asks whether the lease is still held, so only the server
+/// can keep it from overwriting the update of a later holder.
+class CounterUpdate {
+ public:
+  /// Reads the counter and builds the write. It does nothing in some calls, and at a quorum.
+  template <class Holder>
+  CounterUpdate(const Worker& worker, const Call& call, const LeaseOptions& options, const Holder& holder)
+      : worker_(worker), call_(call), options_(options) {
+    if (!read()) return;
+    try {
+      const GuardedCommand command = if_held(holder, {{"SET", write_->counter, std::to_string(write_->read + 1)}});
+      write_->words.assign(command.begin(), command.end());
+    } catch (const LeaseLost&) {
+      write_.reset();
+    }
+  }
+
+  /// Sends the write. It may arrive at once, or long after the release.
+  void finish(bool held) const;
+
+ private:
+  enum class Outcome : std::uint8_t { accepted, refused, not_delivered };
+  struct Write {
+    Outcome deliver(World&) const;
+
+    std::string actor, name, counter;
+    Duration requested;  // when the call for the lease began
+    bool is_fenced;
+    Node* read_from;
+    std::int64_t read;
+    std::vector<std::string> words{};
+  };
+
+  bool read();
+
+  const Worker& worker_;
+  const Call& call_;
+  const LeaseOptions& options_;
+  std::optional<Write> write_;
+};
+
+}  // namespace redlease::sim
