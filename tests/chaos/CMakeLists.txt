@@ -3,7 +3,8 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   return()
 endif()
 add_executable(chaos
-  arena.cpp campaign.cpp chaos.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp replicated_servers.cpp rules.cpp run_the_tool.cpp
+  arena.cpp campaign.cpp chaos.cpp counter.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp lost_updates.cpp
+  replicated_servers.cpp rules.cpp run_the_tool.cpp
   ../cluster/test_cluster.cpp ../safety/contest.cpp ../safety/journal.cpp ../safety/history.cpp
   ../sentinel/sentinel_group.cpp)
 set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
@@ -22,6 +23,8 @@ redlease_chaos(one always 0.1 --history ${history})
 redlease_chaos(quorum off 0.13)
 redlease_chaos(sentinel everysec 0.15)
 redlease_chaos(cluster off 0.15)
+add_test(NAME Chaos.LostUpdates COMMAND chaos --lost-updates 5)
+set_tests_properties(Chaos.LostUpdates PROPERTIES TIMEOUT 600 PROCESSORS 3 LABELS long)
 
 set_tests_properties(Chaos.one PROPERTIES FIXTURES_SETUP chaos_history)
 set(test_properties FIXTURES_REQUIRED chaos_history)

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "async/event_loop.hpp"
+#include "counter.hpp"
 #include "quorum/quorum_calls.hpp"
 #include "redlease/client.hpp"
 #include "redlease/fenced.hpp"
@@ -91,7 +92,8 @@ class Player {
         journal_(journal_of(config_, arena.board, id)),
         client_(process.client),
         witness_(process.witness),
-        delay_(process.delay) {}
+        delay_(process.delay),
+        counter_(arena.counter_servers, config_.key, config_.op_timeout) {}
 
   void step() {
     if (dice_.one_in(3)) visit();
@@ -136,13 +138,13 @@ class Player {
 
   void take_a_turn() {
     if (dice_.one_in(8)) write_late();
+    if (late_update_) update_counter(*std::exchange(late_update_, std::nullopt));
     if (role_ == Role::async) return take_an_async_turn();
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
     const std::int64_t known = arena_[Arena::highest_fence];
     journal_.ask(config_.key);
-    const Millis limit = std::max(config_.op_timeout, std::chrono::ceil<Millis>(options.wait));
-    timed("acquire", limit, [&] { return client_.try_acquire<Lease>(config_.key, options); })
+    timed("acquire", time_to_acquire(options.wait), [&] { return client_.try_acquire<Lease>(config_.key, options); })
         .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
                [&](const Unknown&) { unknown(); }, [&](const Unavailable& why) { unavailable(why); });
   }
@@ -161,8 +163,7 @@ class Player {
       if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // the loop ends, perhaps with a grant in it
       stop.request_stop();
     }
-    timed("asynchronous acquire", std::max(config_.op_timeout, std::chrono::ceil<Millis>(options.wait)),
-          [&] { return caller.loop.await(result); })
+    timed("asynchronous acquire", time_to_acquire(options.wait), [&] { return caller.loop.await(result); })
         .match(
             [&](AsyncGuard guard) {
               AsyncHolding holding(std::move(guard), caller);
@@ -171,6 +172,13 @@ class Player {
             },
             [&](const Busy&) { refused(Board::busy); }, [&](const Unknown&) { unknown(); },
             [&](const Unavailable& why) { unavailable(why); });
+  }
+
+  // A single try ends within its op_timeout. When a wait is over, a request may still be in flight. The last request
+  // follows it, and may have to be withdrawn. On a slow network, each of the three can take an op_timeout.
+  Millis time_to_acquire(std::chrono::duration<double, std::milli> wait) const {
+    if (wait == Millis(0)) return config_.op_timeout;
+    return std::chrono::ceil<Millis>(wait) + 3 * config_.op_timeout;
   }
 
   void unknown() {
@@ -273,6 +281,7 @@ class Player {
     };
     const bool was_held = look();
     if (was_held) write(holding, mine);
+    std::optional<Counter::Update> update = counter_.prepare(holding);
     while (look() && LeaseClock::now() < end) {
       if constexpr (std::is_same_v<Holding, Lease>) {
         if (holding.remaining() < config_.ttl / 2) renew(holding, mine.fence);
@@ -281,6 +290,12 @@ class Player {
     }
     if constexpr (!std::is_same_v<Holding, Lease>) {
       if (!holding.held()) await_signal(holding);
+    }
+    // The update is sent whether or not the lease is still held, and sometimes only after the release.
+    if (dice_.one_in(8)) {
+      late_update_ = std::move(update);
+    } else if (update) {
+      update_counter(*update);
     }
     release(holding);
     if (was_held) board.add_done(id_);
@@ -337,6 +352,15 @@ class Player {
     }
   }
 
+  void update_counter(const Counter::Update& update) {
+    switch (counter_.write(update)) {
+      case Counter::Outcome::accepted: ++arena_[Arena::updates]; break;
+      case Counter::Outcome::refused: ++arena_[Arena::refused_updates]; break;
+      case Counter::Outcome::overwrote: ++arena_[Arena::lost_updates]; break;
+      case Counter::Outcome::failed: break;
+    }
+  }
+
   // As if it had been on its way since the lease ended.
   void write_late() {
     if (!late_ || arena_[Arena::highest_written] <= static_cast<std::int64_t>(to_integer(late_->fence))) return;
@@ -357,6 +381,8 @@ class Player {
   Client& witness_;
   const MachineDelay& delay_;
   std::optional<Write> late_;
+  Counter counter_;
+  std::optional<Counter::Update> late_update_;
 };
 
 void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {

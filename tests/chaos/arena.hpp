@@ -39,6 +39,9 @@ struct Arena {
     stale_fences,     ///< grants whose fence was not above one that a client had received before the request
     revived,          ///< renewals that succeeded although a client had received a newer grant
     stale_writes,     ///< late writes that the witness took although it knew a newer fence
+    updates,          ///< of the Counter, that the server accepted
+    refused_updates,  ///< that it refused with LEASELOST
+    lost_updates,     ///< that it accepted, although another holder had raised the Counter since the read
     lost,             ///< leases that ended while their holder still used them
     latest_signal,    ///< the longest time from the end of a guard's held() to its stop token, in ms
     late,             ///< ends of calls and signals of losses
@@ -67,7 +70,8 @@ struct Arena {
 
   const ContestConfig config;
   const std::size_t processes;
-  std::vector<Role> roles;  ///< of each contender
+  std::vector<Role> roles;                   ///< of each contender
+  std::vector<std::string> counter_servers;  ///< those that may have the lease's Counter; none for a quorum
   Board board;
   SharedPage facts;
 };

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "arena.hpp"
+#include "counter.hpp"
 #include "kinds.hpp"
 #include "redlease/detail/base/key_names.hpp"
 #include "safety/history.hpp"
@@ -78,6 +79,10 @@ class Round {
       config.witness = witness.unix_url();
       if (!journal.empty()) config.journal = journal + (lossy ? "-lossy" : "");
       arenas_.push_back(std::make_unique<Arena>(config, roles[i], thread_roles[i]));
+      if (!deployment.url(0).starts_with("quorum:")) {
+        for (const RedisServer* server : deployment.servers())
+          arenas_[i]->counter_servers.push_back(server->unix_url());
+      }
       const auto client = [this, i](int id) {
         const RedisServer* const server = deployment_.plain_server();
         play(deployment_.url(id), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], id,
@@ -140,13 +145,16 @@ class Round {
     }
     for (RedisServer* server : servers) {
       RawClient client(server->unix_url());
-      const auto is_helper = [](const std::string& key) { return key.find("lease:") != key.npos; };
-      const auto free = [&] { return std::ranges::all_of(client.keys(), is_helper); };
+      const auto may_stay = [](const std::string& key) {
+        return key.find("lease:") != key.npos || key.starts_with(counter_prefix);
+      };
+      const auto free = [&] { return std::ranges::all_of(client.keys(), may_stay); };
       if (!eventually(free, arenas_[0]->config.ttl + Millis(1'000))) broken("a lease was left behind");
     }
     if (lossy_ && total().overlaps == 0) {
       broken("no overlap was seen though leases were lost: the campaign is blind");
     }
+    if (!lossy_ && has_counters() && sum(Arena::updates) == 0) broken("if_held has accepted no update of a counter");
   }
 
   void judge_writes(const std::vector<AofCommand>& commands) {
@@ -180,6 +188,10 @@ class Round {
       refused += arena->board.count(Board::refused_late);
       excess = std::max(excess, arena->board.count(Board::longest_excess));
     }
+    if (has_counters()) {
+      fmt::print("updates with if_held: {} accepted, {} refused, {} lost\n", sum(Arena::updates),
+                 sum(Arena::refused_updates), sum(Arena::lost_updates));
+    }
     fmt::print("late writes refused: {}; calls ended at most {} ms late, losses were signalled at most {} ms late\n\n",
                refused, excess, maximum(Arena::latest_signal));
   }
@@ -189,6 +201,9 @@ class Round {
   }
 
  private:
+  bool has_counters() const { return !arenas_[0]->counter_servers.empty(); }
+  std::int64_t sum(Arena::Count which) const { return (*arenas_[0])[which] + (*arenas_[1])[which]; }
+
   static void print(const std::string& name, const Seen& seen) {
     fmt::print("{:<64} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n", name, seen.times, seen.sections, seen.lost,
                seen.unknown, seen.unavailable, seen.overlaps, seen.until_back.count());

@@ -19,4 +19,9 @@ std::vector<std::string> run_campaign(Deployment&, unsigned seed, Millis length,
 /// and how many guards of each ttl were lost.
 void measure_failover(int runs, Millis node_timeout);
 
+/// Processes add to a counter under a lease, while `faults` holders are paused or have their key deleted. Prints how
+/// many updates each way of writing has lost. Returns false if a safe way has lost one, or the unguarded way has lost
+/// none.
+bool count_lost_updates(int faults);
+
 }  // namespace redlease::inline v0

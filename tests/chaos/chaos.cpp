@@ -31,6 +31,7 @@ int main(int argc, char** argv) {
   bool overlap = false;
   int failovers = 0;
   int node_timeout = 15;
+  int update_faults = 0;
 
   CLI::App app{"Breaks servers, networks and clients on purpose. Fails if a lease does not keep its promises."};
   app.add_option("--minutes", minutes, "for each topology")->capture_default_str()->check(CLI::PositiveNumber);
@@ -48,8 +49,11 @@ int main(int argc, char** argv) {
   app.add_option("--node-timeout", node_timeout, "cluster-node-timeout for that, in seconds")
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
+  app.add_option("--lost-updates", update_faults, "no campaign: count the updates that this many faults lose")
+      ->check(CLI::PositiveNumber);
   CLI11_PARSE(app, argc, argv);
 
+  if (update_faults > 0) return count_lost_updates(update_faults) ? 0 : 1;
   if (failovers > 0) {
     measure_failover(failovers, std::chrono::seconds(node_timeout));
     return 0;

@@ -1,0 +1,192 @@
+// Compares the ways to change a value in Redis under a lease, by the updates that each loses when there are two
+// holders.
+#include <fmt/core.h>
+
+#include <array>
+#include <cstdio>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "campaign.hpp"
+#include "cluster/test_cluster.hpp"
+#include "redlease/redlease.hpp"
+#include "support/raw_client.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+constexpr int writers = 4;
+// The time between a writer's last look at its lease and its write.
+constexpr Millis work_time{2};
+
+enum class Way : std::uint8_t { unguarded, fenced_write, fenced_read_and_write, if_held };
+enum class Harm : std::uint8_t { pause, deletion };
+
+struct Servers {
+  std::string_view name;
+  std::string url;       // for the leases
+  std::string data_url;  // of the node that has the lease and the counter
+};
+
+// Processes that each add 1 to a counter under a lease, again and again, by reading and then writing it.
+class Trial {
+ public:
+  Trial(const Servers& servers, Way way, Harm harm)
+      : servers_(servers), way_(way), harm_(harm), contest_(writers, [this](int id) { run_writer(id); }) {}
+
+  // Returns once the harm has hit this many holders.
+  void inflict(int times) {
+    for (int hits = 0; hits < times;) {
+      const bool has_hit = harm_ == Harm::pause ? pause_holder() : delete_lease();
+      if (has_hit) ++hits;
+    }
+  }
+
+  struct Tally {
+    std::int64_t lost, accepted;
+  };
+  // Ends the writers, and compares the counter with the number of writes that they saw accepted.
+  Tally finish() {
+    if (const std::string failures = contest_.finish(board_); !failures.empty()) throw std::runtime_error(failures);
+    std::int64_t accepted = 0;
+    for (int id = 0; id < writers; ++id) accepted += board_.done(id);
+    const Client client(servers_.url, {.call_timeout = call_timeout});
+    RawClient data(servers_.data_url);
+    const std::int64_t count = is_fenced() ? number(fenced_get(client, counter).value()) : number(data.get(counter));
+    data.flushall();
+    return {accepted - count, accepted};
+  }
+
+ private:
+  static constexpr Millis call_timeout{30'000};
+  static constexpr const char* lease_name = "lock:{count}";
+  static constexpr const char* counter = "count";
+
+  static std::int64_t number(const std::optional<std::string>& text) { return std::stoll(text.value_or("0")); }
+  bool is_fenced() const { return way_ == Way::fenced_write || way_ == Way::fenced_read_and_write; }
+
+  // The writers poll, because a waiter in the queue would not notice at once that the lease's key was deleted.
+  void run_writer(int id) {
+    const Client client(servers_.url, {.call_timeout = call_timeout});
+    RawClient data(servers_.data_url);
+    const LeaseOptions options{.ttl = harm_ == Harm::pause ? Millis(150) : Millis(30'000)};
+    while (board_.count(Board::over) == 0) {
+      if (const auto result = client.try_acquire(lease_name, options); result && add_one(client, data, *result, id))
+        board_.add_done(id);
+      std::this_thread::sleep_for(std::chrono::microseconds(500));
+    }
+  }
+
+  // Returns whether the write was accepted.
+  bool add_one(const Client& client, RawClient& data, const LeaseGuard& lease, int id) try {
+    const std::optional<std::int64_t> value = read(client, data, lease);
+    if (!value || !lease.held()) return false;
+    const std::string next = std::to_string(*value + 1);
+    std::optional<GuardedCommand> guarded;
+    if (way_ == Way::if_held) guarded = if_held(lease, {{"SET", counter, next}});
+
+    board_.still_inside(id, Deadline::max());
+    std::this_thread::sleep_for(work_time);
+    board_.leave(id);
+
+    if (guarded) return data.command({guarded->begin(), guarded->end()}).kind == RawReply::Kind::array;
+    if (is_fenced()) return fenced_set(client, counter, next, lease.fencing_token()).value().accepted;
+    data.set(counter, next);
+    return true;
+  } catch (const LeaseLost&) {
+    return false;
+  }
+
+  // Returns nothing if the read was refused.
+  std::optional<std::int64_t> read(const Client& client, RawClient& data, const LeaseGuard& lease) const {
+    if (!is_fenced()) return number(data.get(counter));
+    if (way_ == Way::fenced_write) return number(fenced_get(client, counter).value());
+    const auto result = fenced_get(client, counter, lease.fencing_token());
+    if (!result.has_value() && result.error().code == Errc::lost) return std::nullopt;
+    return number(result.value());
+  }
+
+  // Waits until a writer other than this one is between its read and its write, and returns it.
+  int await_worker(int other_than = -1) {
+    const Deadline latest = deadline_in(Millis(30'000));
+    while (LeaseClock::now() < latest) {
+      for (int id = 0; id < writers; ++id) {
+        if (id != other_than && board_.inside(id)) return id;
+      }
+      std::this_thread::sleep_for(std::chrono::microseconds(200));
+    }
+    throw std::runtime_error("no writer has got the lease for 30 s");
+  }
+
+  // Stops the holder until its lease has expired and the next holder is at work. Returns false if it stopped too late.
+  bool pause_holder() {
+    const int holder = await_worker();
+    contest_.stop(holder);
+    const bool has_hit = board_.inside(holder);
+    if (has_hit) await_worker(holder);
+    contest_.cont(holder);
+    std::this_thread::sleep_for(10 * work_time);
+    return has_hit;
+  }
+
+  // Deletes the lease's key, as an eviction would. Returns false unless a second holder then began beside the first.
+  bool delete_lease() {
+    const int holder = await_worker();
+    RawClient(servers_.data_url).del(lease_name);
+    await_worker(holder);
+    const bool has_hit = board_.inside(holder);
+    std::this_thread::sleep_for(10 * work_time);
+    return has_hit;
+  }
+
+  const Servers& servers_;
+  const Way way_;
+  const Harm harm_;
+  Board board_;
+  Contest contest_;  // declared last, because its processes use the other members
+};
+
+// Prints the rows of these servers. Returns false if a safe way has lost an update, or the unguarded one has not.
+bool compare_ways(const Servers& servers, int faults) {
+  constexpr std::array<std::pair<Way, std::string_view>, 4> ways{
+      {{Way::unguarded, "`held()`, then `SET`"},
+       {Way::fenced_write, "`fenced_get` without a fence, then `fenced_set`"},
+       {Way::fenced_read_and_write, "`fenced_get` with the fence, then `fenced_set`"},
+       {Way::if_held, "`if_held`"}}};
+  bool is_as_promised = true;
+  for (const auto& [way, name] : ways) {
+    std::string row = fmt::format("| {} | {} |", servers.name, name);
+    for (const Harm harm : {Harm::pause, Harm::deletion}) {
+      Trial trial(servers, way, harm);
+      trial.inflict(faults);
+      const auto [lost, accepted] = trial.finish();
+      row += fmt::format(" {} of {} |", lost, accepted);
+      const bool is_safe = way == Way::fenced_read_and_write || way == Way::if_held;
+      if (is_safe && lost != 0) is_as_promised = false;
+      if (way == Way::unguarded && lost == 0) is_as_promised = false;
+    }
+    fmt::print("{}\n", row);
+    std::fflush(stdout);
+  }
+  return is_as_promised;
+}
+
+}  // namespace
+
+bool count_lost_updates(int faults) {
+  std::puts("| servers | way to write | updates lost if holders pause | if the lease's key is deleted |");
+  std::puts("| --- | --- | --: | --: |");
+  std::fflush(stdout);
+  const RedisServer server;
+  const bool holds_at_one = compare_ways({"one server", server.url(), server.unix_url()}, faults);
+  TestCluster cluster;
+  const std::string owner = cluster.node(cluster.owner("count")).unix_url();
+  const bool holds_in_cluster = compare_ways({"a cluster", cluster.url(), owner}, faults);
+  return holds_at_one && holds_in_cluster;
+}
+
+}  // namespace redlease::inline v0
