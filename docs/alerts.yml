@@ -14,6 +14,31 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The server no longer had a lease of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }}: evicted, flushed, failed over, or broken by hand"
+      - alert: LeaseAcquiresFail
+        # A call that waits without a limit never ends. So the second half looks for attempts that only ever fail.
+        expr: >-
+          sum by (job, group) (rate(redlease_acquire_calls_total{outcome=~"unknown|unavailable"}[2m]))
+          > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
+          or (sum by (job, group) (rate(redlease_acquires_total{outcome=~"unknown|unavailable"}[2m])) > 0
+          unless sum by (job, group) (rate(redlease_acquires_total{outcome=~"acquired|busy"}[2m])) > 0)
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Acquires of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
+      - alert: LeaseWaitsTimeOut
+        expr: >-
+          sum by (job, group) (rate(redlease_acquire_calls_total{outcome="wait_timed_out"}[2m]))
+          > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Waits of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} end without the lease. A holder may hang: see `redlease ls --sort waiters`"
+      - alert: LeaseWaitersStuck
+        # The waits of run_as_leader and run_once are not in this gauge. Raise the limit if your holders may take longer.
+        expr: max by (job, group) (redlease_oldest_wait_seconds) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "A caller in {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`"
       - alert: RenewalsComeLate
         # Half a second of the default ttl's 30 s: the next hiccup loses leases.
         expr: histogram_quantile(0.01, sum by (job, group, le) (rate(redlease_renewal_slack_seconds_bucket[10m]))) < 0.5

@@ -103,7 +103,8 @@ class REDLEASE_EXPORT Client {
   /// served in the order in which they came, except at a quorum.
   ///
   /// A lease that is freed within the wait is acquired, so the last request is sent when the wait ends, and the call
-  /// returns a round trip later. That request times out after 50 ms and two round trips.
+  /// returns a round trip later. That request times out after 50 ms and two round trips. On a slow network, an earlier
+  /// request that is still in flight, and the withdrawal of the last one, can each add as much again.
   ///
   /// At the end of the wait, the outcome is `unknown` if the last request may have been executed, `busy` if the last
   /// reply was busy, and `unavailable` otherwise. A stop request ends the wait within 50 ms, or 60 ms if the server

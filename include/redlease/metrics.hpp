@@ -31,6 +31,17 @@ struct LeaseMetrics {
     std::chrono::nanoseconds sum{};
   };
 
+  /// Calls to acquire, by their final outcome. A guard of several names counts for each name that it asks for.
+  struct Calls {
+    std::uint64_t acquired{};  ///< calls that got the lease
+    /// Calls that found another holder, and had no wait or only stood by (Event::standby).
+    std::uint64_t busy{};
+    std::uint64_t wait_timed_out{};  ///< the other calls that found the lease busy until their wait had ended
+    std::uint64_t unknown{};         ///< calls whose last request got no reply
+    std::uint64_t unavailable{};     ///< calls that failed and left nothing on the server
+    std::uint64_t cancelled{};       ///< calls that a stop request has ended
+  };
+
   std::uint64_t acquired{};     ///< attempts to acquire that got the lease
   std::uint64_t busy{};         ///< attempts that found another holder
   std::uint64_t unknown{};      ///< attempts that got no reply
@@ -71,6 +82,12 @@ struct LeaseMetrics {
   std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0
   std::uint64_t runs_failed{};       ///< runs that ended with another code, or threw
   std::uint64_t runs_interrupted{};  ///< runs that were told to stop, or lost their lease
+
+  Calls calls{};  ///< how the calls to acquire have ended
+  /// For how long the oldest lease that this process still holds has been held, or 0. It is measured by the real clock.
+  std::chrono::seconds oldest_held{};
+  /// For how long the oldest wait that is in progress has lasted, or 0. Those that only stand by are left out.
+  std::chrono::seconds oldest_wait{};
 };
 
 /// What a Metrics has counted so far. The members of LeaseMetrics are the totals over all leases.
@@ -107,7 +124,8 @@ struct MetricsSnapshot : LeaseMetrics {
 /// Thread-safe. A forked child starts from zero.
 class REDLEASE_EXPORT Metrics : public Observer {
  public:
-  /// Counts all leases together. An event then costs a few atomic additions, without a lock or an allocation.
+  /// Counts all leases together. An event then costs a few atomic additions. The start and the end of a hold or a wait
+  /// also take a lock for a moment.
   Metrics();
 
   /// Also counts each group of leases by itself, which to_prometheus() shows with the label `group`:
@@ -117,7 +135,7 @@ class REDLEASE_EXPORT Metrics : public Observer {
   ///
   /// `group_of` gets a lease's name without ClientOptions::key_prefix, and returns a std::string, a std::string_view or
   /// a string literal. It is called for each event of a lease, from several threads at once, and must always give the
-  /// same group for the same name. Looking the group up takes a lock for a moment.
+  /// same group for the same name. Looking the group up takes a lock too.
   ///
   /// The first `max_groups` groups keep their names. All further ones are counted as the group "other", and so are the
   /// leases for which `group_of` returns an empty text or throws.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "redlease/clock.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
 #include "redlease/types.hpp"
@@ -23,7 +24,7 @@ struct Event {
     unknown,          ///< an attempt to acquire has got no reply
     unavailable,      ///< an attempt to acquire has failed, and has left nothing on the server
     wait_started,     ///< an acquire with a LeaseOptions::wait begins; wait_ended always follows
-    wait_ended,       ///< that acquire has ended, with any outcome
+    wait_ended,       ///< that acquire has ended, and `outcome` says how
     renewed,          ///< a renewal has moved the deadline
     renew_failed,     ///< a renewal's outcome was `unknown` or `unavailable`; a guard tries again
     lost,             ///< a lease that was held is lost; reported once for each
@@ -64,6 +65,15 @@ struct Event {
   const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
+  /// The final outcome of an acquire, in the one event that ends it. That is `wait_ended` if the acquire has a
+  /// LeaseOptions::wait, and otherwise the event of its only attempt. A guard of several names has one for each name
+  /// that it asks for. It is empty if an exception has ended the wait.
+  std::optional<AcquireOutcome> outcome{};
+  /// When the lease was granted, by ClientOptions::clock. For `wait_started` and `wait_ended`, when the wait began.
+  std::optional<Deadline> since{};
+  /// For `wait_started` and `wait_ended`: whether this is a wait of run_as_leader() or run_once(). Such a caller only
+  /// stands by while another process does the work, so it is healthy even if it never gets the lease.
+  bool standby{};
 };
 
 /// The enumerator's name, for logs; "?" for any other value.
@@ -117,7 +127,7 @@ class REDLEASE_EXPORT Logger final : public Observer {
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
-    warning,  ///< all failures, polling, eviction_risk, tls_reload_failed, stalled and dropped
+    warning,  ///< all failures, a wait that ran out, polling, eviction_risk, tls_reload_failed, stalled and dropped
     error,    ///< a lease was lost
   };
   /// Writes one line. It is called from several threads at once. Exceptions are ignored. The Logger's destructor may

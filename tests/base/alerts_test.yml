@@ -130,3 +130,105 @@ tests:
           - exp_labels: {severity: warning, name: gone}
             exp_annotations:
               summary: "Nobody has checked the job gone for more than 15 minutes"
+
+  - name: A server that is full or a replica raises an alert after ten healthy minutes, also if the callers wait without a limit.
+    interval: 1m
+    input_series:
+      - series: redlease_acquire_calls_total{job="full", instance="a", outcome="acquired"}
+        values: 0+600x10 6000x20
+      - series: redlease_acquire_calls_total{job="full", instance="a", outcome="unavailable"}
+        values: 0x10 600+600x20
+      - series: redlease_acquire_calls_total{job="replica-and-patient-callers", instance="a", outcome="acquired"}
+        values: 0+600x10 6000x20
+      - series: redlease_acquire_calls_total{job="replica-and-patient-callers", instance="a", outcome="unavailable"}
+        values: 0x30
+      - series: redlease_acquires_total{job="replica-and-patient-callers", instance="a", outcome="acquired"}
+        values: 0+600x10 6000x20
+      - series: redlease_acquires_total{job="replica-and-patient-callers", instance="a", outcome="unavailable"}
+        values: 0x10 240+240x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: LeaseAcquiresFail
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: LeaseAcquiresFail
+        exp_alerts:
+          - exp_labels: {severity: critical, job: full}
+            exp_annotations:
+              summary: "Acquires of full fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
+          - exp_labels: {severity: critical, job: replica-and-patient-callers}
+            exp_annotations:
+              summary: "Acquires of replica-and-patient-callers fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
+
+  - name: A holder that hangs raises an alert, whether its waiters give up or not. The healthy group beside it is not named.
+    interval: 1m
+    input_series:
+      - series: redlease_acquire_calls_total{job="shop", instance="a", group="order", outcome="acquired"}
+        values: 0+600x10 6000x20
+      - series: redlease_acquire_calls_total{job="shop", instance="a", group="order", outcome="wait_timed_out"}
+        values: 0x10 348+348x20
+      - series: redlease_acquire_calls_total{job="shop", instance="a", group="invoice", outcome="acquired"}
+        values: 0+60000x30
+      - series: redlease_acquire_calls_total{job="shop", instance="a", group="invoice", outcome="wait_timed_out"}
+        values: 0x30
+      - series: redlease_oldest_wait_seconds{job="patient", instance="a"}
+        values: 0x10 60+60x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: LeaseWaitsTimeOut
+        exp_alerts:
+          - exp_labels: {severity: critical, job: shop, group: order}
+            exp_annotations:
+              summary: "Waits of shop (group order) end without the lease. A holder may hang: see `redlease ls --sort waiters`"
+      - eval_time: 15m
+        alertname: LeaseWaitersStuck
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: LeaseWaitersStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: patient}
+            exp_annotations:
+              summary: "A caller in patient has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`"
+
+  - name: A leader with candidates, a job that runs elsewhere, a short outage and a rare timeout are healthy.
+    interval: 1m
+    input_series:
+      - series: redlease_oldest_held_seconds{job="leader", instance="a"}
+        values: 0+60x30
+      - series: redlease_waits_in_progress{job="leader", instance="a"}
+        values: 2x30
+      - series: redlease_oldest_wait_seconds{job="leader", instance="a"}
+        values: 0x30
+      - series: redlease_acquire_calls_total{job="leader", instance="a", outcome="acquired"}
+        values: 1x30
+      - series: redlease_acquires_total{job="leader", instance="a", outcome="busy"}
+        values: 0+24x30
+      - series: redlease_acquire_calls_total{job="skipped", instance="a", outcome="busy"}
+        values: 0+60x30
+      - series: redlease_acquires_total{job="skipped", instance="a", outcome="busy"}
+        values: 0+60x30
+      - series: redlease_acquire_calls_total{job="failover", instance="a", outcome="acquired"}
+        values: 0+600x30
+      - series: redlease_acquire_calls_total{job="failover", instance="a", outcome="unavailable"}
+        values: 0x10 200x20
+      - series: redlease_acquire_calls_total{job="failover", instance="a", outcome="wait_timed_out"}
+        values: 0+1x30
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: LeaseAcquiresFail
+        exp_alerts: []
+      - eval_time: 14m
+        alertname: LeaseWaitsTimeOut
+        exp_alerts: []
+      - eval_time: 14m
+        alertname: LeaseWaitersStuck
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: LeaseAcquiresFail
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: LeaseWaitsTimeOut
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: LeaseWaitersStuck
+        exp_alerts: []

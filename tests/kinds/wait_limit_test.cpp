@@ -82,6 +82,24 @@ TEST_F(DistantWait, WaitOfAnyLengthEndsBusyWithinTwoRoundTrips) {
   }
 }
 
+using WaitAtHungServer = OneServer;
+
+TEST_F(WaitAtHungServer, CallReturnsSoonAfterTheEndOfItsWait) {
+  const LeaseGuard holder{other, "job", {.ttl = 10min}};
+  sim::Host& server = servers.primary().host();
+  for (Millis hangs_after = 100ms; hangs_after < 7s; hangs_after += 333ms) {
+    const std::jthread fault([&] {
+      sleep_for(hangs_after);
+      server.pause();
+    });
+    const auto begin = sim::now();
+    EXPECT_NE(outcome_of(client.try_acquire("job", {.wait = 7s})), AcquireOutcome::acquired);
+    EXPECT_LT(sim::now() - begin, 7s + 100ms) << hangs_after.count();
+    server.resume();
+    sleep_for(2s);
+  }
+}
+
 struct PausedWaiter : EachStore {
   sim::Host& process{sim::Host::add("127.0.0.1")};
 };

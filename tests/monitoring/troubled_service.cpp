@@ -41,6 +41,11 @@ void get_no_reply(const Client& client, FaultProxy& proxy) {
   proxy.heal();
 }
 
+// Prometheus would have to watch a real wait for five minutes, so this one claims to have begun earlier.
+void wait_for_long(Observer& observer) {
+  observer.on_event({.kind = Event::Kind::wait_started, .key = "import:1", .since = LeaseClock::now() - 301s});
+}
+
 }  // namespace
 
 int main() {
@@ -55,11 +60,19 @@ int main() {
 
   // This happens only once, before the first scrape. So Prometheus never sees that counter at 0.
   lose_by_break(client);
-  // The group "invoice" is healthy, and no alert may name it.
+  wait_for_long(*metrics);
+  const LeaseGuard hanging = client.acquire("cart:1", patient);
+  // The group "invoice" is healthy, and no alert may name it. It has a holder, a standby and a job that is skipped.
   const LeaseGuard invoice = client.acquire("invoice:1", patient);
+  const std::jthread standby([&](const std::stop_token& stop) {
+    run_as_leader(client, "invoice:1", patient, stop, [](const LeaseGuard&) {});
+  });
 
   for (std::string line; std::getline(std::cin, line);) {
-    (void)client.try_acquire("invoice:1", {.ttl = 10min, .wait = 100ms, .op_timeout = 1min});
+    const LeaseOptions briefly{.ttl = 10min, .wait = 100ms, .op_timeout = 1min};
+    (void)client.try_acquire("cart:1", briefly);
+    (void)client.try_acquire("invoice:1", patient);
+    (void)run_once(client, "invoice:1", {.period = 1h}, briefly, [] {});
     (void)without_server.try_acquire("stock:3");
     lose_by_deadline(client);
     renew_late(client);

@@ -20,12 +20,15 @@ DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 GROUP_OF_ALERT = {
     "LeaseLostByDeadline": "report",
     "LeaseVanished": "order",
+    "LeaseAcquiresFail": "stock",
+    "LeaseWaitsTimeOut": "cart",
+    "LeaseWaitersStuck": "import",
     "RenewalsComeLate": "leader",
     "LeaseOutcomesUnknown": "payment",
 }
 HEALTHY_GROUP = "invoice"
 # What Grafana puts in for the dashboard's variables if "All" is selected.
-VARIABLES = {"$job": ".*", "$instance": ".*", "$group": ".*", "$__rate_interval": "1m", "$__range": "5m"}
+VARIABLES = {"$job": ".*", "$instance": ".*", "$__rate_interval": "1m", "$__range": "1h"}
 
 
 class Exporter(http.server.BaseHTTPRequestHandler):
@@ -94,11 +97,13 @@ def alert_names():
     return [name for name in names if not name.startswith("Job")]
 
 
-def dashboard_queries():
-    text = (DOCS / "grafana-dashboard.json").read_text()
+def dashboard_queries(title=None, group=".*"):
+    """The queries of all panels, or of the one with this title."""
+    text = (DOCS / "grafana-dashboard.json").read_text().replace("$group", group)
     for variable, value in VARIABLES.items():
         text = text.replace(variable, value)
-    return [target["expr"] for panel in json.loads(text)["panels"] for target in panel["targets"]]
+    panels = [panel for panel in json.loads(text)["panels"] if title in (None, panel["title"])]
+    return [target["expr"] for panel in panels for target in panel["targets"]]
 
 
 def find_problems(prometheus, states):
@@ -112,6 +117,10 @@ def find_problems(prometheus, states):
     for query in dashboard_queries():
         if all(series["value"][1] == "NaN" for series in prometheus.query(query)):
             problems.append(f"This query returns no number: {query}")
+    # The group "order" had its only loss before the first scrape.
+    losses = prometheus.query(dashboard_queries("Losses", "order")[0])
+    if [series["value"][1] for series in losses] != ["1"]:
+        problems.append(f"The tile Losses does not show the one loss of the group order: {losses}")
     return problems
 
 

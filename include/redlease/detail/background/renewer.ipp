@@ -207,6 +207,7 @@ void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
   event.key = name_under(config_.prefix, entry.key);
   if (entry.fence != FencingToken{0}) event.fence = entry.fence;
   event.holder = config_.holder;
+  event.since = entry.acquired;
   if (entry.label != nullptr) event.label = *entry.label;
   outbox_.events.add(event);
 }

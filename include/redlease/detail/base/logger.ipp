@@ -70,6 +70,10 @@ Logger::Level level_of(const Event& event) noexcept {
   if (event.kind == Event::Kind::release_failed && event.loss) return Logger::Level::debug;
   // A program that stops its own wait needs no warning.
   if (event.error != nullptr && event.error->code == Errc::cancelled) return Logger::Level::info;
+  if (event.kind == Event::Kind::wait_ended && event.error != nullptr) {
+    const bool has_stood_by = event.standby && event.outcome == AcquireOutcome::busy;
+    return has_stood_by ? Logger::Level::info : Logger::Level::warning;
+  }
   return event_row(event.kind).level;
 }
 
@@ -78,7 +82,8 @@ Logger::Level level_of(const Event& event) noexcept {
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
   using enum Event::Kind;
-  constexpr std::array kinds{unknown, unavailable, renew_failed, release_failed, withdraw_failed, connect_failed};
+  constexpr std::array kinds{unknown,        unavailable,     wait_ended,    renew_failed,
+                             release_failed, withdraw_failed, connect_failed};
   return std::ranges::find(kinds, event.kind) != kinds.end();
 }
 
@@ -131,6 +136,8 @@ LogLine line_of(const Event& event) {
   LogLine line(to_string(event.kind));
   line.add_quoted("key", event.key);
   line.add_word("server", event.server);
+  // The line of an attempt begins with its outcome already.
+  if (event.outcome && event.kind == Event::Kind::wait_ended) line.add("outcome", to_string(*event.outcome));
   if (event.fence) line.add("fence", to_integer(*event.fence));
   line.add_word("holder", event.holder);
   line.add_quoted("label", event.label);

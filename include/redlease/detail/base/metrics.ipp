@@ -8,6 +8,7 @@
 
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/base/server_counts.hpp"
+#include "redlease/detail/base/start_times.hpp"
 #include "redlease/detail/os/fork.hpp"
 
 namespace redlease::inline v0 {
@@ -80,14 +81,45 @@ class Histogram {
   std::atomic<std::uint64_t> sum_{0};  // in nanoseconds
 };
 
+// Counts calls to acquire by their final outcome.
+class CallTally {
+ public:
+  // The event must have an outcome.
+  void add(const Event& event) noexcept { counter_for(event).add(); }
+
+  LeaseMetrics::Calls read() const noexcept {
+    return {.acquired = acquired_.read(),
+            .busy = busy_.read(),
+            .wait_timed_out = wait_timed_out_.read(),
+            .unknown = unknown_.read(),
+            .unavailable = unavailable_.read(),
+            .cancelled = cancelled_.read()};
+  }
+
+ private:
+  Counter& counter_for(const Event& event) noexcept {
+    if (event.outcome == AcquireOutcome::acquired) return acquired_;
+    if (event.outcome == AcquireOutcome::unknown) return unknown_;
+    if (event.outcome == AcquireOutcome::busy) {
+      const bool has_waited_in_vain = event.kind == Event::Kind::wait_ended && !event.standby;
+      return has_waited_in_vain ? wait_timed_out_ : busy_;
+    }
+    const bool was_stopped = event.error != nullptr && event.error->code == Errc::cancelled;
+    return was_stopped ? cancelled_ : unavailable_;
+  }
+
+  Counter acquired_, busy_, wait_timed_out_, unknown_, unavailable_, cancelled_;
+};
+
 // Counts the events of all leases, or those of one group of leases that the program has defined.
 class LeaseTally {
  public:
   void add(const Event& event) noexcept {
     using enum Event::Kind;
+    if (event.outcome) calls_.add(event);
     switch (event.kind) {
       case acquired:
-        held_.up();
+        begin_hold(event);
         add_attempt(acquired_, event);
         break;
       case busy: add_attempt(busy_, event); break;
@@ -96,12 +128,8 @@ class LeaseTally {
         add_attempt(unknown_, event);
         break;
       case unavailable: add_attempt(unavailable_, event); break;
-      case wait_started: waiting_.up(); break;
-      case wait_ended:
-        waiting_.down();
-        wait_time_.add(event.elapsed);
-        wait_attempts_.add(event.attempts);
-        break;
+      case wait_started: begin_wait(event); break;
+      case wait_ended: end_wait(event); break;
       case renewed: add_renewal(event); break;
       case renew_failed:
         renew_failed_.add();
@@ -159,6 +187,9 @@ class LeaseTally {
         .runs_succeeded = runs_succeeded_.read(),
         .runs_failed = runs_failed_.read(),
         .runs_interrupted = runs_interrupted_.read(),
+        .calls = calls_.read(),
+        .oldest_held = hold_starts_.oldest_age(),
+        .oldest_wait = wait_starts_.oldest_age(),
     };
   }
 
@@ -168,12 +199,24 @@ class LeaseTally {
     acquire_time_.add(event.elapsed);
   }
 
+  void begin_wait(const Event& event) noexcept {
+    waiting_.up();
+    if (event.since && !event.standby) wait_starts_.add(*event.since);
+  }
+
+  void end_wait(const Event& event) noexcept {
+    waiting_.down();
+    if (event.since && !event.standby) wait_starts_.remove(*event.since);
+    wait_time_.add(event.elapsed);
+    wait_attempts_.add(event.attempts);
+  }
+
   void add_renewal(const Event& event) noexcept {
     renewed_.add();
     if (event.slack == 0ns) {
       // `slack` is the time that was left until the lease's deadline. It is 0 only in the first renewal of a lease from
       // Client::adopt, and such a lease counts as held from that renewal on.
-      held_.up();
+      begin_hold(event);
     } else {
       renew_slack_.add(event.slack);
     }
@@ -186,8 +229,14 @@ class LeaseTally {
     last_lost_[cause] = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   }
 
+  void begin_hold(const Event& event) noexcept {
+    held_.up();
+    if (event.since) hold_starts_.add(*event.since);
+  }
+
   void end_hold(const Event& event) noexcept {
     held_.down();
+    if (event.since) hold_starts_.remove(*event.since);
     hold_time_.add(event.held);
   }
 
@@ -220,6 +269,8 @@ class LeaseTally {
   Counter unknown_outcomes_;
   Counter withdrawn_, withdraw_failed_;
   Counter runs_succeeded_, runs_failed_, runs_interrupted_;
+  CallTally calls_;
+  StartTimes hold_starts_, wait_starts_;
 };
 
 // Has a LeaseTally for each group into which the program sorts its leases. No group is ever removed, because the end of

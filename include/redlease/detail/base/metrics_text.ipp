@@ -51,10 +51,15 @@ class Exposition {
     text_ += fmt::format(" {}\n", number(value));
   }
 
-  // These three functions add the samples of one member of LeaseMetrics for each group of leases, or for all leases if
+  // These functions add the samples of one member of LeaseMetrics for each group of leases, or for all leases if
   // there are no groups.
-  void by_group(std::uint64_t LeaseMetrics::*member) {
+  template <class Value>
+  void by_group(Value LeaseMetrics::*member) {
     for (const Group& group : groups_) sample(group.labels, group.metrics->*member);
+  }
+  void by_group(std::uint64_t LeaseMetrics::Calls::*member, std::string_view outcome) {
+    for (const Group& group : groups_)
+      sample(with_label(group.labels, "outcome", outcome), group.metrics->calls.*member);
   }
   template <class Value>
   void by_group(Value LeaseMetrics::*member, std::string_view label, std::string_view value) {
@@ -94,6 +99,13 @@ class Exposition {
 };
 
 void add_lease_metrics(Exposition& out) {
+  out.family("acquire_calls_total", "counter", "Calls to acquire a lease, by their final outcome.");
+  out.by_group(&LeaseMetrics::Calls::acquired, "acquired");
+  out.by_group(&LeaseMetrics::Calls::busy, "busy");
+  out.by_group(&LeaseMetrics::Calls::wait_timed_out, "wait_timed_out");
+  out.by_group(&LeaseMetrics::Calls::unknown, "unknown");
+  out.by_group(&LeaseMetrics::Calls::unavailable, "unavailable");
+  out.by_group(&LeaseMetrics::Calls::cancelled, "cancelled");
   out.family("acquires_total", "counter", "Tries to acquire a lease; one that waits makes several.");
   out.by_group(&LeaseMetrics::acquired, "outcome", "acquired");
   out.by_group(&LeaseMetrics::busy, "outcome", "busy");
@@ -104,6 +116,8 @@ void add_lease_metrics(Exposition& out) {
 
   out.family("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.");
   out.by_group(&LeaseMetrics::waiting);
+  out.family("oldest_wait_seconds", "gauge", "The age of the oldest wait in progress that does not only stand by.");
+  out.by_group(&LeaseMetrics::oldest_wait);
   out.family("wait_duration_seconds", "histogram", "How long each acquire() took, however it ended.");
   out.by_group(&LeaseMetrics::wait_time);
   out.family("wait_attempts_total", "counter", "Tries made by acquire() calls that are over.");
@@ -111,6 +125,8 @@ void add_lease_metrics(Exposition& out) {
 
   out.family("leases_held", "gauge", "Leases that are held now.");
   out.by_group(&LeaseMetrics::held);
+  out.family("oldest_held_seconds", "gauge", "The age of the oldest lease that is held now.");
+  out.by_group(&LeaseMetrics::oldest_held);
   out.family("hold_duration_seconds", "histogram", "How long each lease was held, until it was released or lost.");
   out.by_group(&LeaseMetrics::hold_time);
 

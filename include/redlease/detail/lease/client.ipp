@@ -47,7 +47,7 @@ BasicAcquireResult<Lease> Client::acquire_lease(TargetView target, const LeaseOp
                                                 const std::stop_token& stop) const {
   check_request(*core_, target, options);
   refuse_guard_options(options);
-  Wait wait(core_, *target.keys, target.share, options, wait_limit(options), stop);
+  Wait wait(core_, *target.keys, target.share, options, wait_limit(options), stop, Need::work);
   const Sleepers::Call call(wait.context().core->sleepers(), /*blocking=*/true);
   wait.block();
   if (!wait.is_granted()) return Access::refused<Lease>(wait.take_failure());

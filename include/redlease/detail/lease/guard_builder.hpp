@@ -22,6 +22,9 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 // them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
+// Does what Client::try_acquire does, for a caller that only stands by while another process does the work.
+AcquireResult acquire_as_standby(const Client&, const LeaseKey&, const LeaseOptions&, const std::stop_token&);
+
 // Acquires the names of a target, and gives a Guard with all of them or a failure. It works in rounds. For each round,
 // the caller runs run_round() on the call loop, and then calls advance() without the loop's lock.
 //
@@ -36,7 +39,7 @@ class GuardBuilder {
 
   // Call check_request() first. The target's names and the options must outlive this object.
   GuardBuilder(std::shared_ptr<Core>, const TargetView&, const LeaseOptions&, Millis wait, const std::stop_token&,
-               Front);
+               Front, Need = Need::work);
   // If the acquire has failed, `guard_` releases the names acquired so far. No work has run, so min_hold does not
   // apply.
   ~GuardBuilder() { waive_min_hold(guard_); }
@@ -102,6 +105,7 @@ class GuardBuilder {
   const TargetView target_;
   const LeaseOptions& options_;
   const Front front_;
+  const Need need_;
   std::optional<SeveralNames> several_;
   Guard guard_{GuardState::make_guard(nullptr)};
   // The guard has the first `index_` names of the target, and `last_` is the last of them. After a pipeline in which a

@@ -44,6 +44,15 @@ void check_request(Core& core, const TargetView& target, const LeaseOptions& opt
   throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(target.keys->str()), why));
 }
 
+AcquireResult acquire_as_standby(const Client& client, const LeaseKey& key, const LeaseOptions& options,
+                                 const std::stop_token& stop) {
+  const TargetView target{&key};
+  check_request(*Core::of(client), target, options);
+  GuardBuilder builder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking,
+                       Need::standby);
+  return Access::of_kind<LeaseGuard>(builder.block());
+}
+
 GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
     : caller(std::move(stop)),
       give_up(until),
@@ -53,15 +62,16 @@ GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
 
 GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Millis limit, std::stop_token stop)
     : loss_callback(builder.make_loss_callback()),
-      wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop)) {}
+      wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop), builder.need_) {}
 
 GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target, const LeaseOptions& options,
-                           Millis wait, const std::stop_token& stop, Front front)
+                           Millis wait, const std::stop_token& stop, Front front, Need need)
     : core_(std::move(core)),
       call_(core_->sleepers(), front == Front::blocking),
       target_(target),
       options_(options),
-      front_(front) {
+      front_(front),
+      need_(need) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
   // Create the background services now. Otherwise keep_granted_name() would create them under the call loop's lock,
   // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that

@@ -12,6 +12,7 @@
 #include <system_error>
 #include <utility>
 
+#include "redlease/detail/lease/guard_builder.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/leader.hpp"
 
@@ -63,7 +64,7 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
   for (;;) {
     const Deadline next = deadline_in(min_candidacy_interval);
     {
-      auto term = client.try_acquire(key, options, stop);
+      auto term = acquire_as_standby(client, key, options, stop);
       if (term) {
         const bool was_interrupted = lead(*term, stop, work);
         if (!was_interrupted) return;

@@ -67,6 +67,7 @@ void LeaseState::report(Event event) const noexcept {
   event.key = context.key.str();
   event.fence = public_fence();
   event.holder = core().holder.get();
+  if (deadline != Deadline::min()) event.since = acquired;
   if (extras) event.label = extras->label;
   core().report(event);
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/lease/guard_builder.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/once_record.hpp"
 #include "redlease/detail/lease/once_run.hpp"
@@ -27,7 +28,7 @@ OnceResult detail::run_job(const Client& client, const LeaseKey& key, const Once
   AcquireResult guard;
   const auto request = [&](Millis wait, const std::stop_token& end_wait) {
     lease.wait = wait;
-    guard = client.try_acquire(key, lease, end_wait);
+    guard = acquire_as_standby(client, key, lease, end_wait);
     return guard.error();
   };
   if (!call.acquire(wait_left, request, stop)) return call.result();

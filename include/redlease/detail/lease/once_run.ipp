@@ -107,7 +107,8 @@ bool OnceRun::State::not_started(const Error& error) {
   const bool unknown = error.code == Errc::unknown_outcome;
   core_->report({.kind = unknown ? Event::Kind::unknown : Event::Kind::unavailable,
                  .key = name_under(core_->prefix, key_),
-                 .error = &error});
+                 .error = &error,
+                 .outcome = unknown ? AcquireOutcome::unknown : AcquireOutcome::unavailable});
   if (unknown)
     return conclude(OnceOutcome::unknown, "not started, but it may count as interrupted: " + error.detail, error.code);
   return conclude(OnceOutcome::unavailable, "not started: " + error.detail, error.code);

@@ -2,12 +2,17 @@
 // Wait acquires one name, from the first request to the grant or the failure. Every acquire uses it, blocking or
 // asynchronous and with any backend. Its coroutines run on the call loop.
 #include <cstdint>
+#include <optional>
 #include <stop_token>
 
 #include "redlease/detail/lease/lease_state.hpp"
 #include "redlease/detail/plan/wait_plan.hpp"
 
 namespace redlease::inline v0::detail {
+
+// Whether a caller needs the lease for its work, or only stands by while another process does that work. The observers
+// are told, so that a healthy standby raises no alert.
+enum class Need : std::uint8_t { work, standby };
 
 // A WaitPlan decides when to send a request, subscribe, sleep or give up. Wait carries out those steps, and tells the
 // plan their results. A single try is a wait with a limit of zero.
@@ -18,7 +23,7 @@ class Wait {
  public:
   // The options must be valid and outlive this object. Throws std::invalid_argument if the Client's prefix and the name
   // together are no valid key.
-  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token);
+  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token, Need);
   Wait(const Wait&) = delete;
   Wait& operator=(const Wait&) = delete;
   ~Wait();
@@ -58,6 +63,8 @@ class Wait {
   LeaseClock::duration next_timeout(const Waiter&, LeaseClock::duration grace) noexcept;
   Task<bool> on_not_granted(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   void report_attempt(Acquisition&) const noexcept;
+  AcquireFailure latest_failure();
+  void report_end(std::optional<AcquireOutcome>, const Error*) noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
   Cancellation leave_cancellation(const Waiter&, Leaving, LeaseClock::duration grace) const;
@@ -68,6 +75,7 @@ class Wait {
   const Share share_;
   const LeaseOptions& options_;
   const std::stop_token stop_;
+  const Need need_;
   const Deadline begun_, give_up_;
   Backend& backend_;
   // How many operations the Dispatcher had been given when this acquire began. Any of them may be a release of this
@@ -82,6 +90,7 @@ class Wait {
   unsigned attempts_{0};
   bool contended_{false};  // whether any request has found the lease busy, or has failed
   bool is_taken_{false};   // the caller has taken the result, so the destructor has nothing to withdraw
+  bool has_reported_end_{false};
 };
 
 // Makes the error for a busy lease. It says who holds the lease. If the name is in use as a semaphore or by readers, it

@@ -43,17 +43,22 @@ std::uint64_t operations_submitted(const Core& core) noexcept {
 }  // namespace
 
 Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, const LeaseOptions& options,
-           Millis limit, std::stop_token stop)
+           Millis limit, std::stop_token stop, Need need)
     : context_(std::move(core), key, options),
       share_(share),
       options_(options),
       stop_(std::move(stop)),
+      need_(need),
       begun_(now()),
       give_up_(deadline_after(begun_, limit)),
       backend_(context_.core->backend()),
       queued_before_(operations_submitted(*context_.core)),
       token_(generate_token(share)) {
-  if (may_wait()) context_.core->report({.kind = Event::Kind::wait_started, .key = context_.key.str()});
+  if (!may_wait()) return;
+  context_.core->report({.kind = Event::Kind::wait_started,
+                         .key = context_.key.str(),
+                         .since = begun_,
+                         .standby = need_ == Need::standby});
 }
 
 Wait::~Wait() {
@@ -67,9 +72,21 @@ Wait::~Wait() {
     // There is no memory for the withdrawal, and the caller is getting an exception already. Nothing renews the lease,
     // so it expires after its ttl.
   }
-  if (!may_wait() || !context_.core->observer) return;
-  context_.core->report(
-      {.kind = Event::Kind::wait_ended, .key = context_.key.str(), .elapsed = now() - begun_, .attempts = attempts_});
+  // A failure has been reported by take_failure() already.
+  report_end(is_taken_ ? std::optional(AcquireOutcome::acquired) : std::nullopt, nullptr);
+}
+
+void Wait::report_end(std::optional<AcquireOutcome> outcome, const Error* error) noexcept {
+  if (!may_wait() || !context_.core->observer || has_reported_end_) return;
+  has_reported_end_ = true;
+  context_.core->report({.kind = Event::Kind::wait_ended,
+                         .key = context_.key.str(),
+                         .elapsed = now() - begun_,
+                         .attempts = attempts_,
+                         .error = error,
+                         .outcome = outcome,
+                         .since = begun_,
+                         .standby = need_ == Need::standby});
 }
 
 void Wait::block() {
@@ -103,7 +120,10 @@ LeaseState Wait::take_lease() {
 }
 
 void Wait::report_grant(const LeaseState& lease) const noexcept {
-  lease.report({.kind = Event::Kind::acquired, .elapsed = grant_took_});
+  if (!context_.core->observer) return;
+  Event event{.kind = Event::Kind::acquired, .elapsed = grant_took_};
+  if (!may_wait()) event.outcome = AcquireOutcome::acquired;
+  lease.report(event);
 }
 
 void Wait::withdraw_if_in_doubt() const {
@@ -113,7 +133,13 @@ void Wait::withdraw_if_in_doubt() const {
 
 AcquireFailure Wait::take_failure() {
   withdraw_if_in_doubt();
+  AcquireFailure failure = latest_failure();
   is_taken_ = true;
+  report_end(failure.outcome, &failure.reason.error);
+  return failure;
+}
+
+AcquireFailure Wait::latest_failure() {
   if (const auto* const in_doubt = std::get_if<InDoubt>(&latest_))
     return {AcquireOutcome::unknown,
             {{Errc::unknown_outcome, with_sentence(in_doubt->error.detail, "It is withdrawn in the background")}}};
@@ -296,9 +322,15 @@ void Wait::report_attempt(Acquisition& outcome) const noexcept {
     event.kind = Event::Kind::busy;
     event.holder = who.substr(0, who.find(' '));
     event.label = who.substr(std::min(event.holder.size() + 1, who.size()));
+    event.outcome = AcquireOutcome::busy;
+  } else if (std::holds_alternative<InDoubt>(outcome)) {
+    event.kind = Event::Kind::unknown;
+    event.outcome = AcquireOutcome::unknown;
   } else {
-    event.kind = std::holds_alternative<InDoubt>(outcome) ? Event::Kind::unknown : Event::Kind::unavailable;
+    event.kind = Event::Kind::unavailable;
+    event.outcome = AcquireOutcome::unavailable;
   }
+  if (may_wait()) event.outcome.reset();  // only wait_ended knows the final outcome
   context_.core->report(event);
 }
 

@@ -1,0 +1,124 @@
+// What Metrics and Logger say about whole calls, and about the leases and waits that are still in progress. The alerts
+// on outages rest on these numbers.
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+struct CallMetrics : EachStore {
+  // In the order of LeaseMetrics::Calls.
+  std::string calls() const {
+    const LeaseMetrics::Calls c = metrics->snapshot().calls;
+    return fmt::format("{} acquired, {} busy, {} timed out, {} unknown, {} unavailable, {} cancelled", c.acquired,
+                       c.busy, c.wait_timed_out, c.unknown, c.unavailable, c.cancelled);
+  }
+  double oldest_held() const { return static_cast<double>(metrics->snapshot().oldest_held.count()); }
+  double oldest_wait() const { return static_cast<double>(metrics->snapshot().oldest_wait.count()); }
+};
+INSTANTIATE_TEST_SUITE_P(, CallMetrics, all_stores, store_name);
+
+TEST_P(CallMetrics, EachCallCountsOnceByItsFinalOutcome) {
+  std::optional<LeaseGuard> holder = other.acquire("k");
+  EXPECT_THROW((void)client.acquire<Lease>("k"), AcquireError);
+  EXPECT_THROW((void)client.acquire("k", {.wait = 12s}), AcquireError);
+  EXPECT_GT(metrics->snapshot().busy, 2U) << "the wait has made several attempts";
+
+  std::stop_source stop;
+  std::jthread stopped =
+      start([&] { EXPECT_THROW((void)client.acquire("k", {.wait = 1min}, stop.get_token()), AcquireError); });
+  stop.request_stop();
+  stopped.join();
+
+  std::jthread served = start([&] { const auto guard = client.acquire("k", {.wait = 1min}); });
+  holder.reset();
+  served.join();
+  client.acquire("free").release();
+  EXPECT_EQ(calls(), "2 acquired, 1 busy, 1 timed out, 0 unknown, 0 unavailable, 1 cancelled");
+}
+
+TEST_P(CallMetrics, OldestLeaseIsOneThatIsStillHeld) {
+  std::optional<LeaseGuard> first = client.acquire("first");
+  sleep_for(100s);
+  const LeaseGuard broken = client.acquire("broken");
+  sleep_for(100s);
+  Lease by_hand = client.acquire<Lease>("by hand");
+  sleep_for(10s);
+  EXPECT_NEAR(oldest_held(), 210, 1);
+
+  first.reset();
+  EXPECT_NEAR(oldest_held(), 110, 1);
+  break_lease("broken");
+  sleep_for(15s);
+  EXPECT_NEAR(oldest_held(), 25, 1);
+
+  by_hand.abandon();
+  Lease adopted = client.adopt("by hand", by_hand.token());
+  EXPECT_EQ(oldest_held(), 0);
+  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
+  sleep_for(5s);
+  EXPECT_NEAR(oldest_held(), 5, 1);
+  adopted.release();
+  EXPECT_EQ(oldest_held(), 0);
+}
+
+TEST_P(CallMetrics, OldestWaitLeavesOutACandidateForLeader) {
+  std::optional<LeaseGuard> holder = other.acquire("k");
+  std::stop_source stop;
+  const std::jthread candidate =
+      start([&] { run_as_leader(client, "k", {}, stop.get_token(), [](const LeaseGuard&) {}); });
+  sleep_for(100s);
+  EXPECT_EQ(metrics->snapshot().waiting, 1U);
+  EXPECT_EQ(oldest_wait(), 0);
+
+  std::jthread waiter = start([&] { const auto guard = client.acquire("k", {.wait = forever}); });
+  sleep_for(60s);
+  EXPECT_NEAR(oldest_wait(), 60, 1);
+  holder.reset();
+  waiter.join();
+  EXPECT_EQ(oldest_wait(), 0);
+}
+
+using CallsAtServer = OneServer;
+
+TEST_F(CallsAtServer, JobThatRunsElsewhereIsNoWaitThatTimedOut) {
+  const auto holder = other.acquire("job");
+  EXPECT_EQ(run_once(client, "job", {.period = 1h}, {.wait = 5s}, [] {}).outcome, OnceOutcome::busy);
+  EXPECT_EQ(metrics->snapshot().calls.busy, 1U);
+  EXPECT_EQ(metrics->snapshot().calls.wait_timed_out, 0U);
+}
+
+TEST_F(CallsAtServer, CallsThatAFullOrHungServerFailsAreCounted) {
+  client.acquire("k").release();
+  servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
+  EXPECT_THROW((void)client.acquire("k"), AcquireError);
+  EXPECT_THROW((void)client.acquire("k", {.wait = 5s}), AcquireError);
+  EXPECT_EQ(metrics->snapshot().calls.unavailable, 2U);
+
+  servers.primary().host().pause();
+  EXPECT_THROW((void)client.acquire("k"), AcquireError);
+  EXPECT_EQ(metrics->snapshot().calls.unknown, 1U);
+  servers.primary().host().resume();
+}
+
+TEST_F(CallsAtServer, LogTellsAWaitThatRanOutFromOneThatSucceeded) {
+  std::vector<std::string> warnings;
+  const auto sink = [&](Logger::Level, std::string_view line) { warnings.emplace_back(line); };
+  const Client logged(url, {.observer = std::make_shared<Logger>(sink, Logger::Level::warning)});
+  const Lease holder = other.acquire<Lease>("k", {.ttl = 10s});
+  EXPECT_EQ(run_once(logged, "k", {.period = 1h}, {.wait = 1s}, [] {}).outcome, OnceOutcome::busy);
+  for (int i = 0; i < 3; ++i) EXPECT_THROW((void)logged.acquire("k", {.wait = 1s}), AcquireError);
+  logged.acquire("k", {.wait = 1min}).release();
+
+  ASSERT_EQ(warnings.size(), 1U) << "the repeats are only counted";
+  EXPECT_TRUE(warnings[0].starts_with("wait_ended key=\"k\"")) << warnings[0];
+  EXPECT_NE(warnings[0].find(" outcome=busy "), std::string::npos) << warnings[0];
+  EXPECT_NE(warnings[0].find(" error="), std::string::npos) << warnings[0];
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
