@@ -41,10 +41,9 @@ void renew_lease(const redlease::Client& client, int count) {
 }
 
 // Two threads take turns. Each holds the lease for long enough that the other has joined the queue by then, so that
-// each release is a hand-over.
+// each release is a hand-over. They use the default ttl, since a longer one costs each waiter one more request.
 void hand_over(const redlease::Client& client, int count) {
-  redlease::LeaseOptions options = patient;
-  options.wait = 1min;
+  const redlease::LeaseOptions options{.wait = 1min, .op_timeout = 10s};
   const auto take_turns = [&] {
     for (int turn = 0; turn < count / 2; ++turn) {
       const redlease::LeaseGuard guard(client, "order:42", options);
