@@ -1,6 +1,6 @@
 """Measures the drivers in peers/ for scripts/bench peers. Each driver times itself: see peers/README.md.
 
-The results go into README, docs/performance.md and docs/peers.svg, but only if all libraries were measured.
+The results go into README, docs/performance.md and docs/images/peers.svg, but only if all libraries were measured.
 """
 import argparse
 import socket
@@ -173,7 +173,7 @@ def main():
         draw_picture([each for each in libraries if "await_release" not in each.name])
     else:
         print(text, end="\n\n")
-        print("redis-plus-plus was not measured, so docs/performance.md and docs/peers.svg are unchanged.")
+        print("redis-plus-plus was not measured, so docs/performance.md and docs/images/peers.svg are unchanged.")
         print("To include it, install it and run: scripts/bench peers --redis-plus-plus PREFIX")
 
 

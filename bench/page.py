@@ -62,7 +62,7 @@ class Picture:
         self.elements.append(f'<polyline points="{coordinates}" fill="none" {style}/>')
 
     def save(self, file):
-        (DOCS / file).write_text("\n".join([*self.elements, "</svg>\n"]), "utf-8")
+        (DOCS / "images" / file).write_text("\n".join([*self.elements, "</svg>\n"]), "utf-8")
 
 
 def draw(file, title, panels):

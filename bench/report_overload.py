@@ -1,4 +1,4 @@
-"""report_overload.py RESULTS_FOLDER: writes the overload benchmarks into docs/performance.md and docs/overload.svg."""
+"""report_overload.py RESULTS_FOLDER: writes the overload benchmarks into docs/performance.md, with their picture."""
 import math
 import sys
 
@@ -85,7 +85,7 @@ class LineChart:
 
 
 def draw_picture():
-    picture = Picture("Grants a second under overload (higher is better)", 2 * len(TOPOLOGIES), 204)
+    picture = Picture("Grants a second at servers slowed on purpose (higher is better)", 2 * len(TOPOLOGIES), 204)
     for index, (api, stroke) in enumerate(STROKES.items()):
         x = 690 + 116 * index
         picture.line([(x, 24), (x + 26, 24)], stroke)
@@ -112,4 +112,5 @@ distant = table(["healthy, 150 ms away", "tries", "acquired", "refused", "unknow
     *(distant_row(topology) for topology in ("single", "quorum")),
 ])
 draw_picture()
-replace_section("performance.md", "overload", f"{summary}\n\n{distant}\n\n![Grants over time and over offered load](overload.svg)")
+picture = "![Grants over time and over offered load](images/overload.svg)"
+replace_section("performance.md", "overload", f"{summary}\n\n{distant}\n\n{picture}")

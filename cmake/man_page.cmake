@@ -12,6 +12,7 @@ foreach(heading IN LISTS headings)
   string(REPLACE "${heading}" "${capitals}" text "${text}")
 endforeach()
 string(REPLACE "\n##" "\n#" text "${text}")
+string(REGEX REPLACE "\n!\\[[^\n]+\n" "" text "${text}")  # it cannot show pictures
 string(REGEX REPLACE "\\[([^]\n]+)\\]\\([^)\n]+\\)" "\\1" text "${text}")  # relative links lead nowhere there
 string(REPLACE "\n- " "\n\n- " text "${text}")  # a paragraph for each option
 file(WRITE ${OUTPUT}.md "${text}")

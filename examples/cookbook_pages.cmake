@@ -1,9 +1,9 @@
-# Checks that README, docs/getting-started.md and the cookbook show their programs as they are in examples/.
+# Checks that README, the guides and the cookbook show their programs as they are in examples/.
 # `cmake -Dwrite=ON -P examples/cookbook_pages.cmake` copies each program into the code block below the line that links to it.
 cmake_minimum_required(VERSION 3.25)
 get_filename_component(top ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
 file(GLOB sources RELATIVE ${top} ${top}/examples/*/*.cpp ${top}/examples/*/*.hpp ${top}/examples/*/CMakeLists.txt)
-file(GLOB pages ${top}/README.md ${top}/docs/getting-started.md ${top}/docs/cookbook/*.md)
+file(GLOB pages ${top}/README.md ${top}/docs/*.md ${top}/docs/cookbook/*.md)
 set(stale "")
 set(shown "")
 foreach(page ${pages})
@@ -39,11 +39,10 @@ foreach(page ${pages})
 endforeach()
 foreach(source ${sources})
   if(NOT source IN_LIST shown AND NOT source MATCHES nightly_invoice)
-    message(SEND_ERROR "Neither README, docs/getting-started.md nor a page of docs/cookbook shows ${source}.")
+    message(SEND_ERROR "Neither README nor a page in docs shows ${source}.")
   endif()
 endforeach()
 # Cron does not pass on a shell's REDLEASE_URL. Without this line, each machine would ask its own server, and run the job.
-file(GLOB pages ${top}/README.md ${top}/docs/*.md ${top}/docs/cookbook/*.md)
 foreach(page ${pages})
   file(READ ${page} text)
   string(REGEX REPLACE "\nREDLEASE_URL=redis://[^\n]+\n(PATH=[^\n]+\n)?[0-9]+ [0-9]+ \\* " "" others "${text}")

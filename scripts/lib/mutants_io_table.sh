@@ -799,7 +799,7 @@ mutant 'the wait for one silent node does not end the silence of another' backen
 mutant 'a renewal that the deadline cut short does not replace the reason of the loss' background/renewer_requests.ipp \
   '/was_cut_short && /d' metrics_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy
 
-# --- The other rules that docs/proof.md lists as simulated. Each begins with the name of its check there ---
+# --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
 simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not is_held(.*) then/if false then/'
 simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"

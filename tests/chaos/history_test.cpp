@@ -25,7 +25,7 @@ struct Event {
   std::int64_t time{};
 };
 
-// Fails for a line that does not have the format in docs/proof.md.
+// Fails for a line that does not have the format in docs/internals/verification.md.
 std::vector<Event> read(const std::string& file) {
   const std::regex form(
       R"re(\{:process (\d+), :type :(invoke|ok|fail|info), :f :(acquire|release)(, :lost true)?, :key "([^" ]+)", )re"

@@ -1,10 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
-# The section "Tests" of docs/guarantees.md lists tests by claim, each as a link to its source. This script checks that
+# docs/internals/guarantee-tests.md lists tests by claim, each as a link to its source. This script checks that
 # every claim there names a test, and that every test is defined in the file to which it links.
 
-# Sets `out` to what is wrong with one link of the form [Suite.Name](../tests/file), or to nothing if the test exists.
+# Sets `out` to what is wrong with one link of the form [Suite.Name](../../tests/file), or to nothing if the test exists.
 function(error_of_link link out)
-  if(NOT link MATCHES "^\\[([A-Za-z0-9_]+)\\.([A-Za-z0-9_]+)\\]\\(\\.\\./(tests/[A-Za-z0-9_/]+\\.(cpp|txt))\\)$")
+  if(NOT link MATCHES "^\\[([A-Za-z0-9_]+)\\.([A-Za-z0-9_]+)\\]\\(\\.\\./\\.\\./(tests/[A-Za-z0-9_/]+\\.(cpp|txt))\\)$")
     set(${out} "${link} is not a link to a test" PARENT_SCOPE)
     return()
   endif()
@@ -28,8 +28,7 @@ endfunction()
 # Sets `out` to the list of all errors in the text of a page.
 function(errors_of text out)
   string(REPLACE ";" "," text "${text}")  # a semicolon would split a row into two elements of a list
-  string(REGEX MATCH "\n## Tests\n.*" section "${text}")
-  string(REGEX MATCHALL "\n\\|[^\n]*" rows "${section}")
+  string(REGEX MATCHALL "\n\\|[^\n]*" rows "${text}")
   list(TRANSFORM rows STRIP)
   list(REMOVE_ITEM rows "| claim | tests |" "| --- | --- |")
 
@@ -64,9 +63,8 @@ endfunction()
 set(real_test AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry)
 set(real_source tests/safety/safety_history_test.cpp)
 set(planted "
-## Tests
-| wrong name | [${real_test}](../${real_source})<br>[AofHistoryChecker.SeesALease](../${real_source}) |
-| wrong file | [${real_test}](../tests/safety/none.cpp) |
+| wrong name | [${real_test}](../../${real_source})<br>[AofHistoryChecker.SeesALease](../../${real_source}) |
+| wrong file | [${real_test}](../../tests/safety/none.cpp) |
 | no link | ${real_test} |
 | empty | |
 ")
@@ -75,7 +73,7 @@ expect_errors("a page with four planted errors" "${planted}"
   "tests/safety/none.cpp has no test ${real_test}"
   "${real_test} is not a link to a test"
   "| empty | | names no test")
-expect_errors("a page that lacks the section" "# Guarantees\n" "the page lists no tests")
+expect_errors("a page without a table" "# Guarantees\n" "the page lists no tests")
 
-file(READ ${SOURCE}/docs/guarantees.md page)
-expect_errors(docs/guarantees.md "${page}")
+file(READ ${SOURCE}/docs/internals/guarantee-tests.md page)
+expect_errors(docs/internals/guarantee-tests.md "${page}")

@@ -51,8 +51,8 @@ class Journal {
   TestFd file_;
 };
 
-/// Writes one history of all journals in this folder, in Jepsen's format: see docs/proof.md. The name of each journal
-/// is put before its keys. Throws std::runtime_error if the file cannot be written.
+/// Writes one history of all journals in this folder, in Jepsen's format: see docs/internals/verification.md. The
+/// name of each journal is put before its keys. Throws std::runtime_error if the file cannot be written.
 void write_history(const std::string& folder, const std::string& file);
 
 }  // namespace redlease::inline v0

@@ -3,7 +3,8 @@
 // concurrently. A task belongs to a Loop and runs under that loop's lock, so it must never block. It may continue on a
 // different thread after each co_await.
 //
-// Before writing a coroutine, read the rules under "Coroutines" in docs/design.md, which avoid known compiler bugs.
+// Before writing a coroutine, read the rules under "Coroutines" in docs/internals/design.md, which avoid known compiler
+// bugs.
 #include <array>
 #include <coroutine>
 #include <cstddef>
