@@ -3,7 +3,7 @@
 # None of them may depend on support/sanitized.hpp, since their own sources have no sanitizer.
 set(asan_programs
   cluster_move_test cluster_test faults_test front_contract_test guards_test lease_test queue_test
-  quorum_test redis_store_test replica_acks_test sentinel_suite_test sentinel_test topology_test)
+  quorum_test redis_backend_test replica_acks_test sentinel_suite_test sentinel_test topology_test)
 
 get_target_property(sources redlease SOURCES)
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)

@@ -117,7 +117,7 @@ waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*
   WaiterSendsFirstRequestEvenPastDeadline
 waits 'a single try takes no place in the queue' 's/config_.give_up > config_.start/true/' \
   OnlyAWaitOfZeroTakesNoPlaceInTheQueue
-waits 'a waiter opens no subscription if the store has no queue' 's/!first || !config_.queue/!first/' \
+waits 'a waiter opens no subscription if the backend has no queue' 's/!first || !config_.queue/!first/' \
   WaiterWithoutQueuePollsAndDoesNotSubscribe
 waits 'a waiter that polls makes longer and longer pauses' \
   's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/first_interval;/' \
@@ -127,7 +127,7 @@ waits 'a waiter that polls pauses for at most 250 ms' \
 waits 'the pauses of a waiter that polls vary by up to 25 %' \
   's/interval_ \* 3 \/ 4 + jitter(interval_ \/ 2)/interval_/' JitterFillsItsRange
 waits 'a waiter opens a subscription once another client holds the lease' \
-  '/::on_busy/,/^}/s/subscribe_at_ = now;//' WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue
+  '/::on_busy/,/^}/s/subscribe_at_ = now;//' WaiterSubscribesOnlyIfLeaseIsBusyAndBackendHasQueue
 waits 'a waiter with a new subscription asks for a place in the queue at once' '/::on_subscribed(/,/^}/s/ask_at_ = now;//' \
   WaiterEnqueuesImmediatelyAfterSubscribing
 waits 'the first request asks for a place in the queue if a subscription is open already' \

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 inline constexpr AsyncOptions no_wait{.ttl = 1h, .op_timeout = 15min};
 inline constexpr AsyncOptions long_wait{.ttl = 1h, .wait = 1h, .op_timeout = 15min};
 
-/// The Client under test, and another that contends with it and looks at the store.
+/// The Client under test, and another that contends with it and looks at the backend.
 struct TwoClients {
   explicit TwoClients(const std::string& url) : other(url, options()), client(std::in_place, url, options()) {}
   static ClientOptions options() { return {.quarantine = 0ms, .call_timeout = 60s}; }

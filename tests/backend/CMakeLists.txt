@@ -1,6 +1,6 @@
 redlease_test(memory_backend_test memory_leave_test.cpp memory_queue_test.cpp memory_backend_test.cpp)
 redlease_test(command_test command_test.cpp withdrawal_queue_test.cpp)
-redlease_test(redis_store_test redis_store_test.cpp)
+redlease_test(redis_backend_test redis_backend_test.cpp)
 redlease_test(script_rules_test grant_rules_test.cpp script_rules_test.cpp share_rules_test.cpp)
 target_compile_definitions(script_rules_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(faults_test
@@ -13,3 +13,12 @@ redlease_test(faults_test
     # Real threads.
     *.ManyThreadsShareOne* *.TwoHundredContenders* *.MissingLeaseFailsNoOther* *.CallersGetOwnReplies*)
 target_compile_definitions(faults_test_objects PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+redlease_test(replica_acks_test
+  VIRTUAL_TIME replica_acks_test.cpp
+  REAL_TIME AcksOnDisk.* *.AReplicaHasTheLease* *.AckCountsForNoOther* *.WaitersLease* *.ARefusedWait* *SentinelsAreDown)
+if(NOT REDLEASE_TEST_ALL)
+  return()
+endif()
+
+set(test_properties LABELS long)
+redlease_test(against_server_test memory_against_server_test.cpp)

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "redlease/testing/manual_clock.hpp"
-#include "scripted_store.hpp"
+#include "scripted_backend.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -16,14 +16,14 @@ namespace {
 using namespace testing_support;
 
 // The server gets the request, then a touch, then WAIT.
-class ReplicaAckRules : public ScriptedStore {
+class ReplicaAckRules : public ScriptedBackend {
  protected:
   Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
 
   const std::string whole{script_result({"touched", 60'000})};
   const std::string one_replica{":1\r\n"}, time{script_result({"time", server_time})};
   ManualClock clock;
-  BlockingStore acked{proxy.url(), {.acks = 1, .clock = &clock}};
+  BlockingBackend acked{proxy.url(), {.acks = 1, .clock = &clock}};
 };
 
 // After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
@@ -80,18 +80,18 @@ class GroupCommit : public ::testing::Test {
         },
         30s));
   }
-  // Returns when the server has granted it, and the store has read that.
+  // Returns when the server has granted it, and the backend has read that.
   std::future<Acquisition> start_acquire(const std::string& key) {
-    auto result = std::async(std::launch::async, [=, this] { return store.acquire(request_for(key), within(50s)); });
+    auto result = std::async(std::launch::async, [=, this] { return backend.acquire(request_for(key), within(50s)); });
     EXPECT_TRUE(eventually([&] { return truth.exists(key); }));
-    EXPECT_TRUE(store.ping(within(10s)).has_value());
+    EXPECT_TRUE(backend.ping(within(10s)).has_value());
     return result;
   }
 
   RedisServer primary, replica;
   RawClient truth{primary.url()};
   FaultProxy proxy{primary.url()};
-  BlockingStore store{proxy.url(), {.acks = 1}};
+  BlockingBackend backend{proxy.url(), {.acks = 1}};
 };
 
 TEST_F(GroupCommit, ManyCallersShareOneWaitOffTheCommandConnection) {
@@ -126,7 +126,7 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
 TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   replica.pause();
   auto long_timeout = start_acquire("patient");
-  EXPECT_EQ(error_of(store.client().try_acquire<Lease>("hasty", limited(3s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("hasty", limited(3s))).code, Errc::too_few_acks);
   EXPECT_FALSE(truth.exists("hasty"));
   replica.resume();
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
@@ -141,18 +141,18 @@ TEST_F(GroupCommit, SlowReplicaConfirmsDespiteStreamOfShortTimeouts) {
   std::vector<std::jthread> threads(8);
   for (std::jthread& thread : threads) {
     thread = std::jthread([&](const std::stop_token& stop) {
-      while (!stop.stop_requested()) (void)store.renew("hasty", "token", 60s, within(400ms));
+      while (!stop.stop_requested()) (void)backend.renew("hasty", "token", 60s, within(400ms));
     });
     std::this_thread::sleep_for(30ms);
   }
-  EXPECT_EQ(store.renew("hasty", "token", 60s, within(20s)).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(backend.renew("hasty", "token", 60s, within(20s)).outcome, RenewOutcome::renewed);
 }
 
 TEST_F(GroupCommit, AckConnectionToWrongServerIsReplaced) {
-  ASSERT_TRUE(store.ping(within(10s)).has_value());
+  ASSERT_TRUE(backend.ping(within(10s)).has_value());
   const RedisServer other;
   proxy.retarget(other.url());
-  EXPECT_EQ(error_of(store.client().try_acquire<Lease>("first", limited(2s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("first", limited(2s))).code, Errc::too_few_acks);
   proxy.retarget(primary.url());
   EXPECT_TRUE(std::holds_alternative<Granted>(start_acquire("second").get()));
 }

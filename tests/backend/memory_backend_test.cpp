@@ -6,10 +6,10 @@
 #include <stdexcept>
 #include <string>
 
+#include "backend_suite.hpp"
 #include "process/in_child.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "store_suite.hpp"
 #include "support/outcome.hpp"
 
 namespace redlease {
@@ -21,31 +21,31 @@ class MemoryEnv {
  public:
   static constexpr bool never_waits = true;
 
-  BlockingStore& store() { return store_; }
+  BlockingBackend& backend() { return backend_; }
   std::string key() { return "key-" + std::to_string(++keys_); }
   void advance(Millis by) { clock_.advance(by); }
   Deadline now() { return clock_.now(); }
 
  private:
   ManualClock clock_;
-  BlockingStore store_{"memory:", {.clock = &clock_}};
+  BlockingBackend backend_{"memory:", {.clock = &clock_}};
   int keys_{0};
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Memory, StoreSuite, MemoryEnv);
+INSTANTIATE_TYPED_TEST_SUITE_P(Memory, BackendSuite, MemoryEnv);
 
 namespace {
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
-Acquisition take(const BlockingStore& store, std::string_view key, std::string_view token, Millis ttl = 1min,
+Acquisition take(const BlockingBackend& backend, std::string_view key, std::string_view token, Millis ttl = 1min,
                  std::optional<FencingToken> floor = {}) {
-  return store.acquire({.key = key, .token = token, .ttl = ttl, .floor = floor, .holder = "h:1", .label = {}}, {});
+  return backend.acquire({.key = key, .token = token, .ttl = ttl, .floor = floor, .holder = "h:1", .label = {}}, {});
 }
-bool takes(const BlockingStore& store, std::string_view key, std::string_view token) {
-  return std::holds_alternative<Granted>(take(store, key, token));
+bool takes(const BlockingBackend& backend, std::string_view key, std::string_view token) {
+  return std::holds_alternative<Granted>(take(backend, key, token));
 }
 std::uint64_t fence_of(const Acquisition& acquisition) {
   return static_cast<std::uint64_t>(std::get<Granted>(acquisition).fence);
@@ -53,43 +53,43 @@ std::uint64_t fence_of(const Acquisition& acquisition) {
 
 TEST(MemoryBackend, ALeaseEndsExactlyWithItsTtl) {
   ManualClock clock;
-  BlockingStore store("memory:", {.clock = &clock});
-  const auto granted = take(store, "k", "a", 10s);
+  BlockingBackend backend("memory:", {.clock = &clock});
+  const auto granted = take(backend, "k", "a", 10s);
   EXPECT_EQ(std::get<Granted>(granted).counted_from, clock.now());
   clock.advance(10s - 1ns);
-  const auto busy = take(store, "k", "b");
+  const auto busy = take(backend, "k", "b");
   ASSERT_TRUE(std::holds_alternative<Busy>(busy));
   EXPECT_EQ(std::get<Busy>(busy).remaining, 1ms) << "never 0 while it is held";
-  EXPECT_EQ(store.inspect("k", {}).value().holders.at(0).held_for, 9'999ms);
+  EXPECT_EQ(backend.inspect("k", {}).value().holders.at(0).held_for, 9'999ms);
   clock.advance(1ns);
-  EXPECT_FALSE(store.inspect("k", {}).value().held);
-  EXPECT_TRUE(takes(store, "k", "b"));
+  EXPECT_FALSE(backend.inspect("k", {}).value().held);
+  EXPECT_TRUE(takes(backend, "k", "b"));
 }
 
 TEST(MemoryBackend, ARenewalCountsFromNow) {
   ManualClock clock;
-  BlockingStore store("memory:", {.clock = &clock});
-  take(store, "k", "a", 10s);
+  BlockingBackend backend("memory:", {.clock = &clock});
+  take(backend, "k", "a", 10s);
   clock.advance(4s);
-  EXPECT_EQ(store.renew("k", "a", 10s, {}).counted_from, clock.now());
-  EXPECT_EQ(store.inspect("k", {}).value().remaining, 10s);
-  EXPECT_EQ(store.inspect("k", {}).value().holders.at(0).held_for, 4s) << "since the grant, not the renewal";
+  EXPECT_EQ(backend.renew("k", "a", 10s, {}).counted_from, clock.now());
+  EXPECT_EQ(backend.inspect("k", {}).value().remaining, 10s);
+  EXPECT_EQ(backend.inspect("k", {}).value().holders.at(0).held_for, 4s) << "since the grant, not the renewal";
 }
 
 TEST(MemoryBackend, InfiniteTtlDoesNotOverflow) {
   ManualClock clock;
-  BlockingStore store("memory:", {.clock = &clock});
-  take(store, "k", "a", forever);
+  BlockingBackend backend("memory:", {.clock = &clock});
+  take(backend, "k", "a", forever);
   clock.advance(24h);
-  EXPECT_TRUE(store.inspect("k", {}).value().held);
-  EXPECT_EQ(store.renew("k", "a", forever, {}).outcome, RenewOutcome::renewed);
+  EXPECT_TRUE(backend.inspect("k", {}).value().held);
+  EXPECT_EQ(backend.renew("k", "a", forever, {}).outcome, RenewOutcome::renewed);
 }
 
 TEST(MemoryBackend, AFirstFenceIsTheWallClock) {
   using std::chrono::system_clock;
-  BlockingStore store("memory:");
+  BlockingBackend backend("memory:");
   const auto before = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
-  const auto fence = fence_of(take(store, "k", "a"));
+  const auto fence = fence_of(take(backend, "k", "a"));
   const auto after = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
   EXPECT_GE(fence >> 20, static_cast<std::uint64_t>(before));
   EXPECT_LE(fence >> 20, static_cast<std::uint64_t>(after));
@@ -97,87 +97,88 @@ TEST(MemoryBackend, AFirstFenceIsTheWallClock) {
 
 TEST(MemoryBackend, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   ManualClock clock;
-  BlockingStore store("memory:", {.clock = &clock});
-  EXPECT_EQ(fence_of(take(store, "k", "a", 1min, FencingToken{highest - 1})), highest);
-  EXPECT_EQ(fence_of(take(store, "k", "a")), highest) << "ours already needs no new fence";
-  store.release("k", "a", {});
-  const auto refused = take(store, "k", "b");
+  BlockingBackend backend("memory:", {.clock = &clock});
+  EXPECT_EQ(fence_of(take(backend, "k", "a", 1min, FencingToken{highest - 1})), highest);
+  EXPECT_EQ(fence_of(take(backend, "k", "a")), highest) << "ours already needs no new fence";
+  backend.release("k", "a", {});
+  const auto refused = take(backend, "k", "b");
   ASSERT_TRUE(std::holds_alternative<Error>(refused));
   EXPECT_EQ(std::get<Error>(refused).code, Errc::server_error);
   EXPECT_EQ(std::get<Error>(refused).detail,
             "the fence of \"k\" in memory: cannot grow beyond 2^53 - 2; nothing was granted. Choose another name");
-  EXPECT_FALSE(store.inspect("k", {}).value().held);
+  EXPECT_FALSE(backend.inspect("k", {}).value().held);
   for (const std::uint64_t floor : {highest, std::numeric_limits<std::uint64_t>::max()}) {
-    EXPECT_TRUE(std::holds_alternative<Error>(take(store, "other", "a", 1min, FencingToken{floor}))) << floor;
+    EXPECT_TRUE(std::holds_alternative<Error>(take(backend, "other", "a", 1min, FencingToken{floor}))) << floor;
   }
 }
 
 TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
   ManualClock clock;
-  BlockingStore store("memory:", {.clock = &clock});
+  BlockingBackend backend("memory:", {.clock = &clock});
   const std::uint64_t raised = highest - 100;
-  take(store, "held", "a", 24h);
-  take(store, "raised", "a", 1s, FencingToken{raised});
-  ASSERT_TRUE(store.fenced_set("resource", "v", FencingToken{7}, {}).value().accepted);
-  const auto first = fence_of(take(store, "free", "a", 1s));
+  take(backend, "held", "a", 24h);
+  take(backend, "raised", "a", 1s, FencingToken{raised});
+  ASSERT_TRUE(backend.fenced_set("resource", "v", FencingToken{7}, {}).value().accepted);
+  const auto first = fence_of(take(backend, "free", "a", 1s));
   clock.advance(2s);
   for (int i = 0; i < 3'000; ++i) {
     const std::string name = "name-" + std::to_string(i);
-    take(store, name, "a");
-    store.release(name, "a", {});
+    take(backend, name, "a");
+    backend.release(name, "a", {});
   }
-  EXPECT_EQ(store.inspect("free", {}).value().fence, FencingToken{0}) << "forgotten";
-  const auto again = fence_of(take(store, "free", "b"));
+  EXPECT_EQ(backend.inspect("free", {}).value().fence, FencingToken{0}) << "forgotten";
+  const auto again = fence_of(take(backend, "free", "b"));
   EXPECT_GT(again, first);
   EXPECT_LT(again, raised) << "a floor of one name must not raise the others";
-  EXPECT_GT(fence_of(take(store, "raised", "b")), raised);
-  EXPECT_TRUE(store.inspect("held", {}).value().held);
-  EXPECT_FALSE(store.fenced_set("resource", "v", FencingToken{6}, {}).value().accepted);
+  EXPECT_GT(fence_of(take(backend, "raised", "b")), raised);
+  EXPECT_TRUE(backend.inspect("held", {}).value().held);
+  EXPECT_FALSE(backend.fenced_set("resource", "v", FencingToken{6}, {}).value().accepted);
 }
 
-TEST(MemoryBackend, ErrorsNameTheKeyTheStoreAndWhatToDo) {
-  BlockingStore store("memory:");
-  ASSERT_TRUE(store.fenced_set("k\n", "v", FencingToken{1}, {}).value().accepted);
+TEST(MemoryBackend, ErrorsNameTheKeyTheBackendAndWhatToDo) {
+  BlockingBackend backend("memory:");
+  ASSERT_TRUE(backend.fenced_set("k\n", "v", FencingToken{1}, {}).value().accepted);
   EXPECT_EQ(
-      std::get<Error>(take(store, "k\n", "a")).detail,
+      std::get<Error>(take(backend, "k\n", "a")).detail,
       "the key \"k\\x0a\" in memory: holds a fenced value, not a lease; nothing was changed. Choose another name");
-  const auto late = store.acquire({.key = "k", .token = "a", .ttl = 1min}, {.deadline = deadline_in(-1ms), .stop = {}});
+  const auto late =
+      backend.acquire({.key = "k", .token = "a", .ttl = 1min}, {.deadline = deadline_in(-1ms), .stop = {}});
   EXPECT_EQ(std::get<Error>(late).detail, "the timeout had passed before anything was sent to memory:");
 }
 
 TEST(MemoryBackend, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
-  BlockingStore store("memory:");
-  ASSERT_TRUE(takes(store, "k", "a"));
-  expect_well_in_child([&] { require(takes(store, "k", "b"), "the parent holds it"); });
-  EXPECT_EQ(store.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
+  BlockingBackend backend("memory:");
+  ASSERT_TRUE(takes(backend, "k", "a"));
+  expect_well_in_child([&] { require(takes(backend, "k", "b"), "the parent holds it"); });
+  EXPECT_EQ(backend.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
 }
 
-TEST(NamedMemoryBackend, OneNameIsOneStore) {
-  const BlockingStore one("memory:jobs");
-  const BlockingStore same("memory:jobs");
-  const BlockingStore other("memory:mail");
+TEST(NamedMemoryBackend, OneNameIsOneBackend) {
+  const BlockingBackend one("memory:jobs");
+  const BlockingBackend same("memory:jobs");
+  const BlockingBackend other("memory:mail");
   ASSERT_TRUE(takes(one, "k", "a"));
   EXPECT_FALSE(takes(same, "k", "b"));
   EXPECT_TRUE(takes(other, "k", "b"));
-  const BlockingStore own("memory:");
+  const BlockingBackend own("memory:");
   EXPECT_TRUE(takes(own, "k", "b"));
 }
 
-TEST(NamedMemoryBackend, SharedStoreLivesWhileReferenced) {
-  std::optional<BlockingStore> first("memory:passing"), second("memory:passing");
+TEST(NamedMemoryBackend, SharedBackendLivesWhileReferenced) {
+  std::optional<BlockingBackend> first("memory:passing"), second("memory:passing");
   ASSERT_TRUE(takes(*first, "k", "a"));
   first.reset();
   EXPECT_FALSE(takes(*second, "k", "b"));
   second.reset();
-  EXPECT_TRUE(takes(BlockingStore("memory:passing"), "k", "b"));
+  EXPECT_TRUE(takes(BlockingBackend("memory:passing"), "k", "b"));
 }
 
-TEST(NamedMemoryBackend, InAForkedChildOneNameIsStillOneStore) {
-  const BlockingStore inherited("memory:forked");
+TEST(NamedMemoryBackend, InAForkedChildOneNameIsStillOneBackend) {
+  const BlockingBackend inherited("memory:forked");
   ASSERT_TRUE(takes(inherited, "k", "a"));
   expect_well_in_child([&] {
     require(takes(inherited, "k", "b"), "the parent holds it");
-    require(!takes(BlockingStore("memory:forked"), "k", "c"), "there are two stores");
+    require(!takes(BlockingBackend("memory:forked"), "k", "c"), "there are two backends");
   });
 }
 
@@ -213,7 +214,7 @@ TEST(MemoryUrl, MemoryUrlWithMoreThanANameIsRejected) {
   EXPECT_NO_THROW(Client{"memory:jobs"});
 }
 
-TEST(MemoryBackend, StoreReportsItsLocation) {
+TEST(MemoryBackend, BackendReportsItsLocation) {
   EXPECT_EQ(Client("memory:").server(), "memory:");
   EXPECT_EQ(Client("memory:jobs").server(), "memory:jobs");
 }

@@ -69,7 +69,7 @@ TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
 
 TEST_F(MemoryQueue, AKeyThatIsNoLeaseCannotBeWaitedFor) {
   release();
-  ASSERT_TRUE(store.fenced_set(key, "v", FencingToken{1}, {}).value().accepted);
+  ASSERT_TRUE(backend.fenced_set(key, "v", FencingToken{1}, {}).value().accepted);
   EXPECT_EQ(std::get<Error>(ask(*session())).code, Errc::not_a_lease);
 }
 

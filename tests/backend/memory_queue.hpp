@@ -24,7 +24,7 @@ class MemoryQueue : public testing::Test {
   std::unique_ptr<BlockingWaiter> session(std::string_view label = {}, Millis ttl = 1min,
                                           std::optional<FencingToken> floor = {}) {
     return std::make_unique<BlockingWaiter>(
-        store, AcquireRequest{.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
+        backend, AcquireRequest{.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
   }
   // In the queue already.
   std::unique_ptr<BlockingWaiter> queued(std::string_view label = {}, Millis ttl = 1min,
@@ -51,17 +51,17 @@ class MemoryQueue : public testing::Test {
   }
 
   Acquisition take(std::string_view token, Millis ttl = 1min) {
-    return store.acquire({.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = "h:2", .label = {}}, {});
+    return backend.acquire({.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = "h:2", .label = {}}, {});
   }
   bool takes(std::string_view token, Millis ttl = 1min) { return std::holds_alternative<Granted>(take(token, ttl)); }
-  Released release(std::string_view token = "another") { return store.release(key, token, {}); }
+  Released release(std::string_view token = "another") { return backend.release(key, token, {}); }
   Released release(const BlockingWaiter& of) { return release(of.token().str()); }
-  LeaseInfo info() { return store.inspect(key, {}).value(); }
+  LeaseInfo info() { return backend.inspect(key, {}).value(); }
   bool free_and_nobody_waits() { return !info().held && info().waiters == 0; }
 
   const std::string key{"k"};
   ManualClock clock;
-  BlockingStore store{"memory:", {.clock = &clock}};
+  BlockingBackend backend{"memory:", {.clock = &clock}};
 };
 
 }  // namespace redlease::testing_support

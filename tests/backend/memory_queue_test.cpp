@@ -84,7 +84,7 @@ TEST_F(MemoryQueue, SingleRequestAndFencedSetDoNotOvertakeQueue) {
   EXPECT_TRUE(std::holds_alternative<Busy>(ask(*session(), QueueMode::once)));
   EXPECT_TRUE(granted(*one));
   clock.advance(1min);
-  EXPECT_EQ(store.fenced_set(key, "v", FencingToken{1}, {}).error().code, Errc::not_a_lease);
+  EXPECT_EQ(backend.fenced_set(key, "v", FencingToken{1}, {}).error().code, Errc::not_a_lease);
   EXPECT_TRUE(granted(*two));
 }
 
@@ -116,9 +116,9 @@ TEST_F(MemoryQueue, PollFindsMissedGrantAndRestoresFullTtl) {
 TEST_F(MemoryQueue, WaiterWithExpiredGrantIsNotifiedAndRegainsPosition) {
   for (const bool broken : {false, true}) {
     const auto slow = queued(), next = queued(), last = queued();
-    (void)store.break_lease(key, {});
+    (void)backend.break_lease(key, {});
     if (broken) {
-      (void)store.break_lease(key, {});
+      (void)backend.break_lease(key, {});
     } else {
       clock.advance(1min);
     }
@@ -129,7 +129,7 @@ TEST_F(MemoryQueue, WaiterWithExpiredGrantIsNotifiedAndRegainsPosition) {
     EXPECT_TRUE(granted(*next));
   }
   const auto slow = queued(), next = queued();
-  (void)store.break_lease(key, {});
+  (void)backend.break_lease(key, {});
   clock.advance(1min);
   EXPECT_TRUE(acquires(*slow)) << "first to ask, and still before the next";
 }
@@ -166,8 +166,8 @@ TEST_F(MemoryQueue, AFreeNameIsNotForgottenWhileSomebodyWaits) {
   clock.advance(1min);
   for (int i = 0; i < 3'000; ++i) {
     const std::string name = "name-" + std::to_string(i);
-    (void)store.acquire({.key = name, .token = "t", .ttl = 1min}, {});
-    (void)store.release(name, "t", {});
+    (void)backend.acquire({.key = name, .token = "t", .ttl = 1min}, {});
+    (void)backend.release(name, "t", {});
   }
   EXPECT_EQ(info().waiters, 1U);
   EXPECT_TRUE(acquires(*one));

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "redlease/detail/resp/encoder.hpp"
-#include "scripted_store.hpp"
+#include "scripted_backend.hpp"
 #include "support/blocking_waiter.hpp"
 
 namespace redlease {
@@ -14,21 +14,21 @@ namespace {
 
 using namespace testing_support;
 
-class NodeAcquireRules : public ScriptedStore {};
+class NodeAcquireRules : public ScriptedBackend {};
 
 TEST_F(NodeAcquireRules, LateAcquireIsResentOnce) {
   set_replies({script_result({"late", server_time}), granted});
-  EXPECT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  EXPECT_TRUE(std::holds_alternative<Granted>(backend.acquire(request, within(10s))));
   EXPECT_EQ(scripts(), 2);
 }
 
 TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   proxy.delay(150ms);
   set_replies({granted, closed});
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  ASSERT_TRUE(std::holds_alternative<Granted>(backend.acquire(request, within(10s))));
   const Cancellation cancellation = within(5s);
   InDoubtRequests in_doubt_requests;
-  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, cancellation, &in_doubt_requests)));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(backend.acquire(request, cancellation, &in_doubt_requests)));
   EXPECT_GE(in_doubt_requests.refused_after, cancellation.deadline + 300ms);
 }
 
@@ -36,10 +36,10 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
 TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
   proxy.delay(150ms);
   set_replies({granted});
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  ASSERT_TRUE(std::holds_alternative<Granted>(backend.acquire(request, within(10s))));
   const Deadline clock_read_by = LeaseClock::now() - 150ms;
   const Cancellation cancellation = within(5s);
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, cancellation)));
+  ASSERT_TRUE(std::holds_alternative<Granted>(backend.acquire(request, cancellation)));
   const std::chrono::microseconds cutoff(std::stoll(server.commands().back().at(10)) - server_time);
   EXPECT_GE(cutoff, cancellation.deadline - clock_read_by);
 }
@@ -55,42 +55,42 @@ TEST(PendingRequestRules, PendingRequestCutoffAllowsForSlowServerClock) {
   EXPECT_EQ(encoder.refused_after, now + 101s);
 }
 
-class Retry : public ScriptedStore {};
+class Retry : public ScriptedBackend {};
 
 TEST_F(Retry, RenewalTriesThreeConnectionsAtMost) {
   set_replies({closed});
-  EXPECT_EQ(store.renew("key", "token", 30s, within(20s)).outcome, RenewOutcome::unknown);
+  EXPECT_EQ(backend.renew("key", "token", 30s, within(20s)).outcome, RenewOutcome::unknown);
   EXPECT_EQ(scripts(), 3);
 }
 
 TEST_F(Retry, AcquireAndBreakInDoubtAreNotResent) {
   set_replies({closed});
-  EXPECT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(10s))));
-  EXPECT_EQ(store.break_lease("key", within(10s)).error().code, Errc::unknown_outcome);
+  EXPECT_TRUE(std::holds_alternative<InDoubt>(backend.acquire(request, within(10s))));
+  EXPECT_EQ(backend.break_lease("key", within(10s)).error().code, Errc::unknown_outcome);
   EXPECT_EQ(scripts(), 2);
 }
 
 TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
   set_replies({closed, "-LOADING wait\r\n"});
-  EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
+  EXPECT_EQ(backend.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
 // The first copy of release.lua may still arrive, and delete the key once the waiters are gone.
 TEST_F(Retry, ReleaseStaysInDoubtIfItsSecondScriptIsRefused) {
   set_replies({closed, script_result({"waiters"}), "-LOADING the data\r\n"});
   const ReleaseRequest release{.key = "key", .token = "token", .fence = FencingToken{7}};
-  EXPECT_EQ(store.release(release, within(10s)).outcome, ReleaseOutcome::unknown);
+  EXPECT_EQ(backend.release(release, within(10s)).outcome, ReleaseOutcome::unknown);
   EXPECT_EQ(scripts(), 3);
 }
 
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", renewed});
-  EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(backend.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 
 // The server has forgotten a script that this connection has sent.
-class ForgottenScript : public ScriptedStore {
+class ForgottenScript : public ScriptedBackend {
  protected:
   ForgottenScript() {
     set_replies({renewed});
@@ -100,7 +100,7 @@ class ForgottenScript : public ScriptedStore {
     std::vector<std::jthread> callers(count);
     for (std::jthread& caller : callers) {
       caller = std::jthread(
-          [this] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); });
+          [this] { EXPECT_EQ(backend.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); });
     }
   }
 
@@ -121,13 +121,13 @@ TEST_F(ForgottenScript, SecondNoscriptIsAnsweredWithTheText) {
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 
-class InDoubtAcquireRules : public ScriptedStore {
+class InDoubtAcquireRules : public ScriptedBackend {
  protected:
   Acquisition acquire(const Cancellation& cancellation) {
-    return store.acquire(request, cancellation, &in_doubt_requests);
+    return backend.acquire(request, cancellation, &in_doubt_requests);
   }
   ReleaseOutcome withdraw(const Cancellation& cancellation) {
-    return store.withdraw(request, in_doubt_requests, cancellation).outcome;
+    return backend.withdraw(request, in_doubt_requests, cancellation).outcome;
   }
   // On the proxy's second connection.
   void try_without_reply() {
@@ -186,7 +186,7 @@ TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   EXPECT_GE(in_doubt_requests.refused_after, first.deadline);
 }
 
-class NodeWaiterRules : public ScriptedStore {
+class NodeWaiterRules : public ScriptedBackend {
  protected:
   template <class Outcome>
   bool gets(const Cancellation& cancellation) {
@@ -196,7 +196,7 @@ class NodeWaiterRules : public ScriptedStore {
     EXPECT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
     return waiter.listen(within(10s)).value();
   }
-  BlockingWaiter waiter{store, request};
+  BlockingWaiter waiter{backend, request};
 };
 
 TEST_F(NodeWaiterRules, WaiterUsesNewConnectionAfterClose) {
@@ -227,7 +227,7 @@ TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
   set_replies({closed, silence, granted + granted});
   const Cancellation lost = within(1h);
   ASSERT_TRUE(gets<InDoubt>(lost));
-  ASSERT_TRUE(store.ping(within(20s)).has_value());
+  ASSERT_TRUE(backend.ping(within(20s)).has_value());
   ASSERT_TRUE(gets<InDoubt>(within(700ms)));
   ASSERT_TRUE(gets<Granted>(within(10s)));
   EXPECT_GE(waiter.in_doubt_requests().refused_after, lost.deadline);
@@ -244,11 +244,11 @@ TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
   set_replies({script_result(
       {"queued", Element::array({"held", 1'000, "other", ""}), server_time, server_time, 0, "reachable"})});
   {
-    BlockingWaiter gone(store, request);
+    BlockingWaiter gone(backend, request);
     ASSERT_EQ(gone.subscribe(within(10s)), Subscribed::yes);
     ASSERT_TRUE(gone.request(QueueMode::queue, 10s, within(10s)).position);
   }
-  const BlockingWaiter next(store, request);
+  const BlockingWaiter next(backend, request);
   EXPECT_FALSE(next.subscribed_at_once()) << "the former waiter may still be granted the lease there";
 }
 

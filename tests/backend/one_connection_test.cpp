@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "scripted_store.hpp"
+#include "scripted_backend.hpp"
 
 namespace redlease {
 namespace {
@@ -36,7 +36,7 @@ class SharedConnection : public ::testing::Test {
     std::vector<std::future<Acquisition>> results(callers);
     for (std::size_t i = 0; i < callers; ++i) {
       const Cancellation cancellation{deadline_in(30s), i % 2 == 1 ? stop : std::stop_token()};
-      results[i] = start([=, this] { return store.acquire(request_for(key(i)), cancellation); });
+      results[i] = start([=, this] { return backend.acquire(request_for(key(i)), cancellation); });
     }
     return results;
   }
@@ -50,7 +50,7 @@ class SharedConnection : public ::testing::Test {
   FaultProxy proxy{server.url()};
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
   Client client{proxy.url(), {.observer = metrics}};
-  const BlockingStore store{client};
+  const BlockingBackend backend{client};
 };
 
 TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
@@ -61,7 +61,7 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
   for (std::size_t i = 1; i < callers; i += 2) EXPECT_TRUE(std::holds_alternative<InDoubt>(results[i].get()));
   proxy.heal();
   for (std::size_t i = 0; i < callers; i += 2) expect_own_grant(i, results[i].get());
-  EXPECT_TRUE(store.ping(within(20s)).has_value());
+  EXPECT_TRUE(backend.ping(within(20s)).has_value());
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
@@ -115,8 +115,8 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
 TEST_F(SharedConnection, StalledConnectionIsReplacedAndStillDeliversReplies) {
   proxy.withhold_requests();
   auto results = start_acquires();
-  EXPECT_FALSE(store.ping(within(1s)).has_value());
-  EXPECT_TRUE(store.ping(within(10s)).has_value());
+  EXPECT_FALSE(backend.ping(within(1s)).has_value());
+  EXPECT_TRUE(backend.ping(within(10s)).has_value());
   proxy.heal();
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
 }

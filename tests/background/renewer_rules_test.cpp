@@ -1,5 +1,5 @@
-// What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the store
-// replies, and what time it is.
+// What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the
+// backend replies, and what time it is.
 #include "renewer_support.hpp"
 #include "support/polled_clock.hpp"
 #include "support/spy.hpp"

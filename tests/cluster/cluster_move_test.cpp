@@ -8,7 +8,7 @@
 #include "deployment/simulated_servers.hpp"
 #include "lease/lease_support.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
-#include "support/blocking_store.hpp"
+#include "support/blocking_backend.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -208,16 +208,16 @@ TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
 // A Client would send the withdrawal before the slot moves, so this test sends it by hand.
 TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
   ASSERT_TRUE(cluster.grants(client, 1s));  // a connection, and the script
-  const BlockingStore store(client);
+  const BlockingBackend backend(client);
   const AcquireRequest request{.key = key, .token = "token", .ttl = 30s, .holder = "host:1"};
   InDoubtRequests in_doubt_requests;
   cluster.primary().host().pause();
-  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(200ms), &in_doubt_requests)));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(backend.acquire(request, within(200ms), &in_doubt_requests)));
   cluster.primary().host().resume();
   ASSERT_TRUE(eventually([&] { return stands(key); }));
   move_slot(1);
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
-  EXPECT_EQ(store.withdraw(request, in_doubt_requests, within(2s)).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(backend.withdraw(request, in_doubt_requests, within(2s)).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(stands(key));
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "backend/store_suite.hpp"
+#include "backend/backend_suite.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "support/raw_client.hpp"
 #include "test_cluster.hpp"
@@ -78,8 +78,8 @@ struct AsDocumentedUser : RealTimeEnv {
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Cluster, StoreSuite, OnACluster);
-INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, StoreSuite, AsDocumentedUser);
+INSTANTIATE_TYPED_TEST_SUITE_P(Cluster, BackendSuite, OnACluster);
+INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, BackendSuite, AsDocumentedUser);
 
 namespace {
 

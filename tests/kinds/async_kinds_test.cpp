@@ -15,7 +15,7 @@ concept CanBlock = std::constructible_from<Kind, Client&, LeaseKey> || requires(
 };
 static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<Async<SharedLeaseGuard>>);
 
-struct AsyncKinds : EachStore {
+struct AsyncKinds : EachBackend {
   template <class Kind>
   BasicAcquireResult<Async<Kind>> acquire(const Target<Kind>& target, const AsyncOptions& options = {}) {
     std::optional<BasicAcquireResult<Async<Kind>>> result;
@@ -26,7 +26,7 @@ struct AsyncKinds : EachStore {
   testing_support::EventLoop loop;
   AsyncClient leases{client, loop.post()};
 };
-INSTANTIATE_TEST_SUITE_P(, AsyncKinds, stores_with_queue, store_name);
+INSTANTIATE_TEST_SUITE_P(, AsyncKinds, backends_with_queue, backend_name);
 
 TEST_P(AsyncKinds, DroppedPermitIsFreeForTheNextAcquire) {
   const auto gpu = semaphore("gpu", {.limit = 2});

@@ -10,7 +10,7 @@
 namespace redlease::kinds_test {
 namespace {
 
-struct CallMetrics : EachStore {
+struct CallMetrics : EachBackend {
   // In the order of LeaseMetrics::Calls.
   std::string calls() const {
     const LeaseMetrics::Calls c = metrics->snapshot().calls;
@@ -20,7 +20,7 @@ struct CallMetrics : EachStore {
   double oldest_held() const { return static_cast<double>(metrics->snapshot().oldest_held.count()); }
   double oldest_wait() const { return static_cast<double>(metrics->snapshot().oldest_wait.count()); }
 };
-INSTANTIATE_TEST_SUITE_P(, CallMetrics, all_stores, store_name);
+INSTANTIATE_TEST_SUITE_P(, CallMetrics, all_backends, backend_name);
 
 TEST_P(CallMetrics, EachCallCountsOnceByItsFinalOutcome) {
   std::optional<LeaseGuard> holder = other.acquire("k");

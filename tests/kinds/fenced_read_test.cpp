@@ -4,8 +4,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-using FencedRead = EachStore;
-INSTANTIATE_TEST_SUITE_P(, FencedRead, stores_with_queue, store_name);
+using FencedRead = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, FencedRead, backends_with_queue, backend_name);
 
 constexpr FencingToken former{7}, present{8};
 

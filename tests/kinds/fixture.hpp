@@ -1,5 +1,5 @@
 #pragma once
-// Each kind of store, in virtual time.
+// Each kind of backend, in virtual time.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
@@ -20,8 +20,8 @@ namespace redlease::kinds_test {
 using namespace std::chrono_literals;
 using std::this_thread::sleep_for;
 
-struct Store {
-  explicit Store(const std::string& kind)
+struct BackendUnderTest {
+  explicit BackendUnderTest(const std::string& kind)
       : servers({.topology = topology_of(kind), .subnet = next_subnet()}),
         url(kind == "memory" ? "memory:kinds"
                              : fmt::format("{}{}", kind == "quorum" ? "quorum:" : "", fmt::join(servers.urls(), ","))) {
@@ -57,16 +57,16 @@ struct Store {
   Client other{url, {.quarantine = 0ms}};
 };
 
-struct EachStore : ::testing::TestWithParam<std::string>, Store {
-  EachStore() : Store(GetParam()) {}
+struct EachBackend : ::testing::TestWithParam<std::string>, BackendUnderTest {
+  EachBackend() : BackendUnderTest(GetParam()) {}
 };
-struct OneServer : ::testing::Test, Store {
-  OneServer() : Store("server") {}
+struct OneServer : ::testing::Test, BackendUnderTest {
+  OneServer() : BackendUnderTest("server") {}
 };
 
-inline const auto stores_with_queue = ::testing::Values("memory", "server", "sentinel", "cluster");
-inline const auto all_stores = ::testing::Values("memory", "server", "sentinel", "cluster", "quorum");
-inline std::string store_name(const ::testing::TestParamInfo<std::string>& store) { return store.param; }
+inline const auto backends_with_queue = ::testing::Values("memory", "server", "sentinel", "cluster");
+inline const auto all_backends = ::testing::Values("memory", "server", "sentinel", "cluster", "quorum");
+inline std::string backend_name(const ::testing::TestParamInfo<std::string>& backend) { return backend.param; }
 
 template <class Exception = AcquireError>
 Exception thrown_by(const std::function<void()>& function) {

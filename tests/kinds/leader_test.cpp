@@ -36,8 +36,8 @@ struct Replicas {
   FencingToken last_term{};
 };
 
-struct Election : EachStore, Replicas {};
-INSTANTIATE_TEST_SUITE_P(, Election, all_stores, store_name);
+struct Election : EachBackend, Replicas {};
+INSTANTIATE_TEST_SUITE_P(, Election, all_backends, backend_name);
 
 TEST_P(Election, NextLeadsAsSoonAsTheWorkHasEnded) {
   const auto watcher = follower(other);

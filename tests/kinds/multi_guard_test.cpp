@@ -10,8 +10,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-using SeveralNames = EachStore;
-INSTANTIATE_TEST_SUITE_P(, SeveralNames, all_stores, store_name);
+using SeveralNames = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, SeveralNames, all_backends, backend_name);
 
 TEST_P(SeveralNames, OppositeOrdersDoNotDeadlock) {
   MultiLeaseGuard first{client, {"b", "a"}};
@@ -101,7 +101,7 @@ TEST_P(SeveralNames, LossOfAnyNameIsSignalledOnce) {
 }
 
 TEST(SeveralNamesFaults, FailureOfOneNodeIsTheOutcomeOfAll) {
-  Store cluster("cluster");
+  BackendUnderTest cluster("cluster");
   const auto acquire = [&] { return MultiLeaseGuard(cluster.client, {"a", "b"}); };
   acquire().release();
   sim::Node& node = cluster.servers.primary(cluster.servers.shard_of("b"));
@@ -118,21 +118,21 @@ TEST(SeveralNamesFaults, FailureOfOneNodeIsTheOutcomeOfAll) {
 
 TEST(SeveralNamesFaults, WaitOutlastsAHangAndAnEmptyRestart) {
   for (const bool async : {false, true}) {
-    Store store("server");
-    sim::Node& node = store.servers.primary();
-    LeaseGuard holder{store.other, "b", {.ttl = 1h}};
+    BackendUnderTest backend("server");
+    sim::Node& node = backend.servers.primary();
+    LeaseGuard holder{backend.other, "b", {.ttl = 1h}};
     bool held = false;
-    auto waiter = Store::start([&] {
+    auto waiter = BackendUnderTest::start([&] {
       const testing_support::GuardRequest both{{"a", "b"}, {}, async};
-      EXPECT_NO_THROW(both.run(store.client, {.ttl = 9s, .wait = forever}, {},
-                               [&](const auto& guard) { held = !guard.loss() && store.info("a").held; }));
+      EXPECT_NO_THROW(both.run(backend.client, {.ttl = 9s, .wait = forever}, {},
+                               [&](const auto& guard) { held = !guard.loss() && backend.info("a").held; }));
     });
     node.host().pause();
     sleep_for(21s);
     node.host().resume();
     sleep_for(10s);
-    EXPECT_TRUE(store.info("a").held);
-    EXPECT_EQ(store.info("b").waiters, 1U);
+    EXPECT_TRUE(backend.info("a").held);
+    EXPECT_EQ(backend.info("b").waiters, 1U);
     node.kill();
     sleep_for(21s);
     node.restart(sim::Node::Data::lost);
@@ -142,16 +142,16 @@ TEST(SeveralNamesFaults, WaitOutlastsAHangAndAnEmptyRestart) {
 }
 
 TEST(SeveralNamesFaults, LossAtTheEndOfTheWaitBlamesNoStop) {
-  Store store("server");
-  const LeaseGuard holder{store.other, "b"};
-  auto waiter = Store::start([&] {
-    const auto result = store.client.try_acquire(multi_lease("a", "b"), {.ttl = 3s, .wait = 3'500ms});
+  BackendUnderTest backend("server");
+  const LeaseGuard holder{backend.other, "b"};
+  auto waiter = BackendUnderTest::start([&] {
+    const auto result = backend.client.try_acquire(multi_lease("a", "b"), {.ttl = 3s, .wait = 3'500ms});
     EXPECT_EQ(result.outcome(), AcquireOutcome::unknown);
     EXPECT_PRED_FORMAT2(::testing::IsSubstring, "lost before all names were acquired", result.error().detail);
   });
-  store.servers.primary().host().pause();
+  backend.servers.primary().host().pause();
   waiter.join();
-  store.servers.primary().host().resume();
+  backend.servers.primary().host().resume();
 }
 
 std::vector<LeaseKey> many_names(int count) {
@@ -192,7 +192,7 @@ TEST_P(SeveralNames, OneOfTwoTriesForTheSameFreeNamesWins) {
 
 // The first names differ, so both pipelines run, and each may take a name that the other needs.
 TEST(SeveralNamesFaults, OneOfTwoTriesForOverlappingNamesWins) {
-  Store cluster("cluster");
+  BackendUnderTest cluster("cluster");
   const auto my_names = multi_lease("0", "a", "b", "c"), their_names = multi_lease("1", "a", "b", "c");
   cluster.client.acquire(my_names).release();
   cluster.other.acquire(their_names).release();
@@ -207,8 +207,8 @@ TEST(SeveralNamesFaults, OneOfTwoTriesForOverlappingNamesWins) {
 }
 
 TEST(SeveralNamesFaults, FreeNamesTakeTwoRoundTrips) {
-  Store store("server");
-  FaultProxy proxy(store.url);
+  BackendUnderTest backend("server");
+  FaultProxy proxy(backend.url);
   proxy.delay(10ms);
   const Client distant(proxy.url());
   distant.acquire("connect").release();
@@ -219,15 +219,15 @@ TEST(SeveralNamesFaults, FreeNamesTakeTwoRoundTrips) {
 }
 
 TEST(SeveralNamesFaults, MoreNamesThanOnePipelineHoldsAreAcquired) {
-  Store store("server");
-  FaultProxy proxy(store.url);
+  BackendUnderTest backend("server");
+  FaultProxy proxy(backend.url);
   proxy.delay(1ms);
   const auto all = Client(proxy.url()).acquire(multi_lease(many_names(1'200)));
   EXPECT_EQ(all.grants().size(), 1'200U);
 }
 
 TEST(SeveralNamesFaults, UnansweredTryBehindAFailedOneMakesTheOutcomeUnknown) {
-  Store cluster("cluster");
+  BackendUnderTest cluster("cluster");
   const auto names = multi_lease("a", "b", "c");
   cluster.client.acquire(names).release();
   cluster.servers.primary(cluster.servers.shard_of("b")).kill();
@@ -242,7 +242,7 @@ TEST(SeveralNamesFaults, UnansweredTryBehindAFailedOneMakesTheOutcomeUnknown) {
 
 TEST(SeveralNamesFaults, OneTimeoutCoversTheReleaseOfAllNames) {
   for (const bool by_destructor : {false, true}) {
-    Store cluster("cluster");
+    BackendUnderTest cluster("cluster");
     std::optional<MultiLeaseGuard> guard(std::in_place, cluster.client, many_names(20));
     for (sim::Node& node : cluster.servers.nodes()) node.host().pause();
     const auto begin = sim::now();
@@ -258,7 +258,7 @@ TEST(SeveralNamesFaults, OneTimeoutCoversTheReleaseOfAllNames) {
 }
 
 TEST(SeveralNamesFaults, OneTimeoutCoversTheLastGuardAndItsClient) {
-  Store cluster("cluster");
+  BackendUnderTest cluster("cluster");
   std::optional<MultiLeaseGuard> guard(std::in_place, Client(cluster.url), many_names(3));
   for (sim::Node& node : cluster.servers.nodes()) node.host().pause();
   const auto begin = sim::now();

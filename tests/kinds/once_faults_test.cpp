@@ -30,8 +30,8 @@ std::jthread start_run(const Client& client, const OnceOptions& options, const L
   return thread;
 }
 
-using Jobs = EachStore;
-INSTANTIATE_TEST_SUITE_P(, Jobs, stores_with_queue, store_name);
+using Jobs = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, Jobs, backends_with_queue, backend_name);
 
 TEST_P(Jobs, EarlierPeriodThatStillRunsIsAnOverrun) {
   const auto hung = start_run(other, today);

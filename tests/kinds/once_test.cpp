@@ -171,15 +171,15 @@ TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
   EXPECT_EQ(last_run(client, "job").value().value().state, RunState::succeeded);
 }
 
-class OnceInStore : public OnceTest, public ::testing::WithParamInterface<bool> {
+class OnceAtBackend : public OnceTest, public ::testing::WithParamInterface<bool> {
  protected:
   const std::unique_ptr<RedisServer> server = GetParam() ? std::make_unique<RedisServer>() : nullptr;
   Client client{server ? server->url() : "memory:", {.key_prefix = "app:", .call_timeout = 20s}};
 };
-INSTANTIATE_TEST_SUITE_P(, OnceInStore, ::testing::Bool(),
-                         [](const auto& store) { return store.param ? "Server" : "Memory"; });
+INSTANTIATE_TEST_SUITE_P(, OnceAtBackend, ::testing::Bool(),
+                         [](const auto& backend) { return backend.param ? "Server" : "Memory"; });
 
-TEST_P(OnceInStore, ManyCallersStartOnlyTheAllowedAttempts) {
+TEST_P(OnceAtBackend, ManyCallersStartOnlyTheAllowedAttempts) {
   const auto crowd = [&](const OnceOptions& options, int exit_code) {
     std::vector<std::jthread> callers(16);
     for (auto& caller : callers)
@@ -193,7 +193,7 @@ TEST_P(OnceInStore, ManyCallersStartOnlyTheAllowedAttempts) {
   EXPECT_EQ(call(client, {.period_id = "1", .attempts = 9}).outcome, superseded);
 }
 
-TEST_P(OnceInStore, ExceptionIsAFailureUntilReset) {
+TEST_P(OnceAtBackend, ExceptionIsAFailureUntilReset) {
   const auto work = [&](const LeaseGuard& guard, const RunRecord& run) -> int {
     EXPECT_EQ(run.fence, guard.fencing_token());
     EXPECT_EQ(last_run(client, "job").value()->state, RunState::running);
@@ -212,7 +212,7 @@ TEST_P(OnceInStore, ExceptionIsAFailureUntilReset) {
   EXPECT_EQ(call(client).outcome, succeeded);
 }
 
-TEST_P(OnceInStore, StaleHolderNeitherStartsNorOverwritesALaterRun) {
+TEST_P(OnceAtBackend, StaleHolderNeitherStartsNorOverwritesALaterRun) {
   const auto work = [&](const LeaseGuard& guard, const RunRecord&) {
     EXPECT_TRUE(client.break_lease("job").value());
     EXPECT_FALSE(detail::OnceRun(client, "job", {.period_id = "2028"}, patient).begin(guard));

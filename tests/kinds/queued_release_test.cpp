@@ -10,8 +10,8 @@ namespace {
 
 const LeaseOptions not_awaited{.await_release = false};
 
-using QueuedRelease = EachStore;
-INSTANTIATE_TEST_SUITE_P(, QueuedRelease, all_stores, store_name);
+using QueuedRelease = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, QueuedRelease, all_backends, backend_name);
 
 TEST_P(QueuedRelease, NextTryOfTheSameClientGoesBehindIt) {
   testing_support::AsyncCaller caller(client);

@@ -4,8 +4,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-using RenewWithTtl = EachStore;
-INSTANTIATE_TEST_SUITE_P(, RenewWithTtl, all_stores, store_name);
+using RenewWithTtl = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, RenewWithTtl, all_backends, backend_name);
 
 TEST_P(RenewWithTtl, LongerTtlAppliesOnceAndKeepsTheFence) {
   Lease lease = client.acquire<Lease>("job", {.ttl = 10s});
@@ -52,7 +52,7 @@ TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
 }
 
 TEST(RenewWithTtlAtQuorum, TtlBeyondTheQuarantineIsRefused) {
-  const Store quorum("quorum");
+  const BackendUnderTest quorum("quorum");
   sleep_for(2min);
   Lease lease = Client(quorum.url).acquire<Lease>("job");
   EXPECT_EQ(lease.renew(10min), RenewOutcome::unavailable);

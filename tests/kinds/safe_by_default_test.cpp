@@ -14,8 +14,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-using ShortestCall = EachStore;
-INSTANTIATE_TEST_SUITE_P(, ShortestCall, all_stores, store_name);
+using ShortestCall = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, ShortestCall, all_backends, backend_name);
 
 TEST_P(ShortestCall, AcquireGivesAGuardThatIsRenewedOrThrows) {
   auto lease = client.acquire("job", {.ttl = 1s});

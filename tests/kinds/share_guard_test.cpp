@@ -17,8 +17,8 @@ static_assert(FencesWrites<LeaseGuard> && !FencesWrites<SharedLeaseGuard> && !Fe
 static_assert(!std::is_constructible_v<FencingToken, SharedFence> &&
               !std::is_convertible_v<SharedFence, std::uint64_t>);
 
-using Shares = EachStore;
-INSTANTIATE_TEST_SUITE_P(, Shares, stores_with_queue, store_name);
+using Shares = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, Shares, backends_with_queue, backend_name);
 
 TEST_P(Shares, WaiterGetsTheFreedSlotWithAHigherFence) {
   const SemaphoreGuard first{client, "gpu", {.limit = 2}, {.ttl = 1s}};
@@ -148,7 +148,7 @@ TEST_F(ShareFaults, DataLossExceedsTheLimitUntilTheNextRenewal) {
 }
 
 TEST(Kinds, UnsoundRequestsAreRefusedBeforeAnythingIsSent) {
-  Store quorum("quorum");
+  BackendUnderTest quorum("quorum");
   Client& client = quorum.client;
   const auto refused = thrown_by<std::invalid_argument>;
   EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {.limit = 2}); }), "admits too many"));

@@ -24,8 +24,8 @@ class BlocksOnce final : public Observer {
   const Event::Kind kind_;
 };
 
-using SlowObserver = EachStore;
-INSTANTIATE_TEST_SUITE_P(, SlowObserver, all_stores, store_name);
+using SlowObserver = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, SlowObserver, all_backends, backend_name);
 
 TEST_P(SlowObserver, GuardIsHeldAfterItBlockedOnTheGrant) {
   const auto log = std::make_shared<BlocksOnce>(Event::Kind::acquired);

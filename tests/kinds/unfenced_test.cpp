@@ -12,8 +12,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-using Unfenced = EachStore;
-INSTANTIATE_TEST_SUITE_P(, Unfenced, all_stores, store_name);
+using Unfenced = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, Unfenced, all_backends, backend_name);
 
 TEST_P(Unfenced, GuardIsRenewedAndLostAsUsualButHasNoFence) {
   const LeaseGuard guard{client, "cache", {.ttl = 1s, .fenced = false}};
@@ -161,8 +161,8 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
 
 // The key moves to another node between SET and the read behind it, so that the read is answered with ASK for 5 s.
 TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
-  Store store{"cluster"};
-  sim::Deployment& cluster = store.servers;
+  BackendUnderTest backend{"cluster"};
+  sim::Deployment& cluster = backend.servers;
   const std::size_t source = cluster.shard_of("cache"), target = (source + 1) % cluster.shards();
   bool has_moved = false;
   cluster.primary(source).redis().observe([&](std::string_view, auto words, std::string_view) {
@@ -172,7 +172,7 @@ TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
     sim::after(5s, [&] { cluster.finish_migration(); });
   });
   const Deadline begun = LeaseClock::now();
-  const auto lease = store.client.acquire<Lease>("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
+  const auto lease = backend.client.acquire<Lease>("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
   cluster.primary(source).redis().observe(nullptr);
 
   ASSERT_GE(LeaseClock::now() - begun, 5s);

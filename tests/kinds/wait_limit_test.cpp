@@ -11,7 +11,7 @@ namespace {
 
 using testing_support::outcome_of;
 
-struct WaitLimit : EachStore {
+struct WaitLimit : EachBackend {
   WaitLimit() { client.acquire("connect").release(); }
 
   AcquireOutcome outcome_behind(Millis work, const LeaseOptions& options) {
@@ -23,7 +23,7 @@ struct WaitLimit : EachStore {
     return outcome_of(client.try_acquire("job", options));
   }
 };
-INSTANTIATE_TEST_SUITE_P(, WaitLimit, all_stores, store_name);
+INSTANTIATE_TEST_SUITE_P(, WaitLimit, all_backends, backend_name);
 
 TEST_P(WaitLimit, LeaseThatIsFreedWithinTheWaitIsAcquired) {
   EXPECT_EQ(outcome_behind(5ms, {.wait = 20ms}), AcquireOutcome::acquired);
@@ -100,10 +100,10 @@ TEST_F(WaitAtHungServer, CallReturnsSoonAfterTheEndOfItsWait) {
   }
 }
 
-struct PausedWaiter : EachStore {
+struct PausedWaiter : EachBackend {
   sim::Host& process{sim::Host::add("127.0.0.1")};
 };
-INSTANTIATE_TEST_SUITE_P(, PausedWaiter, ::testing::Values("server", "sentinel", "cluster"), store_name);
+INSTANTIATE_TEST_SUITE_P(, PausedWaiter, ::testing::Values("server", "sentinel", "cluster"), backend_name);
 
 TEST_P(PausedWaiter, LongTtlDoesNotBlockTheName) {
   const Target<Guard> name = "job";

@@ -18,7 +18,7 @@ using namespace testing_support;
 
 class LateLeaseReply : public ::testing::Test {
  protected:
-  // Time passes while the store does this.
+  // Time passes while the backend does this.
   void take_for(std::string_view what, LeaseClock::duration time) {
     spy.behind = [=, this](std::string_view verb) {
       if (verb == what) clock.advance(time);

@@ -2,9 +2,3 @@ redlease_test(plan_test
   quorum_round_test.cpp renewal_plan_replies_test.cpp renewal_plan_test.cpp wait_plan_grant_test.cpp
   wait_plan_subscription_test.cpp wait_plan_test.cpp)
 set_target_properties(plan_test PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
-if(NOT REDLEASE_TEST_ALL)
-  return()
-endif()
-
-set(test_properties LABELS long)
-redlease_test(against_server_test memory_against_server_test.cpp)

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 constexpr Deadline wait_start = Deadline{} + 1h;
 constexpr std::int64_t server_start = 1'700'000'000'000'000;  // what the server's clock shows then
 
-// A wait for ever at a store with a queue.
+// A wait for ever at a backend with a queue.
 inline WaitPlan::Config long_wait(std::uint64_t seed = 1) {
   return {.start = wait_start, .give_up = Deadline::max(), .ttl = 12s, .margin = 122ms, .seed = seed};
 }

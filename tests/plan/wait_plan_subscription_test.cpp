@@ -22,7 +22,7 @@ WaitPlan reserving(const WaitPlan::Config& config) {
   return plan;
 }
 
-TEST(WaitPlan, WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue) {
+TEST(WaitPlan, WaiterSubscribesOnlyIfLeaseIsBusyAndBackendHasQueue) {
   for (const bool queue : {true, false}) {
     WaitPlan::Config config = long_wait();
     config.queue = queue;

@@ -212,7 +212,7 @@ TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
     Client again("memory:fork-test");
     for (Client* one : {&memory, &again}) {
       Lease own = acquire(*one, "parents");
-      require(own.release() == ReleaseOutcome::released, "the child's own store does not work");
+      require(own.release() == ReleaseOutcome::released, "the child's own backend does not work");
     }
   });
   EXPECT_TRUE(lease.held());

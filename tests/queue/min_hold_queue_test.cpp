@@ -13,7 +13,7 @@ using namespace testing_support;
 class MinHoldQueue : public QueueTest {
  protected:
   Released release_after(Millis min_hold, const std::string& token = "holder") {
-    return store.release_after(key, token, min_hold, ample());
+    return backend.release_after(key, token, min_hold, ample());
   }
   void expect_hinted(TestWaiter& waiter, Millis at_most = minimum) {
     const auto notification = waiter.receive();
@@ -29,7 +29,7 @@ class MinHoldQueue : public QueueTest {
 
 TEST_F(MinHoldQueue, EarlyReleaseNotifiesFirstWaitersAndKeepsOrder) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c"), d(backend, key, "d");
   for (TestWaiter* waiter : {&a, &b, &c, &d}) waiter->enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), "holder");
@@ -44,7 +44,7 @@ TEST_F(MinHoldQueue, EarlyReleaseNotifiesLiveWaitersNotDeadOnes) {
   for (int i = 0; i < 5; ++i)
     plant(RawAcquire{.token = "dead" + std::to_string(i), .subscription = "nobody"}.member(), "1");
   plant(RawAcquire{.token = "polls"}.member(), "2");
-  TestWaiter alive(store, key, "alive");
+  TestWaiter alive(backend, key, "alive");
   alive.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   expect_hinted(alive);
@@ -75,7 +75,7 @@ TEST_F(MinHoldQueue, EarlyReleaseCostIsIndependentOfQueueLength) {
 
 TEST_F(MinHoldQueue, ReleaseAfterMinHoldHandsOver) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   std::this_thread::sleep_for(50ms);
   EXPECT_EQ(release_after(20ms).outcome, ReleaseOutcome::released);
@@ -87,10 +87,10 @@ TEST_F(MinHoldQueue, ReleaseAfterMinHoldHandsOver) {
 
 TEST_F(MinHoldQueue, BreakHandsOverAtOnce) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_EQ(holder(), a.token());
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Waiters at a store, and the server's own view of their queue.
+// Waiters at a backend, and the server's own view of their queue.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -53,11 +53,12 @@ Wanted only(const WaitReply& reply) {
 // A BlockingWaiter and what its request points to.
 class TestWaiter {
  public:
-  TestWaiter(const BlockingStore& store, std::string key, std::string label, Millis ttl = 30s, std::uint64_t floor = 0)
+  TestWaiter(const BlockingBackend& backend, std::string key, std::string label, Millis ttl = 30s,
+             std::uint64_t floor = 0)
       : key_(std::move(key)), label_(std::move(label)) {
     const AcquireRequest request{
         .key = key_, .token = {}, .ttl = ttl, .floor = FencingToken{floor}, .holder = "host:1", .label = label_};
-    subscribed_ = steps_.emplace(store, request).subscribed_at_once();
+    subscribed_ = steps_.emplace(backend, request).subscribed_at_once();
   }
 
   const std::string& token() const { return steps_->token().str(); }
@@ -146,21 +147,21 @@ class QueueTest : public ::testing::Test {
 
   std::uint64_t hold(const std::string& token = "holder", Millis ttl = 60s) {
     Acquisition outcome =
-        store.acquire({.key = key, .token = token, .ttl = ttl, .holder = "host:0", .label = "first"}, ample());
+        backend.acquire({.key = key, .token = token, .ttl = ttl, .holder = "host:0", .label = "first"}, ample());
     const auto* granted = std::get_if<Granted>(&outcome);
     if (granted == nullptr) throw std::runtime_error("the lease is not free");
     return static_cast<std::uint64_t>(granted->fence);
   }
   Busy busy_try() {
-    Acquisition outcome = store.acquire({.key = key, .token = "passer-by", .ttl = 30s, .holder = "host:2"}, ample());
+    Acquisition outcome = backend.acquire({.key = key, .token = "passer-by", .ttl = 30s, .holder = "host:2"}, ample());
     if (auto* busy = std::get_if<Busy>(&outcome)) return std::move(*busy);
     throw std::runtime_error("a try was not busy");
   }
   bool free_try(const std::string& token = "passer-by") {
-    const Acquisition outcome = store.acquire({.key = key, .token = token, .ttl = 30s, .holder = "host:2"}, ample());
+    const Acquisition outcome = backend.acquire({.key = key, .token = token, .ttl = 30s, .holder = "host:2"}, ample());
     return std::holds_alternative<Granted>(outcome);
   }
-  ReleaseOutcome release(const std::string& token = "holder") { return store.release(key, token, ample()).outcome; }
+  ReleaseOutcome release(const std::string& token = "holder") { return backend.release(key, token, ample()).outcome; }
 
   RawReply script(const Script& of, std::vector<std::string> arguments) {
     std::vector<std::string> argv{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
@@ -230,7 +231,7 @@ class QueueTest : public ::testing::Test {
   const std::string key{fresh_key()};
   const std::string meta{helper_name(key, meta_suffix)}, queue{helper_name(key, queue_suffix)},
       seen{helper_name(key, seen_suffix)};
-  BlockingStore store{server.url()};
+  BlockingBackend backend{server.url()};
 };
 
 using Tokens = std::vector<std::string>;

@@ -40,7 +40,7 @@ class QueueChannels : public QueueTest {
   }
 
   FaultProxy proxy{"redis://channels:pw@127.0.0.1:" + std::to_string(server.port())};
-  BlockingStore shared{proxy.url()};
+  BlockingBackend shared{proxy.url()};
   TestWaiter staying{shared, key, "staying"};
 };
 
@@ -85,7 +85,7 @@ TEST_F(QueueChannels, UncleanExitClosesConnectionIfUnsubscribeIsDenied) {
 }
 
 TEST_F(QueueChannels, SubscriberStopsConnectingAfterLastWaiterLeft) {
-  BlockingStore other(proxy.url());
+  BlockingBackend other(proxy.url());
   proxy.on_next({.down = {.delay = 2s}});
   std::stop_source source;
   const std::jthread stopper([&] {

@@ -54,7 +54,7 @@ TEST_F(QueueCost, ReleaseRunsSameCommandsFor2And2000Waiters) {
 TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
   const auto commands = [&](std::size_t size) {
     fill(size);
-    TestWaiter late(store, key, "late");
+    TestWaiter late(backend, key, "late");
     late.subscribe();
     Monitor monitor(server.url());
     EXPECT_EQ(only<Queued>(late.ask()).position.ahead, size);
@@ -73,10 +73,10 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
 }
 
 TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
-  TestWaiter a(store, key, "label of a"), b(store, key, "");
+  TestWaiter a(backend, key, "label of a"), b(backend, key, "");
   a.enqueue();
   b.enqueue();
-  const LeaseInfo info = store.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 2U);
   ASSERT_EQ(info.waiting.size(), 2U);
   for (const LeaseInfo::Waiter& waiter : info.waiting) EXPECT_EQ(waiter.holder, "host:1");
@@ -89,7 +89,7 @@ TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
 TEST_F(QueueCost, InspectReportsWaitingTimes) {
   plant(RawAcquire{.token = "x"}.member(), seconds_ago(100));
   plant(RawAcquire{.token = "y"}.member(), seconds_ago(50));
-  const LeaseInfo info = store.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, ample()).value();
   ASSERT_EQ(info.waiting.size(), 2U);
   EXPECT_GE(info.waiting[0].waited, 100s);
   EXPECT_LT(info.waiting[0].waited, 110s);
@@ -99,7 +99,7 @@ TEST_F(QueueCost, InspectReportsWaitingTimes) {
 
 TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
   fill(150);
-  const LeaseInfo info = store.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 150U);
   ASSERT_EQ(info.waiting.size(), 100U);
   EXPECT_EQ(info.waiting[0].label, "w1");
@@ -108,7 +108,7 @@ TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
 
 TEST_F(QueueCost, InspectToleratesMalformedEntries) {
   for (const std::string odd : {"", " ", "x", "a b c", "a b c d e ", "a b c d e f g h"}) plant(odd, seconds_ago(1));
-  const LeaseInfo info = store.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 6U);
   EXPECT_EQ(info.waiting.size(), 6U);
 }
@@ -119,8 +119,8 @@ TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
     const Element entries = Element::array({"v1 t 30000 60000 0 - h:1 l", "1.76e+15"});
     return script_result({"held", 1'760'000'005'000'000, 1'000, "other", "", 1, entries, Element::array({})});
   });
-  BlockingStore store(server.url());
-  const auto info = store.inspect("k", ample());
+  BlockingBackend backend(server.url());
+  const auto info = backend.inspect("k", ample());
   ASSERT_TRUE(info.has_value()) << info.error().detail;
   ASSERT_EQ(info.value().waiting.size(), 1U);
   EXPECT_EQ(info.value().waiting[0].holder, "h:1");

@@ -28,7 +28,7 @@ class QueueDeadWaiters : public QueueTest {
 TEST_F(QueueDeadWaiters, StaleWaiterIsSkipped) {
   hold();
   plant(stale("old").member(), seconds_ago(60));
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   EXPECT_EQ(a.enqueue().position.ahead, 1U);
   release();
   EXPECT_EQ(holder(), a.token());
@@ -42,7 +42,7 @@ TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
   const double until = std::stod(truth.command({"HGET", seen, "old"}).text);
   EXPECT_NEAR(until, static_cast<double>(server_now()) / 1000 + 15'000, 5'000);
   EXPECT_GT(truth.pttl(seen), 0);
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), "old");
@@ -72,7 +72,7 @@ TEST_F(QueueDeadWaiters, OldWaiterTakingFreeLeaseLeavesNoHeartbeat) {
 
 TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
   hold();
-  TestWaiter a(store, key, "a", 30s, static_cast<std::uint64_t>(highest_fencing_token)), b(store, key, "b");
+  TestWaiter a(backend, key, "a", 30s, static_cast<std::uint64_t>(highest_fencing_token)), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   release();
@@ -103,7 +103,7 @@ TEST_F(QueueDeadWaiters, WaiterThatStoppedPollingIsSkipped) {
   hold();
   ask(stale("old"));
   truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
@@ -118,7 +118,7 @@ TEST_F(QueueDeadWaiters, NewWaiterWritesNoHeartbeat) {
 
 TEST_F(QueueDeadWaiters, UnreachableWaiterIsSkipped) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string subscription = subscription_of(a);
@@ -134,7 +134,7 @@ TEST_F(QueueDeadWaiters, UnreachableWaiterIsSkipped) {
 
 TEST_F(QueueDeadWaiters, LeaseIsFreedIfNoWaiterIsReachable) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string of_a = subscription_of(a), of_b = subscription_of(b);
@@ -165,7 +165,7 @@ TEST_F(QueueDeadWaiters, TryAtSkipLimitIsBusyAndNextTryContinues) {
 
 TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
   plant_dead(maximum);
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.subscribe();
   const auto queued = only<Queued>(a.ask());
   EXPECT_EQ(queued.position.remaining, 0ms);
@@ -176,7 +176,7 @@ TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
 
 TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   plant_dead(maximum);
   truth.del(key);
@@ -187,7 +187,7 @@ TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
 TEST_F(QueueDeadWaiters, ReleaseAtSkipLimitFreesLeaseAndKeepsLiveWaiterFirst) {
   hold();
   plant_dead(maximum);
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   EXPECT_EQ(a.enqueue().position.ahead, maximum);
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -204,7 +204,7 @@ TEST_F(QueueDeadWaiters, MalformedEntryIsDropped) {
                                 "v1 x 1e9 60000 0 - host:1 x", "\xff\xfe"}) {
     plant(odd, arrival);
   }
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());

@@ -16,7 +16,7 @@ class QueueRequestFaults : public QueueTest {
     EXPECT_TRUE(contains(error.detail, word)) << error.detail;
   }
   Error refused_try() {
-    const Acquisition outcome = store.acquire({.key = key, .token = "t", .ttl = 30s, .holder = "host:2"}, ample());
+    const Acquisition outcome = backend.acquire({.key = key, .token = "t", .ttl = 30s, .holder = "host:2"}, ample());
     if (const auto* error = std::get_if<Error>(&outcome)) return *error;
     throw std::runtime_error("the try was answered");
   }
@@ -25,14 +25,14 @@ class QueueRequestFaults : public QueueTest {
   template <class Refuse, class Allow>
   void expect_nothing_is_changed_while(Refuse refuse, Allow allow, const std::string& word) {
     hold();
-    TestWaiter a(store, key, "a"), b(store, key, "b"), late(store, key, "late");
+    TestWaiter a(backend, key, "a"), b(backend, key, "b"), late(backend, key, "late");
     a.enqueue();
     b.enqueue();
     late.subscribe();
     const std::vector<std::string> before = members();
     refuse();
-    const Released released = store.release(key, "holder", ample());
-    const auto broken = store.break_lease(key, ample());
+    const Released released = backend.release(key, "holder", ample());
+    const auto broken = backend.break_lease(key, ample());
     const WaitReply again = a.ask();
     const WaitReply first = late.ask();
     const std::string still = holder();
@@ -73,7 +73,7 @@ TEST_F(QueueRequestFaults, AServerWithTooFewReplicasHandsNothingOverAndLosesNobo
 
 TEST_F(QueueRequestFaults, ReleaseHandsOverWhenServerIsOutOfMemory) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   truth.config_set("maxmemory", "1");
@@ -95,7 +95,7 @@ TEST_F(QueueRequestFaults, ReleaseHandsOverWhenServerIsOutOfMemory) {
 
 TEST_F(QueueRequestFaults, OutOfMemoryServerRejectsTryAndKeepsOnlyExistingWaiters) {
   hold();
-  TestWaiter a(store, key, "a"), late(store, key, "late");
+  TestWaiter a(backend, key, "a"), late(backend, key, "late");
   a.enqueue();
   late.subscribe();
   truth.config_set("maxmemory", "1");
@@ -135,7 +135,7 @@ TEST_F(QueueRequestFaults, RequestReadTooLateNeitherGrantsNorEnqueues) {
   const RawReply busy = ask({.token = "w", .not_after = late});
   EXPECT_EQ(outcome_in(busy), "late");
   EXPECT_FALSE(truth.exists(queue));
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   truth.del(key);
   EXPECT_EQ(outcome_in(ask({.token = "w", .not_after = late})), "late");
@@ -148,7 +148,7 @@ TEST_F(QueueRequestFaults, QueueSurvivesScriptFlushAtAnyMoment) {
   const auto flush = [&] { EXPECT_EQ(truth.command({"SCRIPT", "FLUSH"}).text, "OK"); };
   flush();
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   flush();
   a.enqueue();
   b.enqueue();
@@ -160,15 +160,15 @@ TEST_F(QueueRequestFaults, QueueSurvivesScriptFlushAtAnyMoment) {
   flush();
   EXPECT_EQ(c.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   flush();
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_TRUE(b.receive());
   flush();
-  EXPECT_EQ(store.inspect(key, ample()).value().waiters, 0U);
+  EXPECT_EQ(backend.inspect(key, ample()).value().waiters, 0U);
 }
 
 TEST_F(QueueRequestFaults, QueueWorksWithoutScriptLoad) {
   RedisServer old({"rename-command SCRIPT \"\""});
-  BlockingStore at_old(old.url());
+  BlockingBackend at_old(old.url());
   ASSERT_TRUE(std::holds_alternative<Granted>(at_old.acquire({.key = key, .token = "first", .ttl = 60s}, ample())));
   TestWaiter a(at_old, key, "a"), b(at_old, key, "b");
   a.enqueue();

@@ -21,7 +21,7 @@ class QueueHandOver : public QueueTest {
 TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) {
   const std::uint64_t first_fence = hold();
   const std::uint64_t floor = first_fence + (std::uint64_t{1} << 40);
-  TestWaiter a(store, key, "label of a", 20s, floor), b(store, key, "b");
+  TestWaiter a(backend, key, "label of a", 20s, floor), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
@@ -30,7 +30,7 @@ TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) 
   EXPECT_LE(pttl, 20'000);
   EXPECT_GT(pttl, 10'000);
   EXPECT_EQ(fence(), floor + 1);
-  const LeaseInfo info = store.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, ample()).value();
   EXPECT_TRUE(info.held);
   EXPECT_EQ(info.holders.at(0).holder, "host:1");
   EXPECT_EQ(info.holders.at(0).label, "label of a");
@@ -41,7 +41,7 @@ TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) 
 
 TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string subscription = subscription_of(a);
@@ -71,7 +71,7 @@ TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
 
 TEST_F(QueueHandOver, OnlyGrantedWaiterIsNotifiedWithFenceAndTime) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   const Queued queued = a.enqueue();
   b.enqueue();
   release();
@@ -85,27 +85,27 @@ TEST_F(QueueHandOver, OnlyGrantedWaiterIsNotifiedWithFenceAndTime) {
 
 TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(a.receive());
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_EQ(holder(), b.token());
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_FALSE(truth.exists(key));
-  EXPECT_FALSE(store.break_lease(key, ample()).value());
+  EXPECT_FALSE(backend.break_lease(key, ample()).value());
 }
 
 TEST_F(QueueHandOver, ABreakOfAFreeKeyOrOfNoLeaseLeavesTheQueueAlone) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   truth.set(key, std::string(300, 'x'));
-  EXPECT_FALSE(store.break_lease(key, ample()).has_value());
+  EXPECT_FALSE(backend.break_lease(key, ample()).has_value());
   truth.del(key);
-  EXPECT_FALSE(store.break_lease(key, ample()).value());
+  EXPECT_FALSE(backend.break_lease(key, ample()).value());
   EXPECT_EQ(members().size(), 1U);
 }
 
@@ -117,13 +117,13 @@ TEST_F(QueueHandOver, AReleaseWithNobodyWaitingFreesTheKey) {
 
 TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
-  Released other = store.release(key, "somebody", ample());
+  Released other = backend.release(key, "somebody", ample());
   EXPECT_EQ(other.outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(other.cause, LossCause::taken);
   truth.del(key);
-  other = store.release(key, "holder", ample());
+  other = backend.release(key, "holder", ample());
   EXPECT_EQ(other.outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(other.cause, LossCause::gone);
   EXPECT_FALSE(truth.exists(key)) << "that is for those who ask";
@@ -132,7 +132,7 @@ TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
 
 TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   truth.command({"PEXPIRE", key, "1"});
@@ -144,7 +144,7 @@ TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
 
 TEST_F(QueueHandOver, ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   truth.command({"SET", meta, "v1 9007199254740990 someone 0 host:9 ", "PX", "60000"});
   EXPECT_EQ(release(), ReleaseOutcome::released);

@@ -15,7 +15,7 @@ class QueueKeys : public QueueTest {
   // All that can happen to a queue, in one go.
   void life_cycle() {
     hold();
-    TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d", 120s);
+    TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c"), d(backend, key, "d", 120s);
     a.enqueue();
     b.enqueue();
     c.enqueue();
@@ -24,7 +24,7 @@ class QueueKeys : public QueueTest {
     ask({.token = "old", .arrival = seconds_ago(60)});  // writes a sign of life
     plant(RawAcquire{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
     release();
-    (void)store.inspect(key, ample());
+    (void)backend.inspect(key, ample());
     busy_try();
     c.ask(QueueMode::last);
     release("old");
@@ -32,8 +32,8 @@ class QueueKeys : public QueueTest {
     truth.del(key);
     b.ask();
     busy_try();
-    (void)store.break_lease(key, ample());
-    (void)store.break_lease(key, ample());
+    (void)backend.break_lease(key, ample());
+    (void)backend.break_lease(key, ample());
     d.steps().leave(ample());
     release("nobody");
     EXPECT_TRUE(free_try());
@@ -119,14 +119,14 @@ TEST_F(QueueKeys, OnlyMetaKeyRemainsAfterLastRelease) {
 TEST_F(QueueKeys, WrongTypeQueueKeyBlocksNeitherReleaseNorTry) {
   truth.set(queue, "somebody's");
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.subscribe();
   (void)only<Busy>(a.ask());  // without a place: it asks again and again
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
   EXPECT_TRUE(free_try());
-  EXPECT_EQ(store.inspect(key, ample()).value().waiters, 0U);
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_EQ(backend.inspect(key, ample()).value().waiters, 0U);
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_EQ(truth.get(queue), "somebody's");
   truth.del(queue);
 }
@@ -135,7 +135,7 @@ TEST_F(QueueKeys, WrongTypeHeartbeatKeyIsLeftAlone) {
   truth.set(seen, "somebody's");
   hold();
   ask({.token = "old", .arrival = seconds_ago(40)});
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_EQ(holder(), "old") << "its lifetime is a minute";
@@ -148,7 +148,7 @@ TEST_F(QueueKeys, WrongTypeHeartbeatKeyIsLeftAlone) {
 
 TEST_F(QueueKeys, WrongTypeMetaKeyIsReportedByTryAndAllowsHandOver) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   truth.del(meta);
   truth.command({"HSET", meta, "f", "v"});
@@ -157,7 +157,7 @@ TEST_F(QueueKeys, WrongTypeMetaKeyIsReportedByTryAndAllowsHandOver) {
   EXPECT_EQ(release(a.token()), ReleaseOutcome::released);
   truth.del(meta);
   truth.command({"HSET", meta, "f", "v"});
-  const Acquisition outcome = store.acquire({.key = key, .token = "t", .ttl = 30s}, ample());
+  const Acquisition outcome = backend.acquire({.key = key, .token = "t", .ttl = 30s}, ample());
   const auto* error = std::get_if<Error>(&outcome);
   ASSERT_NE(error, nullptr);
   EXPECT_TRUE(contains(error->detail, meta)) << error->detail;
@@ -170,25 +170,25 @@ TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
   names.push_back(key + ":{" + key + "}");
   std::vector<std::unique_ptr<TestWaiter>> waiters;
   for (const std::string& name : names) {
-    const Acquisition held = store.acquire({.key = name, .token = "holder", .ttl = 60s}, ample());
+    const Acquisition held = backend.acquire({.key = name, .token = "holder", .ttl = 60s}, ample());
     ASSERT_TRUE(std::holds_alternative<Granted>(held)) << name;
-    waiters.push_back(std::make_unique<TestWaiter>(store, name, name));
+    waiters.push_back(std::make_unique<TestWaiter>(backend, name, name));
     EXPECT_EQ(waiters.back()->enqueue().position.ahead, 0U) << name;
   }
   for (std::size_t i = 0; i < names.size(); ++i) {
-    EXPECT_EQ(store.inspect(names[i], ample()).value().waiters, 1U) << names[i];
-    EXPECT_EQ(store.release(names[i], "holder", ample()).outcome, ReleaseOutcome::released);
+    EXPECT_EQ(backend.inspect(names[i], ample()).value().waiters, 1U) << names[i];
+    EXPECT_EQ(backend.release(names[i], "holder", ample()).outcome, ReleaseOutcome::released);
     EXPECT_EQ(truth.get(names[i]), waiters[i]->token());
     EXPECT_TRUE(waiters[i]->receive()) << names[i];
-    EXPECT_EQ(store.inspect(names[i], ample()).value().holders.at(0).label, names[i]);
+    EXPECT_EQ(backend.inspect(names[i], ample()).value().holders.at(0).label, names[i]);
   }
 }
 
 TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
-  BlockingStore elsewhere(server.url() + "/1");
+  BlockingBackend elsewhere(server.url() + "/1");
   hold();
   ASSERT_TRUE(std::holds_alternative<Granted>(elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, ample())));
-  TestWaiter here(store, key, "here"), there(elsewhere, key, "there");
+  TestWaiter here(backend, key, "here"), there(elsewhere, key, "there");
   EXPECT_EQ(here.enqueue().position.ahead, 0U);
   EXPECT_EQ(there.enqueue().position.ahead, 0U);
   EXPECT_EQ(elsewhere.release(key, "holder", ample()).outcome, ReleaseOutcome::released);

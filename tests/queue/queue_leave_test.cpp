@@ -11,7 +11,7 @@ class QueueLeave : public QueueTest {};
 
 TEST_F(QueueLeave, LastRequestLeavesQueue) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   truth.command({"HSET", seen, a.token(), "1", b.token(), "1"});
@@ -25,7 +25,7 @@ TEST_F(QueueLeave, LastRequestLeavesQueue) {
 
 TEST_F(QueueLeave, LastRequestTakesFreeLease) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   truth.del(key);
   only<Granted>(a.ask(QueueMode::last));
@@ -35,7 +35,7 @@ TEST_F(QueueLeave, LastRequestTakesFreeLease) {
 
 TEST_F(QueueLeave, LeaveRemovesOnlyTheQueueEntry) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   truth.command({"HSET", seen, a.token(), "1"});
@@ -57,18 +57,18 @@ TEST_F(QueueLeave, LeaveRemovesEntryInEitherForm) {
   };
   {
     hold();
-    TestWaiter a(store, key, "a");
+    TestWaiter a(backend, key, "a");
     doubled(a);
     EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
     EXPECT_FALSE(truth.exists(queue));
   }
   {
-    TestWaiter a(store, key, "a");
+    TestWaiter a(backend, key, "a");
     doubled(a);
     only<Busy>(a.ask(QueueMode::last));
     EXPECT_FALSE(truth.exists(queue));
   }
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   doubled(a);
   truth.del(key);
   only<Granted>(a.ask());
@@ -77,7 +77,7 @@ TEST_F(QueueLeave, LeaveRemovesEntryInEitherForm) {
 
 TEST_F(QueueLeave, RejectedLeaveIsNotTreatedAsDone) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   const Tokens still{a.token()};
   truth.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
@@ -94,7 +94,7 @@ TEST_F(QueueLeave, RejectedLeaveIsNotTreatedAsDone) {
 
 TEST_F(QueueLeave, GrantRacingWithLeaveGoesToNextWaiter) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   release();
@@ -107,14 +107,14 @@ TEST_F(QueueLeave, GrantRacingWithLeaveGoesToNextWaiter) {
 
 TEST_F(QueueLeave, VanishedWaiterIsUnsubscribedAndSkipped) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string subscription = subscription_of(a);
   EXPECT_EQ(listeners(subscription), 1);
   a.go_away();
   ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
-  TestWaiter c(store, key, "c");
+  TestWaiter c(backend, key, "c");
   c.enqueue();
   EXPECT_NE(subscription_of(c), subscription) << "its name is never used again";
   release();
@@ -125,7 +125,7 @@ TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
   hold();
   std::string subscription;
   {
-    TestWaiter a(store, key, "a");
+    TestWaiter a(backend, key, "a");
     a.enqueue();
     subscription = subscription_of(a);
     a.steps().leave(ample());
@@ -137,7 +137,7 @@ TEST_F(QueueLeave, EntryOfReleasingHolderIsDroppedNotGranted) {
   hold();
   ask({.token = "holder"});  // changes nothing: it holds
   plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
@@ -149,14 +149,14 @@ TEST_F(QueueLeave, EntryOfReleasingHolderIsDroppedNotGranted) {
 TEST_F(QueueLeave, AnEntryOfABrokenLeaseIsDroppedAndNotGranted) {
   hold();
   plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
-  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, ample()).value());
   EXPECT_FALSE(truth.exists(key));
   EXPECT_FALSE(truth.exists(queue));
 }
 
 TEST_F(QueueLeave, UnreachableWaiterHasOneEntryAndRemovesItOnLeave) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(only<Queued>(a.ask(QueueMode::reserve)).position.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);

@@ -10,14 +10,14 @@ using namespace testing_support;
 
 class QueueReserve : public QueueTest {
  protected:
-  // A store whose user may do everything with keys, but for what the rules take away.
-  BlockingStore limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
+  // A backend whose user may do everything with keys, but for what the rules take away.
+  BlockingBackend limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
     std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + secret, "~*", "+@all"};
     if (truth.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");  // not Redis 6.0
     command.insert(command.end(), rules.begin(), rules.end());
     if (truth.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
-    return BlockingStore("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port()),
-                         {.observer = std::move(observer)});
+    return BlockingBackend("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port()),
+                           {.observer = std::move(observer)});
   }
   void expect_reserved_for(const TestWaiter& waiter) {
     EXPECT_EQ(holder(), waiter.token());
@@ -36,9 +36,9 @@ class QueueReserve : public QueueTest {
     EXPECT_GT(truth.pttl(key), ttl.count() - 20'000);
   }
   // The releaser cannot notify the three waiters, so each gets a reservation, and its full ttl when it asks.
-  void expect_served_in_order_by(const BlockingStore& releaser) {
+  void expect_served_in_order_by(const BlockingBackend& releaser) {
     hold();
-    TestWaiter a(store, key, "a", 120s), b(store, key, "b", 120s), c(store, key, "c", 120s);
+    TestWaiter a(backend, key, "a", 120s), b(backend, key, "b", 120s), c(backend, key, "c", 120s);
     a.enqueue();
     b.enqueue();
     c.enqueue();
@@ -65,7 +65,7 @@ class QueueReserve : public QueueTest {
 
 TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
   hold();
-  TestWaiter a(store, key, "a", 120s);
+  TestWaiter a(backend, key, "a", 120s);
   const auto queued = only<Queued>(a.ask(QueueMode::reserve));
   EXPECT_EQ(queued.position.ahead, 0U);
   EXPECT_TRUE(queued.position.subscribed) << "there is nothing to be received";
@@ -79,7 +79,7 @@ TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
 
 TEST_F(QueueReserve, SubscribedAndPollingWaitersShareOneOrder) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b", 120s), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b", 120s), c(backend, key, "c");
   a.enqueue();
   b.ask(QueueMode::reserve);
   EXPECT_EQ(c.enqueue().position.ahead, 2U);
@@ -94,7 +94,7 @@ TEST_F(QueueReserve, SubscribedAndPollingWaitersShareOneOrder) {
 
 TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.ask(QueueMode::reserve);
   b.enqueue();
   release();
@@ -108,7 +108,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
 
 TEST_F(QueueReserve, TryAlsoReservesFreeLeaseForWaiter) {
   hold();
-  TestWaiter a(store, key, "a", 120s);
+  TestWaiter a(backend, key, "a", 120s);
   a.ask(QueueMode::reserve);
   truth.del(key);
   const Busy busy = busy_try();
@@ -119,7 +119,7 @@ TEST_F(QueueReserve, TryAlsoReservesFreeLeaseForWaiter) {
 
 TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.ask(QueueMode::reserve);
   b.enqueue();
   release();
@@ -137,7 +137,7 @@ TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) { expect_served_i
 
 TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
   hold();
-  TestWaiter a(store, key, "a", 120s);
+  TestWaiter a(backend, key, "a", 120s);
   a.enqueue();
   limited({"-pubsub"}).release(key, "holder", ample());
   expect_reserved_for(a);
@@ -149,7 +149,7 @@ TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
 
 TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(limited({"-time"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -160,7 +160,7 @@ TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {
 
 TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_EQ(limited({"-set"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
@@ -171,7 +171,7 @@ TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
 
 TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(limited({"-zpopmin"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -181,7 +181,7 @@ TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
 
 TEST_F(QueueReserve, WaiterThatCannotReadTheQueueLeavesNoEntryWhenItIsGranted) {
   hold();
-  const BlockingStore blind = limited({"-zrange"});
+  const BlockingBackend blind = limited({"-zrange"});
   TestWaiter a(blind, key, "a");
   a.enqueue();
   truth.del(key);
@@ -191,7 +191,7 @@ TEST_F(QueueReserve, WaiterThatCannotReadTheQueueLeavesNoEntryWhenItIsGranted) {
 
 TEST_F(QueueReserve, WaiterThatCannotReadSharesStillLeavesTheQueue) {
   hold();
-  const BlockingStore exclusive_only = limited({"-hmget"});
+  const BlockingBackend exclusive_only = limited({"-hmget"});
   TestWaiter a(exclusive_only, key, "a");
   a.enqueue();
   truth.del(key);
@@ -203,7 +203,7 @@ TEST_F(QueueReserve, WaiterThatCannotReadSharesStillLeavesTheQueue) {
 // The process may end before it has read any reply.
 TEST_F(QueueReserve, WithdrawalHandsOverToAReaderInOneRequest) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   const std::string reader = "0123456789abcdef.0123456789abcdef0123456789abcdef+r";
   plant(RawAcquire{.token = reader}.member(), seconds_ago(0));
@@ -261,7 +261,7 @@ TEST_F(QueueReserve, DeniedSubscribeIsReportedOnce) {
 
 TEST_F(QueueReserve, WaiterDetectsLostSubscriptionOnNextRequest) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   EXPECT_TRUE(a.enqueue().position.subscribed);
   const std::string subscription = subscription_of(a);
   kill_subscriptions();
@@ -275,14 +275,14 @@ TEST_F(QueueReserve, WaiterDetectsLostSubscriptionOnNextRequest) {
 TEST_F(QueueReserve, SubscriptionAtAnotherServerDoesNotCount) {
   RedisServer other;
   FaultProxy proxy(server.url());
-  BlockingStore moving(proxy.url());
+  BlockingBackend moving(proxy.url());
   hold();
   TestWaiter a(moving, key, "a");
   only<Busy>(a.ask(QueueMode::once));  // opens the connection for the requests
   proxy.retarget(other.url());
   const Queued queued = a.enqueue();
   EXPECT_FALSE(queued.position.subscribed);
-  TestWaiter b(store, key, "b");
+  TestWaiter b(backend, key, "b");
   b.enqueue();
   release();
   EXPECT_EQ(holder(), b.token()) << "a cannot be told";

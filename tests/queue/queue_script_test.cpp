@@ -11,7 +11,7 @@ class QueueOrder : public QueueTest {};
 
 TEST_F(QueueOrder, WaitersAreOrderedByFirstRequest) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   EXPECT_EQ(a.enqueue().position.ahead, 0U);
   EXPECT_EQ(b.enqueue().position.ahead, 1U);
   const Queued last = c.enqueue();
@@ -26,7 +26,7 @@ TEST_F(QueueOrder, WaitersAreOrderedByFirstRequest) {
 
 TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   a.enqueue();
   b.enqueue();
   c.enqueue();
@@ -35,7 +35,7 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
   EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
   EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
   EXPECT_EQ(only<Queued>(c.ask()).position.ahead, 2U);
-  TestWaiter late(store, key, "late");
+  TestWaiter late(backend, key, "late");
   EXPECT_EQ(late.enqueue().position.ahead, 3U) << "newcomers stand behind those who had a place";
   const Tokens in_order{a.token(), b.token(), c.token(), late.token()};
   EXPECT_EQ(queued_tokens(), in_order);
@@ -43,7 +43,7 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
 
 TEST_F(QueueOrder, WaiterRegainsPositionAfterLosingSubscriptionInItsTurn) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
   kill_subscriptions();
@@ -51,7 +51,7 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterLosingSubscriptionInItsTurn) {
   ASSERT_TRUE(eventually([&] { return listeners(subscription_of(a)) == 0; }));
   ASSERT_EQ(release(), ReleaseOutcome::released);
   ASSERT_EQ(holder(), b.token());
-  TestWaiter late(store, key, "late");
+  TestWaiter late(backend, key, "late");
   late.subscribe();
   late.enqueue();
   a.subscribe();
@@ -103,7 +103,7 @@ TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
 
 TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
   hold();
-  TestWaiter a(store, key, "a", 20s);
+  TestWaiter a(backend, key, "a", 20s);
   a.enqueue();
   truth.del(key);  // as if it had expired
   const Busy busy = busy_try();
@@ -119,7 +119,7 @@ TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
 
 TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   a.enqueue();
   b.enqueue();
   truth.del(key);
@@ -135,7 +135,7 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
 
 TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
   hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   a.enqueue();
   b.enqueue();
   c.enqueue();
@@ -150,7 +150,7 @@ TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
 }
 
 TEST_F(QueueOrder, FirstRequestTakesFreeLeaseWithoutQueueEntry) {
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.subscribe();
   only<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
@@ -160,7 +160,7 @@ TEST_F(QueueOrder, FirstRequestTakesFreeLeaseWithoutQueueEntry) {
 
 TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
   hold();
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   const auto granted = only<Granted>(a.ask());
@@ -172,13 +172,13 @@ TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
 
 TEST_F(QueueOrder, ForeignHolderIsReportedAsForeign) {
   truth.command({"SET", key, "of-another-library", "PX", "60000"});
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   EXPECT_TRUE(a.enqueue().position.foreign);
 }
 
 TEST_F(QueueOrder, AHolderWithoutExpiryIsBusyWithoutRemainingAndIsNotStolen) {
   truth.set(key, "for-ever");
-  TestWaiter a(store, key, "a");
+  TestWaiter a(backend, key, "a");
   EXPECT_FALSE(a.enqueue().position.remaining.has_value());
   EXPECT_EQ(holder(), "for-ever");
 }

@@ -19,7 +19,7 @@ class QueueUnreadReplies : public QueueTest {
   }
 
   FaultProxy proxy{server.url()};
-  BlockingStore far{proxy.url()};
+  BlockingBackend far{proxy.url()};
 };
 
 TEST_F(QueueUnreadReplies, LeavingWaiterReleasesRacingGrant) {
@@ -71,7 +71,7 @@ TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
 
 TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   hold();
-  TestWaiter a(far, key, "a"), b(store, key, "b");
+  TestWaiter a(far, key, "a"), b(backend, key, "b");
   a.subscribe();
   only<Busy>(a.ask(QueueMode::last));  // opens the connection, and gives the server the queue's script
   proxy.withhold_replies();

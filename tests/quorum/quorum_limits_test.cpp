@@ -21,10 +21,10 @@ AcquireRequest request(std::string_view token, Millis ttl) {
 
 TEST(QuorumLimits, NoLeaseIsLengthenedBeyondTheQuarantine) {
   QuorumServers servers(3);
-  BlockingStore store(servers.url(), without_quarantine());
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("mine", Millis(10'000)), soon())));
+  BlockingBackend backend(servers.url(), without_quarantine());
+  ASSERT_TRUE(std::holds_alternative<Granted>(backend.acquire(request("mine", Millis(10'000)), soon())));
 
-  BlockingStore careful(servers.url(), {.quarantine = Millis(20'000)});
+  BlockingBackend careful(servers.url(), {.quarantine = Millis(20'000)});
   EXPECT_EQ(careful.renew("job", "mine", Millis(20'000), soon()).outcome, RenewOutcome::renewed);
   const std::string too_long = "ClientOptions::quarantine";
   for (const Renewal& renewal :
@@ -56,13 +56,13 @@ TEST(QuorumLimits, OnlyLeasesThatMayBeHeldAreRemembered) {
 // The withdrawal of an earlier request may arrive when the next one has been granted.
 TEST(QuorumLimits, WaiterUsesFreshTokenForEachRequest) {
   QuorumServers servers(3);
-  BlockingStore store(servers.url(), without_quarantine());
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("another's", Millis(10'000)), soon())));
-  BlockingWaiter waiter(store, request({}, Millis(10'000)));
+  BlockingBackend backend(servers.url(), without_quarantine());
+  ASSERT_TRUE(std::holds_alternative<Granted>(backend.acquire(request("another's", Millis(10'000)), soon())));
+  BlockingWaiter waiter(backend, request({}, Millis(10'000)));
   const std::string first(waiter.token().str());
   ASSERT_TRUE(std::holds_alternative<Busy>(waiter.request(detail::QueueMode::once, {}, soon()).outcome));
   EXPECT_EQ(waiter.token().str(), first);
-  ASSERT_EQ(store.release("job", "another's", soon()).outcome, ReleaseOutcome::released);
+  ASSERT_EQ(backend.release("job", "another's", soon()).outcome, ReleaseOutcome::released);
   ASSERT_TRUE(std::holds_alternative<Granted>(waiter.request(detail::QueueMode::once, {}, soon()).outcome));
   EXPECT_NE(waiter.token().str(), first);
   EXPECT_GE(servers.holding("job", std::string(waiter.token().str())), 2U) << "the waiter tells the one that it holds";

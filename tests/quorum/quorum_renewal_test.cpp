@@ -10,15 +10,15 @@
 #include "quorum_calls.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/blocking_store.hpp"
+#include "support/blocking_backend.hpp"
 
 namespace redlease::inline v0 {
 namespace {
 
 using namespace testing_support;
 
-RenewOutcome renew_in_background(BlockingStore& store, Millis timeout = Millis(10'000)) {
-  detail::Backend& backend = store.renewal_backend();
+RenewOutcome renew_in_background(BlockingBackend& backend, Millis timeout = Millis(10'000)) {
+  detail::Backend& backend = backend.renewal_backend();
   const detail::RenewRequest request{
       .key = "job", .token = "mine", .ttl = Millis(60'000), .late_until = deadline_in(Millis(30'000))};
   const Cancellation cancellation{deadline_in(timeout), {}};
@@ -30,10 +30,10 @@ class QuorumBatchLateRefusal : public ::testing::Test {
  protected:
   void SetUp() override {
     const Acquisition granted =
-        store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, {deadline_in(Millis(5'000)), {}});
+        backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, {deadline_in(Millis(5'000)), {}});
     ASSERT_TRUE(std::holds_alternative<Granted>(granted));
     servers_have("other", "mine");  // so that both proxies are connected afterwards
-    ASSERT_EQ(renew_in_background(store), RenewOutcome::renewed);
+    ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
 
     servers_have("mine", "other");
     std::array<std::uint64_t, 2> answered{};
@@ -41,7 +41,7 @@ class QuorumBatchLateRefusal : public ::testing::Test {
       proxies[i].withhold_replies();
       answered[i] = proxies[i].newest().down_received;
     }
-    late = std::async(std::launch::async, [this] { return renew_in_background(store, timeout); });
+    late = std::async(std::launch::async, [this] { return renew_in_background(backend, timeout); });
     for (std::size_t i = 0; i < 2; ++i) {
       ASSERT_TRUE(eventually([&] { return proxies[i].newest().down_received > answered[i]; }));
     }
@@ -58,7 +58,7 @@ class QuorumBatchLateRefusal : public ::testing::Test {
   static constexpr Millis timeout{1'000};
   QuorumServers servers{3};
   std::array<FaultProxy, 2> proxies{FaultProxy(servers[1].unix_url()), FaultProxy(servers[2].unix_url())};
-  BlockingStore store{quorum_of({servers[0].unix_url(), proxies[0].url(), proxies[1].url()}), without_quarantine()};
+  BlockingBackend backend{quorum_of({servers[0].unix_url(), proxies[0].url(), proxies[1].url()}), without_quarantine()};
   std::future<RenewOutcome> late;
 };
 
@@ -70,19 +70,19 @@ TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsLeaseFromMinority) {
 // The late refusal no longer counts: a later renewal has kept the lease.
 TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
   servers_have("mine", "mine");
-  ASSERT_EQ(renew_in_background(store), RenewOutcome::renewed);
+  ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
   refusal_arrives();
   EXPECT_FALSE(eventually([&] { return servers.holding("job", "mine") < 3; }, Millis(200)));
 }
 
 TEST(QuorumBatch, AnAdoptedLeaseIsRenewedIfAMajorityHasIt) {
   QuorumServers servers(3);
-  BlockingStore store(servers.url(), without_quarantine());
+  BlockingBackend backend(servers.url(), without_quarantine());
   const auto adopted_if_held_at = [&](std::size_t count) {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient(servers[i].unix_url()).command({"SET", "job", i < count ? "mine" : "other", "PX", "20000"});
     }
-    return renew_in_background(store);
+    return renew_in_background(backend);
   };
   EXPECT_EQ(adopted_if_held_at(2), RenewOutcome::renewed);
   EXPECT_GT(RawClient(servers[1].unix_url()).pttl("job"), 20'000);
@@ -93,8 +93,8 @@ TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
   QuorumServers servers(2);
   const std::string gone = servers[1].unix_url();
   servers[1].kill();
-  BlockingStore store(quorum_of({servers[0].unix_url(), servers[0].url(), gone}), without_quarantine());
-  EXPECT_EQ(renew_in_background(store), RenewOutcome::unavailable);
+  BlockingBackend backend(quorum_of({servers[0].unix_url(), servers[0].url(), gone}), without_quarantine());
+  EXPECT_EQ(renew_in_background(backend), RenewOutcome::unavailable);
 }
 
 // The request is still in the backlog by then. If it were dropped, the lease would end at that server.
@@ -102,12 +102,12 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   QuorumServers servers(3);
   FaultProxy slow(servers[2].unix_url());
   slow.stall();
-  BlockingStore store(quorum_of({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
+  BlockingBackend backend(quorum_of({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
   const Cancellation cancellation{deadline_in(Millis(30'000)), {}};
   ASSERT_TRUE(std::holds_alternative<Granted>(
-      store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
+      backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
 
-  detail::Backend& backend = store.renewal_backend();
+  detail::Backend& backend = backend.renewal_backend();
   const auto on_majority = [&](const Renewal&) { slow.heal(); };
   const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
   EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, cancellation); }).outcome, RenewOutcome::renewed);
@@ -120,8 +120,8 @@ TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
   FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());
   slow.delay(Millis(15));
   slower.delay(Millis(100));
-  BlockingStore store(quorum_of({slow.url(), slower.url(), servers[2].unix_url()}), without_quarantine());
-  EXPECT_EQ(renew_in_background(store), RenewOutcome::lost);
+  BlockingBackend backend(quorum_of({slow.url(), slower.url(), servers[2].unix_url()}), without_quarantine());
+  EXPECT_EQ(renew_in_background(backend), RenewOutcome::lost);
   EXPECT_TRUE(eventually([&] { return slower.connections() > 0 && slower.stats(0).down > 0; }));
   EXPECT_EQ(slower.connections(), 1U);
 }

@@ -3,7 +3,7 @@
 #include <string>
 #include <thread>
 
-#include "backend/store_suite.hpp"
+#include "backend/backend_suite.hpp"
 #include "quorum_servers.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
 
@@ -23,7 +23,7 @@ struct ConnectedQuorum : RealTimeEnv {
 
   ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
     // The first lease would miss a server that is slow to connect.
-    auto& backend = static_cast<detail::QuorumBackend&>(store().backend());
+    auto& backend = static_cast<detail::QuorumBackend&>(backend().backend());
     const Cancellation none;
     backend.loop().run([&] { return backend.inspect_each("any", none, detail::VoteCount::Until::all); });
   }
@@ -31,6 +31,6 @@ struct ConnectedQuorum : RealTimeEnv {
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, StoreSuite, ConnectedQuorum);
+INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, BackendSuite, ConnectedQuorum);
 
 }  // namespace redlease

@@ -10,7 +10,7 @@
 #include "quorum_calls.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/backend/quorum/quorum_nodes.hpp"
-#include "support/blocking_store.hpp"
+#include "support/blocking_backend.hpp"
 #include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
@@ -125,16 +125,16 @@ TEST_F(QuorumUrlVotes, CorrectedUrlIsNotQuarantined) {
 TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   QuorumServers servers(4);
   ChangingUrl name(servers[0]);
-  BlockingStore store(quorum_of({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
+  BlockingBackend backend(quorum_of({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
   servers[3].kill();  // so that each call needs the first URL
   const Cancellation cancellation{deadline_in(Millis(10'000)), {}};
-  ASSERT_TRUE(store.ping(cancellation).has_value());
+  ASSERT_TRUE(backend.ping(cancellation).has_value());
 
   name.lead_to(servers[1]);
-  detail::Backend& renewals = store.renewal_backend();
+  detail::Backend& renewals = backend.renewal_backend();
   ASSERT_TRUE(renewals.loop().run([&] { return renewals.ping(cancellation); }).has_value());
   EXPECT_TRUE(std::holds_alternative<Granted>(
-      store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
+      backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
   EXPECT_FALSE(RawClient(servers[0].unix_url()).exists("job"));
 }
 

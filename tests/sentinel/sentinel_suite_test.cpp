@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "backend/store_suite.hpp"
+#include "backend/backend_suite.hpp"
 #include "sentinel_group.hpp"
 
 namespace redlease {
@@ -17,6 +17,6 @@ struct UnderSentinels : RealTimeEnv {
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Sentinels, StoreSuite, UnderSentinels);
+INSTANTIATE_TYPED_TEST_SUITE_P(Sentinels, BackendSuite, UnderSentinels);
 
 }  // namespace redlease

@@ -1,5 +1,5 @@
 add_library(redlease_test_support STATIC
-  blocking_store.cpp
+  blocking_backend.cpp
   children.cpp
   monitor.cpp
   raw_client.cpp

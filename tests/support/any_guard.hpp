@@ -59,7 +59,7 @@ struct GuardRequest {
   }
 };
 
-/// Both names in either order or, if the store has `shares`, a share of the first.
+/// Both names in either order or, if the backend has `shares`, a share of the first.
 inline GuardRequest random_request(Dice& dice, const LeaseKey& key, const LeaseKey& other, bool shares) {
   const bool async = dice.one_in(2);
   if (!shares || dice.one_in(4)) return {dice.one_in(2) ? std::vector{key, other} : std::vector{other, key}, {}, async};

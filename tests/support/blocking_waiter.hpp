@@ -2,7 +2,7 @@
 #include <mutex>
 #include <optional>
 
-#include "blocking_store.hpp"
+#include "blocking_backend.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/base/share.hpp"
 
@@ -10,11 +10,11 @@ namespace redlease::testing_support {
 
 using detail::QueueMode;
 
-// The steps of one waiter at a store, as blocking calls. The store and the request's texts must outlive it.
+// The steps of one waiter at a backend, as blocking calls. The backend and the request's texts must outlive it.
 class BlockingWaiter {
  public:
-  BlockingWaiter(const BlockingStore& store, const AcquireRequest& request, const Share& share = {})
-      : backend_(store.backend()), token_(detail::generate_token(share)) {
+  BlockingWaiter(const BlockingBackend& backend, const AcquireRequest& request, const Share& share = {})
+      : backend_(backend.backend()), token_(detail::generate_token(share)) {
     const std::scoped_lock lock(backend_.loop());
     subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, in_doubt_requests_));
   }

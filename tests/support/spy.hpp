@@ -7,7 +7,7 @@
 
 namespace redlease::testing_support {
 
-// Calls a test around each "acquire", "renew" and "release" that a Client sends to its store. The hooks run under the
+// Calls a test around each "acquire", "renew" and "release" that a Client sends to its backend. The hooks run under the
 // lock of one of the Client's loops, so they must not call that Client.
 struct Spy {
   // The Client must end before this object.

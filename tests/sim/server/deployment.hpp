@@ -8,7 +8,7 @@ namespace redlease::sim {
 
 enum class Topology : std::uint8_t { single, sentinel, cluster, quorum };
 
-/// The servers of one store, each on a host of its own. They hold no elections: the caller decides when a failover
+/// The servers of one backend, each on a host of its own. They hold no elections: the caller decides when a failover
 /// happens, and when each server learns of it. Until then a sentinel or a cluster node answers from its stale view.
 class Deployment {
  public:

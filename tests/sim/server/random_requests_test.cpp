@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "plan/against_server.hpp"
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
@@ -13,6 +12,7 @@
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "standalone.hpp"
+#include "support/against_server.hpp"
 #include "support/all_scripts.hpp"
 
 namespace redlease::sim {

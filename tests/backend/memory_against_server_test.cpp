@@ -1,4 +1,4 @@
-// The store of `memory:` keeps the rules of a server: each call has the same outcome, and leaves the same behind.
+// The backend of `memory:` keeps the rules of a server: each call has the same outcome, and leaves the same behind.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "against_server.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/against_server.hpp"
 #include "support/blocking_waiter.hpp"
 
 namespace redlease {
@@ -65,9 +65,9 @@ class MemoryModel {
     server.move_clock(now_);
     Asker* asker = &askers_[dice.one_of(askers_.size())];
     std::uint64_t what = dice.one_of(100);
-    // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this store also does so at
+    // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this backend also does so at
     // other calls.
-    const Result<LeaseInfo> info = store_.inspect(names[asker->name], ample());
+    const Result<LeaseInfo> info = backend_.inspect(names[asker->name], ample());
     if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
       asker = &*std::ranges::find(askers_, first, &Asker::label);
@@ -130,7 +130,7 @@ class MemoryModel {
   }
   // It waits again, with another token.
   void begin(Asker& asker) {
-    asker.waits = std::make_unique<BlockingWaiter>(store_, request_of(asker), asker.share);
+    asker.waits = std::make_unique<BlockingWaiter>(backend_, request_of(asker), asker.share);
     asker.token = asker.waits->token().str();
     asker.arrival = 0;
     asker.served = false;
@@ -162,7 +162,7 @@ class MemoryModel {
 
   Compared acquire(StillServer& server, Asker& asker) {
     add_acquire(server, asker, {});
-    return {asker.label + " tries", explained(store_.acquire(request_of(asker), ample())),
+    return {asker.label + " tries", explained(backend_.acquire(request_of(asker), ample())),
             [token = asker.token](StillServer& at) { return explained(decode_acquire(at.response(), token).outcome); }};
   }
 
@@ -191,12 +191,12 @@ class MemoryModel {
     const std::string token = asker.token, entry = asker.entry;
     const std::string_view name = names[asker.name];
     const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
-                           : min_hold                      ? store_.release_after(name, asker.token, *min_hold, ample())
-                                                           : store_.release(name, asker.token, ample());
+                           : min_hold ? backend_.release_after(name, asker.token, *min_hold, ample())
+                                      : backend_.release(name, asker.token, ample());
     begin(asker);
 
     // Only the queue's script knows min_hold. It leaves the rest to that of the shares, unless the key remains.
-    const Result<LeaseInfo> info = store_.inspect(name, ample());
+    const Result<LeaseInfo> info = backend_.inspect(name, ample());
     const bool remains = info.has_value() && info.value().released;
     const bool sends_both = has_shares_ && min_hold && !remains;
     const ReleaseRequest request{name, token, ReleaseKind::release, min_hold, entry};
@@ -227,8 +227,8 @@ class MemoryModel {
     const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl});
-    const Renewal reply = adopts ? store_.adopt(name, asker.token, asker.ttl, ample())
-                                 : store_.renew(name, asker.token, asker.ttl, ample());
+    const Renewal reply = adopts ? backend_.adopt(name, asker.token, asker.ttl, ample())
+                                 : backend_.renew(name, asker.token, asker.ttl, ample());
     return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague), [adopts, vague](StillServer& at) {
               return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()), vague);
             }};
@@ -239,7 +239,7 @@ class MemoryModel {
   }
   Compared take(StillServer& server, std::string_view name) {
     encode_break(server.script(), default_retention, name, BreakMode::force);
-    return {"somebody breaks " + std::string(name), text_of(store_.break_lease(name, ample())),
+    return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, ample())),
             [](StillServer& at) { return text_of(decode_break(at.response())); }};
   }
 
@@ -253,7 +253,7 @@ class MemoryModel {
     const std::string value = "value " + std::to_string(dice.one_of(100));
     encode_fenced_set(server.script(), names[1], value, fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
-            text_of(store_.fenced_set(names[1], value, fence, ample())),
+            text_of(backend_.fenced_set(names[1], value, fence, ample())),
             [](StillServer& at) { return text_of(decode_fenced_set(at.response())); }};
   }
 
@@ -263,7 +263,7 @@ class MemoryModel {
   }
   Compared with_value(StillServer& server, Compared compared) {
     encode_fenced_get(server.script(), names[1], std::nullopt);
-    compared.expected += text_of(store_.fenced_get(names[1], ample()));
+    compared.expected += text_of(backend_.fenced_get(names[1], ample()));
     compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
       std::string real = answered(at);
       return real + text_of(decode_fenced_get(at.response(), /*stores_fence=*/false));
@@ -287,7 +287,7 @@ class MemoryModel {
   }
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {
     encode_inspect(server.script(), names[which]);
-    compared.expected += text_of(store_.inspect(names[which], ample()), fences_[which]);
+    compared.expected += text_of(backend_.inspect(names[which], ample()), fences_[which]);
     compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](StillServer& at) {
       std::string real = answered(at);
       return real + text_of(decode_inspect(at.response()), (*fences)[which]);
@@ -297,7 +297,7 @@ class MemoryModel {
 
   const bool has_shares_;
   std::unique_ptr<ManualClock> clock_{std::make_unique<ManualClock>()};
-  BlockingStore store_{"memory:", {.clock = clock_.get()}};
+  BlockingBackend backend_{"memory:", {.clock = clock_.get()}};
   std::array<Asker, 5> askers_;
   std::array<Fences, names.size()> fences_;
   std::shared_ptr<std::array<Fences, names.size()>> at_server_{std::make_shared<std::array<Fences, names.size()>>()};

@@ -24,10 +24,10 @@ using detail::Renewal;
 
 // The operations of a Client's Backend as blocking calls, for tests that choose their own tokens and limits. Keys get
 // no prefix, and nothing is withdrawn in the background. Thread-safe.
-class BlockingStore {
+class BlockingBackend {
  public:
-  explicit BlockingStore(const Client& of) : client_(of) {}
-  explicit BlockingStore(std::string_view url, const ClientOptions& options = {}) : client_(url, options) {}
+  explicit BlockingBackend(const Client& of) : client_(of) {}
+  explicit BlockingBackend(std::string_view url, const ClientOptions& options = {}) : client_(url, options) {}
 
   // The Client that shares its connections.
   const Client& client() const noexcept { return client_; }

@@ -1,12 +1,12 @@
 #pragma once
-// Part of store_suite.hpp: fenced values, and the store itself.
-#include "store_suite_fixture.hpp"
+// Part of backend_suite.hpp: fenced values, and the backend itself.
+#include "backend_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(StoreSuite, AFencedValueRefusesOlderFences) {
+TYPED_TEST_P(BackendSuite, AFencedValueRefusesOlderFences) {
   const auto set = [&](std::uint64_t fence) {
-    const auto reply = this->store.fenced_set(this->key, "value", FencingToken{fence}, {});
+    const auto reply = this->backend.fenced_set(this->key, "value", FencingToken{fence}, {});
     EXPECT_TRUE(reply.has_value()) << reply.error().detail;
     return std::pair(reply.value().accepted, static_cast<std::uint64_t>(reply.value().highest_seen));
   };
@@ -21,36 +21,36 @@ TYPED_TEST_P(StoreSuite, AFencedValueRefusesOlderFences) {
   EXPECT_EQ(set(highest), std::pair(true, highest));
 }
 
-TYPED_TEST_P(StoreSuite, FencedValuesAndLeasesDoNotMix) {
+TYPED_TEST_P(BackendSuite, FencedValuesAndLeasesDoNotMix) {
   const FencingToken fence = this->grant("a");
-  EXPECT_EQ(this->refused(this->store.fenced_set(this->key, "v", FencingToken{9}, {})), Errc::not_a_lease);
+  EXPECT_EQ(this->refused(this->backend.fenced_set(this->key, "v", FencingToken{9}, {})), Errc::not_a_lease);
   EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
 
   this->key = this->env.key();
-  ASSERT_TRUE(this->store.fenced_set(this->key, "v", FencingToken{9}, {}).value().accepted);
+  ASSERT_TRUE(this->backend.fenced_set(this->key, "v", FencingToken{9}, {}).value().accepted);
   EXPECT_EQ(this->refused(this->acquire("a")), Errc::not_a_lease);
-  for (const auto& renewal : {this->renew("a"), this->store.adopt(this->key, "a", this->hour, {})}) {
+  for (const auto& renewal : {this->renew("a"), this->backend.adopt(this->key, "a", this->hour, {})}) {
     EXPECT_EQ(to_string(renewal.outcome), "lost");
     EXPECT_EQ(renewal.cause, LossCause::taken);
   }
   const Released released = this->release("a");
   EXPECT_EQ(to_string(released.outcome), "not_held");
   EXPECT_EQ(released.cause, LossCause::taken);
-  EXPECT_EQ(this->refused(this->store.inspect(this->key, {})), Errc::not_a_lease);
-  EXPECT_EQ(this->refused(this->store.break_lease(this->key, {})), Errc::not_a_lease);
-  const Fenced still = this->store.fenced_set(this->key, "v", FencingToken{8}, {}).value();
+  EXPECT_EQ(this->refused(this->backend.inspect(this->key, {})), Errc::not_a_lease);
+  EXPECT_EQ(this->refused(this->backend.break_lease(this->key, {})), Errc::not_a_lease);
+  const Fenced still = this->backend.fenced_set(this->key, "v", FencingToken{8}, {}).value();
   EXPECT_FALSE(still.accepted) << "the fenced value was left alone";
   EXPECT_EQ(still.highest_seen, FencingToken{9});
 }
 
-TYPED_TEST_P(StoreSuite, FencedGetFindsNothingUnderAFreeName) {
+TYPED_TEST_P(BackendSuite, FencedGetFindsNothingUnderAFreeName) {
   this->expect_value(std::nullopt);
   this->grant("a", this->brief);
   this->env.advance(this->past_brief);
   this->expect_value(std::nullopt);
 }
 
-TYPED_TEST_P(StoreSuite, FencedGetReadsTheLastAcceptedValue) {
+TYPED_TEST_P(BackendSuite, FencedGetReadsTheLastAcceptedValue) {
   for (const std::string& value : {std::string("first"), std::string(), std::string("\0\xff\r\n", 4)}) {
     ASSERT_TRUE(this->writes(value, 17));
     this->expect_value(value);
@@ -61,23 +61,23 @@ TYPED_TEST_P(StoreSuite, FencedGetReadsTheLastAcceptedValue) {
 }
 
 // Other replies must be much smaller than this.
-TYPED_TEST_P(StoreSuite, FencedGetReadsTwoMebibytes) {
+TYPED_TEST_P(BackendSuite, FencedGetReadsTwoMebibytes) {
   std::string value;
   while (value.size() < 2U << 20) value += std::to_string(value.size());
   ASSERT_TRUE(this->writes(value, 1));
   this->expect_value(value);
 }
 
-TYPED_TEST_P(StoreSuite, FencedGetRefusesALease) {
+TYPED_TEST_P(BackendSuite, FencedGetRefusesALease) {
   const FencingToken fence = this->grant("a");
-  EXPECT_EQ(this->refused(this->store.fenced_get(this->key, {})),
+  EXPECT_EQ(this->refused(this->backend.fenced_get(this->key, {})),
             this->refuses_fenced_get ? Errc::unsupported : Errc::not_a_lease);
   EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
 }
 
-TYPED_TEST_P(StoreSuite, PingSucceedsAndServerHasName) {
-  EXPECT_TRUE(this->store.ping({}).has_value());
-  EXPECT_FALSE(this->store.server().empty());
+TYPED_TEST_P(BackendSuite, PingSucceedsAndServerHasName) {
+  EXPECT_TRUE(this->backend.ping({}).has_value());
+  EXPECT_FALSE(this->backend.server().empty());
 }
 
 }  // namespace redlease

@@ -4,9 +4,9 @@
 #include <string>
 #include <thread>
 
+#include "backend_suite.hpp"
 #include "redlease/fenced.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "store_suite.hpp"
 #include "support/raw_client.hpp"
 
 namespace redlease {
@@ -23,7 +23,7 @@ struct TcpEnv : RealTimeEnv {
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, StoreSuite, TcpEnv);
+INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, BackendSuite, TcpEnv);
 
 namespace {
 

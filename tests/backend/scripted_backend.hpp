@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "lease/lease_support.hpp"
-#include "support/blocking_store.hpp"
+#include "support/blocking_backend.hpp"
 #include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 
@@ -19,10 +19,10 @@ inline AcquireRequest request_for(std::string_view key) {
   return {.key = key, .token = "token", .ttl = 60s, .holder = "host:1", .op_timeout = 10s};
 }
 
-// A connected store whose server says what the test wants.
-class ScriptedStore : public ::testing::Test {
+// A connected backend whose server says what the test wants.
+class ScriptedBackend : public ::testing::Test {
  protected:
-  ScriptedStore() { EXPECT_TRUE(store.ping(within(20s)).has_value()); }
+  ScriptedBackend() { EXPECT_TRUE(backend.ping(within(20s)).has_value()); }
 
   static std::string bulk(const std::string& text) {
     return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
@@ -65,7 +65,7 @@ class ScriptedStore : public ::testing::Test {
   std::vector<std::string> scripted{silence}, pushed;
   ScriptedServer server{[this](const ScriptedServer::Command& command) { return reply_to(command); }};
   FaultProxy proxy{server.url()};
-  BlockingStore store{proxy.url()};
+  BlockingBackend backend{proxy.url()};
 };
 
 }  // namespace redlease::testing_support

@@ -1,15 +1,15 @@
 #pragma once
-// What the tests of store_suite.hpp stand on. An Env brings the store:
+// What the tests of backend_suite.hpp stand on. An Env brings the backend:
 //
 //   struct Env {
-//     BlockingStore& store();
+//     BlockingBackend& backend();
 //     std::string key();       // a name that nobody has used yet
 //     void advance(Millis);    // time passes: moves a fake clock, or sleeps
 //     Deadline now();          // of the clock that counted_from is read from
-//     static constexpr bool refuses_fenced_get = true;  // only if the store does
-//     static constexpr bool never_waits = true;  // only if the store looks at no limits but those of an acquire
+//     static constexpr bool refuses_fenced_get = true;  // only if the backend does
+//     static constexpr bool never_waits = true;  // only if the backend looks at no limits but those of an acquire
 //     static constexpr FencingToken floor{...};  // only if the acquires are to have one
-//     static bool takes(std::string_view key);  // only if the store refuses some names
+//     static bool takes(std::string_view key);  // only if the backend refuses some names
 //   };
 //
 // Times are chosen so that a real server on a busy machine passes: what must still be held is held for hours, what must
@@ -25,16 +25,16 @@
 #include <utility>
 #include <variant>
 
-#include "support/blocking_store.hpp"
+#include "support/blocking_backend.hpp"
 
 namespace redlease {
 using namespace testing_support;
 
-// An Env of a store with real servers.
+// An Env of a backend with real servers.
 class RealTimeEnv {
  public:
-  explicit RealTimeEnv(std::string_view url, const ClientOptions& options = {}) : store_(url, options) {}
-  BlockingStore& store() { return store_; }
+  explicit RealTimeEnv(std::string_view url, const ClientOptions& options = {}) : backend_(url, options) {}
+  BlockingBackend& backend() { return backend_; }
   std::string key() {
     static int keys = 0;
     return "key-" + std::to_string(++keys);
@@ -43,11 +43,11 @@ class RealTimeEnv {
   Deadline now() { return LeaseClock::now(); }
 
  private:
-  BlockingStore store_;
+  BlockingBackend backend_;
 };
 
 template <class Env>
-class StoreSuite : public ::testing::Test {
+class BackendSuite : public ::testing::Test {
  protected:
   static constexpr Millis hour{3'600'000};
   static constexpr Millis minute{60'000};
@@ -62,7 +62,7 @@ class StoreSuite : public ::testing::Test {
     if constexpr (requires { Env::floor; }) made.floor = Env::floor;
     return made;
   }
-  Acquisition acquire(std::string_view token, Millis ttl = hour) { return store.acquire(request(token, ttl), {}); }
+  Acquisition acquire(std::string_view token, Millis ttl = hour) { return backend.acquire(request(token, ttl), {}); }
 
   // The fence of a grant that must come; 0, and a failure, if it does not.
   FencingToken granted(const Acquisition& acquisition) {
@@ -88,9 +88,9 @@ class StoreSuite : public ::testing::Test {
     return result.has_value() ? std::error_code{} : result.error().code;
   }
 
-  Renewal renew(std::string_view token, Millis ttl = hour) { return store.renew(key, token, ttl, {}); }
-  Released release(std::string_view token) { return store.release(key, token, {}); }
-  LeaseInfo inspect() { return store.inspect(key, {}).value(); }
+  Renewal renew(std::string_view token, Millis ttl = hour) { return backend.renew(key, token, ttl, {}); }
+  Released release(std::string_view token) { return backend.release(key, token, {}); }
+  LeaseInfo inspect() { return backend.inspect(key, {}).value(); }
   Millis remaining() { return inspect().remaining.value_or(Millis{-1}); }
 
   void expect_lost(const Renewal& renewal, LossCause cause) {
@@ -108,10 +108,10 @@ class StoreSuite : public ::testing::Test {
   }
 
   bool writes(std::string_view value, std::uint64_t fence) {
-    return store.fenced_set(key, value, FencingToken{fence}, {}).value().accepted;
+    return backend.fenced_set(key, value, FencingToken{fence}, {}).value().accepted;
   }
   void expect_value(const std::optional<std::string>& value) {
-    const auto read = store.fenced_get(key, {});
+    const auto read = backend.fenced_get(key, {});
     if (refuses_fenced_get) {
       EXPECT_EQ(refused(read), Errc::unsupported);
     } else {
@@ -121,16 +121,16 @@ class StoreSuite : public ::testing::Test {
   }
 
   void expect_released_after(std::string_view token, Millis min_hold) {
-    const auto released = store.release_after(key, token, min_hold, {});
+    const auto released = backend.release_after(key, token, min_hold, {});
     EXPECT_EQ(to_string(released.outcome), "released") << released.error.detail;
     EXPECT_EQ(released.cause, std::nullopt);
   }
 
   Env env;
-  BlockingStore& store{env.store()};
+  BlockingBackend& backend{env.backend()};
   std::string key{env.key()};
 };
 
-TYPED_TEST_SUITE_P(StoreSuite);
+TYPED_TEST_SUITE_P(BackendSuite);
 
 }  // namespace redlease

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "renewer_support.hpp"
+#include "background/renewer_support.hpp"
 
 namespace redlease {
 namespace {
@@ -263,7 +263,7 @@ TEST_F(AcksOnDisk, ReplicasMustAlsoHaveLeaseOnDisk) {
       [&] { return outcome_of(both.try_acquire<Lease>(key, limited(5s))) == AcquireOutcome::acquired; }, 30s));
 }
 
-TEST(ClientWithAcks, AcksAreRejectedForStoresWithoutReplicas) {
+TEST(ClientWithAcks, AcksAreRejectedForBackendsWithoutReplicas) {
   EXPECT_THROW(Client("memory:", {.acks = 1}), std::invalid_argument);
   EXPECT_THROW(Client("quorum:redis://a,redis://b,redis://c", {.acks = 1}), std::invalid_argument);
   EXPECT_THROW(Client("memory:", {.on_disk = true}), std::invalid_argument);

@@ -1,10 +1,10 @@
 #pragma once
-// Part of store_suite.hpp: keeping a lease, releasing it, handing it over, looking at it.
-#include "store_suite_fixture.hpp"
+// Part of backend_suite.hpp: keeping a lease, releasing it, handing it over, looking at it.
+#include "backend_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(StoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
+TYPED_TEST_P(BackendSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
   this->grant("a", this->minute);
   for (int i = 0; i < 10; ++i) {
     const Deadline before = this->env.now();
@@ -18,13 +18,13 @@ TYPED_TEST_P(StoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
   EXPECT_LE(this->remaining(), this->hour) << "renewals are not added up";
 }
 
-TYPED_TEST_P(StoreSuite, RenewalNeverShortens) {
+TYPED_TEST_P(BackendSuite, RenewalNeverShortens) {
   this->grant("a", this->hour);
   EXPECT_EQ(to_string(this->renew("a", this->minute).outcome), "renewed");
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(StoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
+TYPED_TEST_P(BackendSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
   this->expect_lost(this->renew("a"), LossCause::gone);
   EXPECT_FALSE(this->inspect().held);
   this->grant("b", this->minute);
@@ -35,7 +35,7 @@ TYPED_TEST_P(StoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
   EXPECT_FALSE(this->inspect().held);
 }
 
-TYPED_TEST_P(StoreSuite, ALateRenewalDoesNotRevive) {
+TYPED_TEST_P(BackendSuite, ALateRenewalDoesNotRevive) {
   this->grant("a", this->brief);
   this->env.advance(this->past_brief);
   this->expect_lost(this->renew("a"), LossCause::gone);
@@ -45,7 +45,7 @@ TYPED_TEST_P(StoreSuite, ALateRenewalDoesNotRevive) {
   EXPECT_EQ(to_string(this->renew("b").outcome), "renewed");
 }
 
-TYPED_TEST_P(StoreSuite, ReleaseDistinguishesGoneFromTaken) {
+TYPED_TEST_P(BackendSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("a");
   this->expect_released("a");
@@ -57,10 +57,10 @@ TYPED_TEST_P(StoreSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::taken);
 }
 
-TYPED_TEST_P(StoreSuite, AdoptReturnsFenceOfGrant) {
+TYPED_TEST_P(BackendSuite, AdoptReturnsFenceOfGrant) {
   const FencingToken fence = this->grant("a", this->minute);
   const Deadline before = this->env.now();
-  const Renewal adopted = this->store.adopt(this->key, "a", this->hour, {});
+  const Renewal adopted = this->backend.adopt(this->key, "a", this->hour, {});
   ASSERT_EQ(to_string(adopted.outcome), "renewed") << adopted.error.detail;
   EXPECT_EQ(adopted.fence, fence);
   EXPECT_GE(adopted.counted_from, before);
@@ -69,18 +69,18 @@ TYPED_TEST_P(StoreSuite, AdoptReturnsFenceOfGrant) {
   EXPECT_EQ(this->renew("a").fence, std::nullopt) << "adopt only";
 }
 
-TYPED_TEST_P(StoreSuite, AdoptComparesAsRenewDoes) {
-  this->expect_lost(this->store.adopt(this->key, "a", this->hour, {}), LossCause::gone);
+TYPED_TEST_P(BackendSuite, AdoptComparesAsRenewDoes) {
+  this->expect_lost(this->backend.adopt(this->key, "a", this->hour, {}), LossCause::gone);
   this->grant("b", this->hour);
-  this->expect_lost(this->store.adopt(this->key, "a", this->hour, {}), LossCause::taken);
-  EXPECT_EQ(to_string(this->store.adopt(this->key, "b", this->minute, {}).outcome), "renewed");
+  this->expect_lost(this->backend.adopt(this->key, "a", this->hour, {}), LossCause::taken);
+  EXPECT_EQ(to_string(this->backend.adopt(this->key, "b", this->minute, {}).outcome), "renewed");
   EXPECT_GT(this->remaining(), this->hour - this->minute) << "adopt must not shorten";
 }
 
-TYPED_TEST_P(StoreSuite, InspectShowsTheHolder) {
+TYPED_TEST_P(BackendSuite, InspectShowsTheHolder) {
   auto request = this->request("a");
   request.label = "nightly run";
-  const FencingToken fence = this->granted(this->store.acquire(request, {}));
+  const FencingToken fence = this->granted(this->backend.acquire(request, {}));
   this->env.advance(Millis{20});
   const LeaseInfo info = this->inspect();
   EXPECT_TRUE(info.held);
@@ -99,7 +99,7 @@ TYPED_TEST_P(StoreSuite, InspectShowsTheHolder) {
   EXPECT_TRUE(info.waiting.empty());
 }
 
-TYPED_TEST_P(StoreSuite, InspectOfAFreeKeyShowsNobody) {
+TYPED_TEST_P(BackendSuite, InspectOfAFreeKeyShowsNobody) {
   const auto expect_nobody = [&](FencingToken fence) {
     const LeaseInfo info = this->inspect();
     EXPECT_FALSE(info.held);
@@ -120,11 +120,11 @@ TYPED_TEST_P(StoreSuite, InspectOfAFreeKeyShowsNobody) {
   expect_nobody(second);
 }
 
-TYPED_TEST_P(StoreSuite, BreakFreesTheKeyForTheNext) {
-  EXPECT_FALSE(this->store.break_lease(this->key, {}).value());
+TYPED_TEST_P(BackendSuite, BreakFreesTheKeyForTheNext) {
+  EXPECT_FALSE(this->backend.break_lease(this->key, {}).value());
   const FencingToken fence = this->grant("a");
-  EXPECT_TRUE(this->store.break_lease(this->key, {}).value());
-  EXPECT_FALSE(this->store.break_lease(this->key, {}).value());
+  EXPECT_TRUE(this->backend.break_lease(this->key, {}).value());
+  EXPECT_FALSE(this->backend.break_lease(this->key, {}).value());
   EXPECT_EQ(this->inspect().fence, fence) << "what was broken is remembered";
   this->expect_lost(this->renew("a"), LossCause::gone);
   EXPECT_GT(this->grant("b"), fence);

@@ -1,15 +1,15 @@
 #pragma once
-// Part of store_suite.hpp: who gets a lease, and with which fence.
+// Part of backend_suite.hpp: who gets a lease, and with which fence.
 #include <atomic>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "store_suite_fixture.hpp"
+#include "backend_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(StoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
+TYPED_TEST_P(BackendSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
   const Deadline before = this->env.now();
   const auto acquisition = this->acquire("a");
   const Deadline after = this->env.now();
@@ -19,7 +19,7 @@ TYPED_TEST_P(StoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
   EXPECT_LE(std::get<Granted>(acquisition).counted_from, after);
 }
 
-TYPED_TEST_P(StoreSuite, AHeldKeyIsBusyForEveryOtherToken) {
+TYPED_TEST_P(BackendSuite, AHeldKeyIsBusyForEveryOtherToken) {
   this->grant("a");
   for (const auto* other : {"b", "A", "aa"}) {
     const auto busy = this->busy(other);
@@ -31,31 +31,31 @@ TYPED_TEST_P(StoreSuite, AHeldKeyIsBusyForEveryOtherToken) {
   }
 }
 
-TYPED_TEST_P(StoreSuite, TheSameTokenIsGrantedTheSameFenceAgain) {
+TYPED_TEST_P(BackendSuite, TheSameTokenIsGrantedTheSameFenceAgain) {
   const FencingToken first = this->grant("a");
   EXPECT_EQ(this->grant("a"), first);
   EXPECT_EQ(this->grant("a", this->minute), first);
 }
 
-TYPED_TEST_P(StoreSuite, AcquiringAgainLengthens) {
+TYPED_TEST_P(BackendSuite, AcquiringAgainLengthens) {
   this->grant("a", this->minute);
   this->grant("a", this->hour);
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(StoreSuite, AcquiringAgainNeverShortens) {
+TYPED_TEST_P(BackendSuite, AcquiringAgainNeverShortens) {
   this->grant("a", this->hour);
   this->grant("a", this->minute);
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(StoreSuite, AnExpiredTokenThatComesBackIsANewGrant) {
+TYPED_TEST_P(BackendSuite, AnExpiredTokenThatComesBackIsANewGrant) {
   const FencingToken first = this->grant("a", this->brief);
   this->env.advance(this->past_brief);
   EXPECT_GT(this->grant("a"), first);
 }
 
-TYPED_TEST_P(StoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
+TYPED_TEST_P(BackendSuite, OneOfManyConcurrentAcquiresIsGranted) {
   std::atomic<int> grants{0};
   std::atomic<int> refusals{0};
   {
@@ -72,7 +72,7 @@ TYPED_TEST_P(StoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
   EXPECT_EQ(refusals, 7);
 }
 
-TYPED_TEST_P(StoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
+TYPED_TEST_P(BackendSuite, FencesGrowThroughReleaseExpiryAndBreak) {
   FencingToken last{0};
   for (int round = 0; round < 3; ++round) {
     const FencingToken after_break = this->grant("a");
@@ -83,35 +83,35 @@ TYPED_TEST_P(StoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
     this->env.advance(this->past_brief);
     last = this->grant("c");
     EXPECT_GT(last, after_release);
-    EXPECT_TRUE(this->store.break_lease(this->key, {}).value());
+    EXPECT_TRUE(this->backend.break_lease(this->key, {}).value());
   }
 }
 
-TYPED_TEST_P(StoreSuite, TheFenceIsAboveTheFloorAndStaysThere) {
+TYPED_TEST_P(BackendSuite, TheFenceIsAboveTheFloorAndStaysThere) {
   const FencingToken floor{(std::uint64_t{1} << 52) - 1};
   auto request = this->request("a");
   request.floor = floor;
-  const FencingToken first = this->granted(this->store.acquire(request, {}));
+  const FencingToken first = this->granted(this->backend.acquire(request, {}));
   EXPECT_GT(first, floor);
   this->expect_released("a");
   EXPECT_GT(this->grant("b"), first) << "without a floor of its own";
 }
 
-TYPED_TEST_P(StoreSuite, ALowFloorChangesNothing) {
+TYPED_TEST_P(BackendSuite, ALowFloorChangesNothing) {
   const FencingToken first = this->grant("a");
   this->expect_released("a");
   auto request = this->request("b");
   request.floor = FencingToken{1};
-  EXPECT_GT(this->granted(this->store.acquire(request, {})), first);
+  EXPECT_GT(this->granted(this->backend.acquire(request, {})), first);
 }
 
-TYPED_TEST_P(StoreSuite, LabelsOfAnyBytesAreShown) {
+TYPED_TEST_P(BackendSuite, LabelsOfAnyBytesAreShown) {
   const std::string binary("\0\n\xff %s:1 \r\n", 11);
   for (const std::string& label : {std::string("plain"), std::string(" with  spaces "), std::string("two\nlines\r\n"),
                                    binary, std::string(256, 'x'), std::string(256, '\0')}) {
     auto request = this->request("a");
     request.label = label;
-    this->granted(this->store.acquire(request, {}));
+    this->granted(this->backend.acquire(request, {}));
     const LeaseInfo info = this->inspect();
     EXPECT_EQ(info.holders.at(0).holder, this->holder);
     EXPECT_EQ(info.holders.at(0).label, label);
@@ -122,7 +122,7 @@ TYPED_TEST_P(StoreSuite, LabelsOfAnyBytesAreShown) {
   }
 }
 
-TYPED_TEST_P(StoreSuite, NamesOfAnyBytesAreDistinct) {
+TYPED_TEST_P(BackendSuite, NamesOfAnyBytesAreDistinct) {
   const std::string k = this->key;
   std::vector<std::string> names{k + " a b",
                                  k + "\n",
@@ -153,7 +153,7 @@ TYPED_TEST_P(StoreSuite, NamesOfAnyBytesAreDistinct) {
   }
 }
 
-TYPED_TEST_P(StoreSuite, TheBoundsOfTheTtlWork) {
+TYPED_TEST_P(BackendSuite, TheBoundsOfTheTtlWork) {
   this->grant("a", Millis{10});
   this->env.advance(Millis{50});
   EXPECT_FALSE(this->inspect().held);
@@ -163,29 +163,29 @@ TYPED_TEST_P(StoreSuite, TheBoundsOfTheTtlWork) {
   EXPECT_GT(this->remaining(), day - this->minute);
 }
 
-TYPED_TEST_P(StoreSuite, NothingIsExecutedAfterStopOrDeadline) {
+TYPED_TEST_P(BackendSuite, NothingIsExecutedAfterStopOrDeadline) {
   std::stop_source source;
   source.request_stop();
   const Cancellation stopped{.deadline = Deadline::max(), .stop = source.get_token()};
   const Cancellation late{.deadline = deadline_in(Millis{-1}), .stop = {}};
   this->grant("a", this->minute);
   for (const auto& [cancellation, code] : {std::pair(stopped, Errc::cancelled), std::pair(late, Errc::timed_out)}) {
-    EXPECT_EQ(this->refused(this->store.acquire(this->request("b"), cancellation)), code);
+    EXPECT_EQ(this->refused(this->backend.acquire(this->request("b"), cancellation)), code);
     if (this->never_waits) continue;
-    for (const auto& renewal : {this->store.renew(this->key, "a", this->hour, cancellation),
-                                this->store.adopt(this->key, "a", this->hour, cancellation)}) {
+    for (const auto& renewal : {this->backend.renew(this->key, "a", this->hour, cancellation),
+                                this->backend.adopt(this->key, "a", this->hour, cancellation)}) {
       EXPECT_EQ(to_string(renewal.outcome), "unavailable");
       EXPECT_EQ(renewal.error.code, code);
     }
-    const auto released = this->store.release(this->key, "a", cancellation);
+    const auto released = this->backend.release(this->key, "a", cancellation);
     EXPECT_EQ(to_string(released.outcome), "unavailable");
     EXPECT_EQ(released.error.code, code);
-    EXPECT_EQ(this->refused(this->store.inspect(this->key, cancellation)), code);
-    EXPECT_EQ(this->refused(this->store.break_lease(this->key, cancellation)), code);
-    EXPECT_EQ(this->refused(this->store.fenced_set(this->env.key(), "v", FencingToken{1}, cancellation)), code);
-    EXPECT_EQ(this->refused(this->store.fenced_get(this->env.key(), cancellation)),
+    EXPECT_EQ(this->refused(this->backend.inspect(this->key, cancellation)), code);
+    EXPECT_EQ(this->refused(this->backend.break_lease(this->key, cancellation)), code);
+    EXPECT_EQ(this->refused(this->backend.fenced_set(this->env.key(), "v", FencingToken{1}, cancellation)), code);
+    EXPECT_EQ(this->refused(this->backend.fenced_get(this->env.key(), cancellation)),
               this->refuses_fenced_get ? Errc::unsupported : code);
-    EXPECT_EQ(this->refused(this->store.ping(cancellation)), code);
+    EXPECT_EQ(this->refused(this->backend.ping(cancellation)), code);
   }
   EXPECT_TRUE(this->busy("b"));
   EXPECT_LE(this->remaining(), this->minute);

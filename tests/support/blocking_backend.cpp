@@ -1,4 +1,4 @@
-#include "blocking_store.hpp"
+#include "blocking_backend.hpp"
 
 #include <utility>
 
@@ -18,12 +18,12 @@ Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, 
 
 }  // namespace
 
-Backend& BlockingStore::backend() const { return Core::of(client_)->backend(); }
+Backend& BlockingBackend::backend() const { return Core::of(client_)->backend(); }
 
-Backend& BlockingStore::renewal_backend() const { return *Core::of(client_)->engine.get().renewals; }
+Backend& BlockingBackend::renewal_backend() const { return *Core::of(client_)->engine.get().renewals; }
 
-Acquisition BlockingStore::acquire(const AcquireRequest& request, const Cancellation& cancellation,
-                                   InDoubtRequests* in_doubt_requests) const {
+Acquisition BlockingBackend::acquire(const AcquireRequest& request, const Cancellation& cancellation,
+                                     InDoubtRequests* in_doubt_requests) const {
   InDoubtRequests ignored;
   Backend& calls = backend();
   return calls.loop().run([&] {
@@ -31,33 +31,33 @@ Acquisition BlockingStore::acquire(const AcquireRequest& request, const Cancella
   });
 }
 
-Renewal BlockingStore::renew(const RenewRequest& request, const Cancellation& cancellation) const {
+Renewal BlockingBackend::renew(const RenewRequest& request, const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().renew(request, cancellation); });
 }
 
-Released BlockingStore::release(const ReleaseRequest& request, const Cancellation& cancellation) const {
+Released BlockingBackend::release(const ReleaseRequest& request, const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().release(request, cancellation); });
 }
 
-Result<LeaseInfo> BlockingStore::inspect(std::string_view key, const Cancellation& cancellation) const {
+Result<LeaseInfo> BlockingBackend::inspect(std::string_view key, const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().inspect(key, cancellation); });
 }
 
-Result<bool> BlockingStore::break_lease(std::string_view key, const Cancellation& cancellation) const {
+Result<bool> BlockingBackend::break_lease(std::string_view key, const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, BreakMode::force, cancellation); });
 }
 
-Result<Fenced> BlockingStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                         const Cancellation& cancellation) const {
+Result<Fenced> BlockingBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                           const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().fenced_set(key, value, fence, cancellation); });
 }
 
-Result<std::optional<std::string>> BlockingStore::fenced_get(std::string_view key,
-                                                             const Cancellation& cancellation) const {
+Result<std::optional<std::string>> BlockingBackend::fenced_get(std::string_view key,
+                                                               const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().fenced_get(key, std::nullopt, cancellation); });
 }
 
-Result<Unit> BlockingStore::ping(const Cancellation& cancellation) const {
+Result<Unit> BlockingBackend::ping(const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().ping(cancellation); });
 }
 

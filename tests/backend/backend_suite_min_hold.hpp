@@ -1,10 +1,10 @@
 #pragma once
-// Part of store_suite.hpp: a lease that is released before its min_hold is over.
-#include "store_suite_fixture.hpp"
+// Part of backend_suite.hpp: a lease that is released before its min_hold is over.
+#include "backend_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(StoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
+TYPED_TEST_P(BackendSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   const auto busy = this->busy("b");
@@ -23,7 +23,7 @@ TYPED_TEST_P(StoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   }
 }
 
-TYPED_TEST_P(StoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
+TYPED_TEST_P(BackendSuite, EarlyReleaseFreesKeyAfterMinHold) {
   const Deadline before = this->env.now();
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->past_brief);
@@ -33,7 +33,7 @@ TYPED_TEST_P(StoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
   EXPECT_FALSE(this->inspect().released);
 }
 
-TYPED_TEST_P(StoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
+TYPED_TEST_P(BackendSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   this->grant("a", this->hour);
   this->env.advance(this->past_brief);
   this->expect_released_after("a", this->brief);
@@ -42,7 +42,7 @@ TYPED_TEST_P(StoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   EXPECT_FALSE(this->busy("c")->released);
 }
 
-TYPED_TEST_P(StoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
+TYPED_TEST_P(BackendSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
   this->grant("a", this->minute);
   this->env.advance(this->brief);
   this->expect_released_after("a", this->hour);
@@ -50,30 +50,30 @@ TYPED_TEST_P(StoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(StoreSuite, TokenReleasedEarlyCannotBeReused) {
+TYPED_TEST_P(BackendSuite, TokenReleasedEarlyCannotBeReused) {
   this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   for (const Millis min_hold : {Millis{}, this->hour}) {
-    this->expect_not_held(this->store.release_after(this->key, "a", min_hold, {}), LossCause::gone);
+    this->expect_not_held(this->backend.release_after(this->key, "a", min_hold, {}), LossCause::gone);
   }
-  this->expect_lost(this->store.adopt(this->key, "a", this->hour, {}), LossCause::gone);
+  this->expect_lost(this->backend.adopt(this->key, "a", this->hour, {}), LossCause::gone);
   EXPECT_TRUE(this->busy("a")) << "a late request for it took it back";
   EXPECT_LE(this->remaining(), this->minute);
   EXPECT_GT(this->remaining(), Millis{});
-  this->expect_not_held(this->store.release_after(this->key, "b", this->minute, {}), LossCause::taken);
+  this->expect_not_held(this->backend.release_after(this->key, "b", this->minute, {}), LossCause::taken);
 }
 
-TYPED_TEST_P(StoreSuite, ReleaseWithoutMinHoldFreesKeyImmediately) {
-  this->expect_not_held(this->store.release_after(this->key, "a", this->minute, {}), LossCause::gone);
+TYPED_TEST_P(BackendSuite, ReleaseWithoutMinHoldFreesKeyImmediately) {
+  this->expect_not_held(this->backend.release_after(this->key, "a", this->minute, {}), LossCause::gone);
   this->grant("a");
   this->expect_released_after("a", Millis{});
   EXPECT_FALSE(this->inspect().held);
 }
 
-TYPED_TEST_P(StoreSuite, BreakEndsMinHoldImmediately) {
+TYPED_TEST_P(BackendSuite, BreakEndsMinHoldImmediately) {
   this->grant("a");
   this->expect_released_after("a", this->minute);
-  EXPECT_TRUE(this->store.break_lease(this->key, {}).value());
+  EXPECT_TRUE(this->backend.break_lease(this->key, {}).value());
   EXPECT_FALSE(this->inspect().held);
   this->grant("b");
 }
