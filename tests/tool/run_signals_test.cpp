@@ -73,6 +73,13 @@ TEST_F(ToolRun, SignalCommandOnlyStopsWhatTheCommandLeavesBehind) {
   }
 }
 
+TEST_F(ToolRun, SignalCommandOnlyLetsAHelperLeaveTheSession) {
+  const ToolResult result =
+      script("(sleep 0.1; exec setsid touch $D/detached) > /dev/null 2>&1 &", {"--signal-command-only"});
+  ASSERT_EQ(result.exit, 0);
+  EXPECT_TRUE(becomes([&] { return has("detached"); }));
+}
+
 TEST_F(ToolRun, SignalCommandOnlyDoesNotShieldWorkersFromAnEndingLease) {
   REDLEASE_RUNNING(
       tool, (Words{"--signal-command-only", "--ttl", "4s", "--grace", "2s"}),

@@ -25,8 +25,8 @@ using namespace std::chrono_literals;
 constexpr Millis kill_timeout = 1'000ms;
 // If we wake up later than this after SIGTERM was due to be sent, we conclude that this process was paused.
 constexpr Millis pause_threshold = 100ms;
-// How long processes may outlive the command before we report them.
-constexpr Millis leftover_report_delay = 2'000ms;
+// How long processes may outlive the command before we report or stop them.
+constexpr Millis leftover_delay = 2'000ms;
 // Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
 // without blocking.
 constexpr std::size_t longest_note = 4'000;
@@ -115,7 +115,7 @@ int Supervisor::run() {
     command_.reap();
     if (const int stop = command_.stopped_by()) on_command_stopped(stop);
     if (leader_ended_) {
-      report_leftovers();
+      handle_leftovers();
     } else if (command_.status()) {
       leader_ended();
     }
@@ -301,19 +301,23 @@ void Supervisor::resume() {
 void Supervisor::leader_ended() {
   leader_ended_ = true;
   had_terminal_ = terminal_.belongs_to(command_.group());
-  report_leftovers_at_ = deadline_in(leftover_report_delay);
+  handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
-  if (policy_.signal_command_only) stop_leftovers();
 }
 
-// Tells the user once about processes that outlive the command. It waits a little before it does, because a daemon that
-// the command started may be about to leave the session, and cron would mail the needless message.
-// Even --quiet does not hide it, since such a process can keep a job from ever running again.
-void Supervisor::report_leftovers() {
+// Stops the processes that outlive the command if --signal-command-only is given, and otherwise tells the user once
+// about them. It waits a little first, because a daemon that the command started may be about to leave the session.
+// Even
+// --quiet does not hide the message, since such a process can keep a job from ever running again.
+void Supervisor::handle_leftovers() {
   leftover_backoff_ = std::min<Millis>(leftover_backoff_ * 2, 1'000ms);
   const bool are_being_stopped = killed_at_ || kill_leftovers_at_ != Deadline::max();
-  if (command_.over() || are_being_stopped || LeaseClock::now() < report_leftovers_at_) return;
-  report_leftovers_at_ = Deadline::max();
+  if (command_.over() || are_being_stopped || LeaseClock::now() < handle_leftovers_at_) return;
+  handle_leftovers_at_ = Deadline::max();
+  if (policy_.signal_command_only) {
+    stop_leftovers();
+    return;
+  }
   note(fmt::format(
       "the command has ended, but {} stays held until the processes that it started have exited: {}. To stop them, "
       "run `kill {}`. To let a process run on without the lease, start it with: setsid PROGRAM >/dev/null 2>&1 &",

@@ -83,7 +83,7 @@ class Supervisor {
   void resume();
   void on_command_stopped(int stop);
   void leader_ended();
-  void report_leftovers();
+  void handle_leftovers();
   std::string why_lost(const Guard::Grant&) const;
   void note(std::string_view) const;
 
@@ -105,7 +105,7 @@ class Supervisor {
   std::optional<Deadline> killed_at_;
   // These members deal with leftovers, which are processes that still run after the command's first process has ended.
   Millis leftover_backoff_{5};                     // the time until we check again whether they have ended
-  Deadline report_leftovers_at_{Deadline::max()};  // when the user is told about the leftovers
+  Deadline handle_leftovers_at_{Deadline::max()};  // when the leftovers are reported or stopped
   Deadline kill_leftovers_at_{Deadline::max()};    // when the leftovers get SIGKILL
 };
 
