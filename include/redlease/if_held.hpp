@@ -56,7 +56,8 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 /// The reply is the array of the commands' replies. If a lease is not held there, the reply is an error that begins
 /// with `LEASELOST`, and nothing was written. If the commands do run, nobody else has held the names since their grant;
 /// "Guarded writes" in docs/guarantees.md gives the exceptions. As in `MULTI`, a command that fails does not undo those
-/// before it. Unlike there, its error is the whole reply, and the commands after it do not run.
+/// before it. Unlike there, its error is the whole reply, and the commands after it do not run. The replies pass
+/// through Lua, which rounds integers above 2^53.
 ///
 /// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. A command's key is taken to be its
 /// second word, except for common commands whose keys are known, such as `DEL`, `MSET`, `RENAME` and `LMOVE`.

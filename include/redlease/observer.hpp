@@ -66,13 +66,14 @@ struct Event {
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
   /// The final outcome of an acquire, in the one event that ends it. That is `wait_ended` if the acquire has a
-  /// LeaseOptions::wait, and otherwise the event of its only attempt. A guard of several names has one for each name
-  /// that it asks for. It is empty if an exception has ended the wait.
+  /// LeaseOptions::wait, and otherwise the event of its only attempt. A guard of several names has one each time
+  /// that it asks for a name. It is empty if an exception has ended the wait.
   std::optional<AcquireOutcome> outcome{};
   /// When the lease was granted, by ClientOptions::clock. For `wait_started` and `wait_ended`, when the wait began.
   std::optional<Deadline> since{};
-  /// For `wait_started` and `wait_ended`: whether this is a wait of run_as_leader() or run_once(). Such a caller only
-  /// stands by while another process does the work, so it is healthy even if it never gets the lease.
+  /// For `wait_started` and `wait_ended`: whether the caller is healthy even if it never gets the lease. That is so for
+  /// run_as_leader() and run_once(), which only stand by while another process does the work, and for a single try for
+  /// several names, which briefly waits for a rival.
   bool standby{};
 };
 

@@ -41,6 +41,14 @@ TEST_P(CallMetrics, EachCallCountsOnceByItsFinalOutcome) {
   EXPECT_EQ(calls(), "2 acquired, 1 busy, 1 timed out, 0 unknown, 0 unavailable, 1 cancelled");
 }
 
+TEST_P(CallMetrics, TryForSeveralNamesIsNoWaitThatTimesOut) {
+  const LeaseGuard holder = other.acquire("b");
+  EXPECT_THROW((void)client.acquire(multi_lease("a", "b", "c")), AcquireError);
+  EXPECT_EQ(metrics->snapshot().calls.wait_timed_out, 0U);
+  EXPECT_THROW((void)client.acquire(multi_lease("a", "b", "c"), {.wait = 1s}), AcquireError);
+  EXPECT_EQ(metrics->snapshot().calls.wait_timed_out, 1U);
+}
+
 TEST_P(CallMetrics, OldestLeaseIsOneThatIsStillHeld) {
   std::optional<LeaseGuard> first = client.acquire("first");
   sleep_for(100s);

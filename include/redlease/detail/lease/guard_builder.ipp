@@ -71,7 +71,8 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       target_(target),
       options_(options),
       front_(front),
-      need_(need) {
+      // A call without a wait may still wait briefly for a rival (see wait_after_pipeline). That must raise no alert.
+      need_(wait > Millis(0) ? need : Need::standby) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
   // Create the background services now. Otherwise keep_granted_name() would create them under the call loop's lock,
   // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that
