@@ -18,11 +18,11 @@ namespace {
 using namespace testing_support;
 
 RenewOutcome renew_in_background(BlockingBackend& backend, Millis timeout = Millis(10'000)) {
-  detail::Backend& backend = backend.renewal_backend();
+  detail::Backend& renewals = backend.renewal_backend();
   const detail::RenewRequest request{
       .key = "job", .token = "mine", .ttl = Millis(60'000), .late_until = deadline_in(Millis(30'000))};
   const Cancellation cancellation{deadline_in(timeout), {}};
-  return backend.loop().run([&] { return backend.renew(request, cancellation); }).outcome;
+  return renewals.loop().run([&] { return renewals.renew(request, cancellation); }).outcome;
 }
 
 // Two of three servers refuse a renewal, and their replies are late.
@@ -107,10 +107,10 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   ASSERT_TRUE(std::holds_alternative<Granted>(
       backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
 
-  detail::Backend& backend = backend.renewal_backend();
+  detail::Backend& renewals = backend.renewal_backend();
   const auto on_majority = [&](const Renewal&) { slow.heal(); };
   const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
-  EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, cancellation); }).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(renewals.loop().run([&] { return renewals.renew(request, cancellation); }).outcome, RenewOutcome::renewed);
   EXPECT_EQ(servers.holding("job", "mine"), 3U);
 }
 

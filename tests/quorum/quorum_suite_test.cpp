@@ -23,9 +23,9 @@ struct ConnectedQuorum : RealTimeEnv {
 
   ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
     // The first lease would miss a server that is slow to connect.
-    auto& backend = static_cast<detail::QuorumBackend&>(backend().backend());
+    auto& quorum = static_cast<detail::QuorumBackend&>(backend().backend());
     const Cancellation none;
-    backend.loop().run([&] { return backend.inspect_each("any", none, detail::VoteCount::Until::all); });
+    quorum.loop().run([&] { return quorum.inspect_each("any", none, detail::VoteCount::Until::all); });
   }
 };
 

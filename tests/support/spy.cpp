@@ -70,11 +70,11 @@ class SpyBackend final : public Backend {
 }  // namespace redlease::inline v0::detail
 
 redlease::Client redlease::testing_support::Spy::client(std::string_view url, const ClientOptions& options) {
-  detail::BackendFactory backend = detail::make_backend_factory(url, options);
-  backend.add_backends = [this, add_real = backend.add_backends](detail::Engine& engine) {
+  detail::BackendFactory factory = detail::make_backend_factory(url, options);
+  factory.add_backends = [this, add_real = factory.add_backends](detail::Engine& engine) {
     add_real(engine);
     for (auto* backend : {&engine.calls, &engine.renewals})
       *backend = std::make_unique<detail::SpyBackend>(*this, std::move(*backend));
   };
-  return detail::Core::make_client(std::move(backend), options);
+  return detail::Core::make_client(std::move(factory), options);
 }
