@@ -114,8 +114,8 @@ def summary(near, far):
                      *(duration(median(one.cycles)) for one in both),
                      *(duration(median(one.longest_waits)) for one in both),
                      *(number(median(one.rates)) for one in both)])
-    return table(["library", "free lock, loopback", "1 ms away", "longest wait, loopback", "1 ms away",
-                  "turns a second, loopback", "1 ms away"], rows)
+    return table(["library", "free lock, loopback", "free lock, 1 ms away", "longest wait, loopback",
+                  "longest wait, 1 ms away", "turns a second, loopback", "turns a second, 1 ms away"], rows)
 
 
 def draw_picture(libraries):
