@@ -30,17 +30,6 @@ TEST_P(RenewWithTtl, NoRenewalShortensTheLease) {
   EXPECT_GT(info("job").remaining, 9min);
 }
 
-TEST_P(RenewWithTtl, GuardThatTakesOverNoticesABreakWithinItsTtl) {
-  Lease lease = client.acquire<Lease>("job", {.ttl = 3s});
-  ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
-  const LeaseGuard guard{client, std::move(lease)};
-  sleep_for(10s);
-  EXPECT_TRUE(guard.held());
-  ASSERT_TRUE(other.break_lease("job").value());
-  sleep_for(2s);
-  EXPECT_FALSE(guard.held());
-}
-
 using RenewWithTtlAtServer = OneServer;
 
 TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {

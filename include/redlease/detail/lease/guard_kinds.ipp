@@ -68,12 +68,6 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   // This is checked last, because an adopted lease learns its fence from the renewal.
   if (options.fence_floor && state->public_fence() <= options.fence_floor)
     refuse_take_over(*state, "it has no fence above their fence_floor. Pass fence_floor to the acquire");
-  // The lease may have far more than one ttl left, as after Lease::renew(ttl). The renewals are planned from the
-  // deadline, so the guard would not ask the server for all that time, and would miss a break or an eviction.
-  if (options.renew.value_or(true)) {
-    const Deadline after_one_ttl = deadline_after(state->now(), options.ttl - state->core().margin(options.ttl));
-    state->deadline = std::min(state->deadline, after_one_ttl);
-  }
   auto loss_callback = options.on_lost ? std::make_shared<LossCallback>(options.on_lost) : nullptr;
   // Unlike make_unique, `new` allocates before the state is taken from the Lease. So if the allocation fails, the Lease
   // still releases it.
