@@ -1,7 +1,8 @@
 #pragma once
 // The timing rules of waiting for a lease. Each acquire has a WaitPlan, whose steps Wait::run (lease/wait.ipp) carries
 // out under the lock of its event loop. The plan does no I/O, reads no clock and takes its randomness from a seed, so
-// its rules can be tested without a server and without waiting. "Waiting" in docs/internals/design.md gives an overview.
+// its rules can be tested without a server and without waiting. "Waiting" in docs/internals/design.md gives an
+// overview.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
