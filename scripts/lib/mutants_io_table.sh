@@ -219,7 +219,7 @@ script 'an entry of the releasing token is dropped' queue/release 's/waiter.toke
 script 'an unreachable waiter is skipped' lib/queue 's/return subscribers ~= 0/return true/' \
   queue_test QueueDeadWaiters.UnreachableWaiterIsSkipped
 script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/hand_over '/then waiter.ttl_ms = reservation_ms/d' \
-  queue_test QueueReserve.UnsubscribedWaiterGetsReservationForHalfItsLifetime
+  queue_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
 script 'whoever finds the lease reserved for a waiter is told for how long' lib/hand_over '/pcall(set_ttl/d' \
   script_rules_test ScriptRules.UnannouncedTurnReportsItsReservationTime
 script 'no fence above 2^53 - 2 is handed over' lib/hand_over 's/if not has_finished or not fence/if not has_finished/' \
@@ -235,7 +235,7 @@ script 'a waiter keeps its position if the server refuses to tell the time' queu
 script 'a waiter is told its grant' lib/hand_over 's/if publish(waiter.channel_id, message) then/if true then/' \
   queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
 script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/hand_over "/redis.call('PEXPIRE', key,/d" \
-  queue_test QueueReserve.UserDeniedPublishReservesInOrder
+  queue_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
 script 'if the server does not count subscribers, the waiter is told to poll' lib/hand_over '/^    publish(/d' \
   queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
 script 'a waiter leaves the queue whether or not its entry names a subscription' lib/queue 's/entry, without_channel(entry))) then/entry)) then/' \
@@ -261,7 +261,7 @@ script 'shares: no slot is held twice' lib/totals "s/with_digit(block, index, '1
 script 'shares: fences grow if meta is lost' lib/grant_share 's/now_us, totals.fence,/now_us, nil,/' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: meta outlives the longest share' lib/grant_share 's/issue_fence(request, key_ttl_ms/issue_fence(request, request.ttl_ms/' \
-  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+  script_rules_test ShareRules.LostMetaIsWrittenAgainForTheLongestShare
 script 'shares: the last release shortens the life of meta' lib/vacate 's/expire_meta(expected_in_meta/expire_meta(token/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
 script 'shares: the last release deletes the key' shares/release_uncontended "/redis.call('DEL'/d" \
@@ -594,9 +594,9 @@ mutant 'a slow request for the slots goes on' route/cluster/slot_refresher.ipp '
 mutant 'exit waits for the releases of static destructors' background/exit_delay.ipp '/delays.needs_handler = true/d' \
   topology_test ExitTime.ReleaseThatAStaticDestructorQueuesIsAwaitedToo
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
-  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
+  wire_test LatencyModel.FastReplyDoesNotUndoWhatSlowOnesHaveShown
 mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
-  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
+  wire_test LatencyModel.DistanceIsTrustedStepByStep
 mutant 'a request that cannot wait for the next step is sent' resp/admission.hpp 's/ || left < 2 \* distance_//' \
   topology_test Topology/DistantServers.BurstWithAShortTtlIsGranted/quorum
 mutant 'under overload the newest request goes first' resp/admission.hpp 's/waiting.back()/waiting.front()/g' \

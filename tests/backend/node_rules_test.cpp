@@ -254,7 +254,9 @@ TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
 
 TEST_F(NodeWaiterRules, WaiterTreatsGrantForOtherKeyAsHint) {
   push({waiter.token().str() + " 17 1700000000000000 another"});
-  EXPECT_EQ(notification().kind, Notification::Kind::hint);
+  const Notification hint = notification();
+  EXPECT_EQ(hint.kind, Notification::Kind::hint);
+  EXPECT_EQ(hint.fence, FencingToken{});
 }
 
 TEST_F(NodeWaiterRules, WaiterIgnoresMessageForAnotherWaiter) {

@@ -375,6 +375,13 @@ TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
   EXPECT_GT(truth.pttl(key), 200'000);
 }
 
+TEST_F(ShareRules, LostMetaIsWrittenAgainForTheLongestShare) {
+  grant(reader, "86400000");
+  (void)truth.command({"DEL", meta});
+  grant(second);
+  EXPECT_GT(Millis(truth.pttl(meta)), 24h);
+}
+
 TEST_F(ShareRules, MetaOutlivesAllHoldersAndThenExpiresWithTheRetention) {
   for (const bool is_uncontended : {true, false}) {
     const auto release = [&](const std::string& who) { return is_uncontended ? release_uncontended(who) : leave(who); };

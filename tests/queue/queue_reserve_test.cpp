@@ -127,6 +127,18 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   EXPECT_EQ(holder(), b.token());
 }
 
+// A waiter with a long ttl asks for a reservation itself. These two have short ones, so the script must make it.
+TEST_F(QueueReserve, ScriptReservesForWaitersThatItCannotNotify) {
+  hold();
+  TestWaiter polls(backend, key, "polls", 10s), listens(backend, key, "listens", 10s);
+  (void)only<Queued>(polls.ask(QueueMode::reserve));
+  listens.enqueue();
+  release();
+  expect_reserved_for(polls);
+  EXPECT_EQ(limited({"-publish"}).release(key, polls.token(), ample()).outcome, ReleaseOutcome::released);
+  expect_reserved_for(listens);
+}
+
 TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(limited({"-publish"})); }
 
 TEST_F(QueueReserve, UserDeniedChannelReservesInOrder) {

@@ -35,6 +35,25 @@ TEST(RoundTrip, RoundTripAdaptsToSlowerLink) {
   EXPECT_LE(trip.known(), 60ms);
 }
 
+TEST(LatencyModel, FastReplyDoesNotUndoWhatSlowOnesHaveShown) {
+  detail::LatencyModel model;
+  model.on_reply(100ms, 1, {});
+  model.on_reply(300ms, 100, {});
+  model.on_reply(100ms, 1, {});
+  EXPECT_GT(model.latency(100, 0ms), 250ms);
+}
+
+TEST(LatencyModel, DistanceIsTrustedStepByStep) {
+  detail::LatencyModel model;
+  const Deadline now{};
+  const auto admits = [&](std::size_t in_flight) { return model.admits({now, now + 1s}, now, in_flight, 0ms); };
+  model.on_reply(100ms, 1, now);
+  EXPECT_TRUE(admits(100));
+  EXPECT_FALSE(admits(300));
+  model.on_reply(100ms, 100, now);
+  EXPECT_TRUE(admits(300));
+}
+
 TEST(LatencyModel, DistanceAgesOnlyOnceTheLoadIsOver) {
   detail::LatencyModel model;
   Deadline now{};
