@@ -31,7 +31,7 @@ struct LeaseMetrics {
     std::chrono::nanoseconds sum{};
   };
 
-  /// Calls to acquire, by their final outcome. A guard of several names counts for each name that it asks for.
+  /// Calls to acquire, by their final outcome. A guard of several names counts each time that it asks for a name.
   struct Calls {
     std::uint64_t acquired{};  ///< calls that got the lease
     /// Calls that found another holder, and had no wait or only stood by (Event::standby).

@@ -66,8 +66,8 @@ struct Event {
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
   /// The final outcome of an acquire, in the one event that ends it. That is `wait_ended` if the acquire has a
-  /// LeaseOptions::wait, and otherwise the event of its only attempt. A guard of several names has one each time
-  /// that it asks for a name. It is empty if an exception has ended the wait.
+  /// LeaseOptions::wait, and otherwise the event of its only attempt. The outcome is empty if an exception has ended
+  /// the wait. A guard of several names reports an outcome each time that it asks for a name.
   std::optional<AcquireOutcome> outcome{};
   /// When the lease was granted, by ClientOptions::clock. For `wait_started` and `wait_ended`, when the wait began.
   std::optional<Deadline> since{};

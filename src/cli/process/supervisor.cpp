@@ -307,8 +307,7 @@ void Supervisor::leader_ended() {
 
 // Stops the processes that outlive the command if --signal-command-only is given, and otherwise tells the user once
 // about them. It waits a little first, because a daemon that the command started may be about to leave the session.
-// Even
-// --quiet does not hide the message, since such a process can keep a job from ever running again.
+// The message is printed even with --quiet, since such a process can keep a job from ever running again.
 void Supervisor::handle_leftovers() {
   leftover_backoff_ = std::min<Millis>(leftover_backoff_ * 2, 1'000ms);
   const bool are_being_stopped = killed_at_ || kill_leftovers_at_ != Deadline::max();

@@ -72,7 +72,7 @@ Wait::~Wait() {
     // There is no memory for the withdrawal, and the caller is getting an exception already. Nothing renews the lease,
     // so it expires after its ttl.
   }
-  // A failure has been reported by take_failure() already.
+  // If the caller has taken a failure, take_failure() has reported the end already, and this call does nothing.
   report_end(is_taken_ ? std::optional(AcquireOutcome::acquired) : std::nullopt, nullptr);
 }
 
