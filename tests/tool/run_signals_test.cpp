@@ -73,6 +73,13 @@ TEST_F(ToolRun, SignalCommandOnlyStopsWhatTheCommandLeavesBehind) {
   }
 }
 
+TEST_F(ToolRun, SignalCommandOnlyTellsWorkersBeforeTheGraceOfMaxHoldEnds) {
+  const ToolResult result = script("sh -c 'trap \"echo > $D/told; exit\" TERM; while :; do sleep 0.02; done' & wait",
+                                   {"--signal-command-only", "--max-hold", "2s", "--grace", "2s"});
+  EXPECT_EQ(result.exit, 79);
+  EXPECT_TRUE(has("told"));
+}
+
 TEST_F(ToolRun, SignalCommandOnlyLetsAHelperLeaveTheSession) {
   const ToolResult result =
       script("(sleep 0.1; exec setsid touch $D/detached) > /dev/null 2>&1 &", {"--signal-command-only"});

@@ -303,6 +303,9 @@ void Supervisor::leader_ended() {
   had_terminal_ = terminal_.belongs_to(command_.group());
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
+  // After --max-hold, the grace period is running already. If the other processes had to wait for their SIGTERM, they
+  // could be killed without one.
+  if (policy_.signal_command_only && cut_short_) stop_leftovers();
 }
 
 // Stops the processes that outlive the command if --signal-command-only is given, and otherwise tells the user once
