@@ -75,11 +75,13 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   EXPECT_GT(proxy.connections(), static_cast<std::size_t>(2 * clients));
   EXPECT_TRUE(proxy.settled());
 
+  // A contender may have ended just after its withdrawal was cut. It then leaves its entry in the queue, as a process
+  // that crashes does. So whatever is left must expire, and the next caller must get past it and remove it.
   RawClient raw(server.unix_url());
-  const auto only_what_may_stay = [&] {
-    return raw.keys() == std::vector<std::string>{"contest:{contest}lease:meta", "ledger"};
-  };
-  EXPECT_TRUE(eventually(only_what_may_stay, Millis(20'000)));
+  for (const std::string& key : raw.keys("contest*")) EXPECT_NE(raw.pttl(key), -1) << key << " never expires";
+  Client next_caller(server.url());
+  EXPECT_EQ(next_caller.acquire<Lease>(config.key, {.wait = Millis(20'000)}).release(), ReleaseOutcome::released);
+  EXPECT_EQ(raw.keys(), (std::vector<std::string>{"contest:{contest}lease:meta", "ledger"}));
   EXPECT_GT(raw.pttl("contest:{contest}lease:meta"), 0);
   server.shut_down();
   const History history = judge(read_history(server.dir()), config.key, config.resource);
