@@ -54,7 +54,7 @@ TEST_P(CallMetrics, OldestLeaseIsOneThatIsStillHeld) {
   sleep_for(100s);
   const LeaseGuard broken = client.acquire("broken");
   sleep_for(100s);
-  Lease by_hand = client.acquire<Lease>("by hand");
+  auto by_hand = client.acquire<Lease>("by hand");
   sleep_for(10s);
   EXPECT_NEAR(oldest_held(), 210, 1);
 
@@ -117,7 +117,7 @@ TEST_F(CallsAtServer, LogTellsAWaitThatRanOutFromOneThatSucceeded) {
   std::vector<std::string> warnings;
   const auto sink = [&](Logger::Level, std::string_view line) { warnings.emplace_back(line); };
   const Client logged(url, {.observer = std::make_shared<Logger>(sink, Logger::Level::warning)});
-  const Lease holder = other.acquire<Lease>("k", {.ttl = 10s});
+  const auto holder = other.acquire<Lease>("k", {.ttl = 10s});
   EXPECT_EQ(run_once(logged, "k", {.period = 1h}, {.wait = 1s}, [] {}).outcome, OnceOutcome::busy);
   for (int i = 0; i < 3; ++i) EXPECT_THROW((void)logged.acquire("k", {.wait = 1s}), AcquireError);
   logged.acquire("k", {.wait = 1min}).release();

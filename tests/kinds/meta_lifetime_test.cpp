@@ -30,7 +30,7 @@ TEST_F(MetaLifetime, LeaderStaysKnownAfterTheScriptsWereFlushed) {
 
 // Another Client has loaded renew.lua again, so this one's renewal gets no NOSCRIPT.
 TEST_F(MetaLifetime, NoRenewalMissesMetaAfterTheScriptsWereFlushed) {
-  Lease lease = forgetful.acquire<Lease>("job");
+  auto lease = forgetful.acquire<Lease>("job");
   for (int i = 0; i < 2; ++i) {
     sleep_for(20s);
     raw.command({"SCRIPT", "FLUSH"});
@@ -41,7 +41,7 @@ TEST_F(MetaLifetime, NoRenewalMissesMetaAfterTheScriptsWereFlushed) {
 }
 
 TEST_F(MetaLifetime, GuardThatWasHandedOverWithAShorterRetention) {
-  const Lease stuck = other.acquire<Lease>("job");
+  const auto stuck = other.acquire<Lease>("job");
   std::optional<LeaseGuard> next;
   auto waiter = start([&] { next.emplace(client.acquire("job", {.wait = 5s})); });
   ASSERT_TRUE(forgetful.break_lease("job").value());
@@ -51,7 +51,7 @@ TEST_F(MetaLifetime, GuardThatWasHandedOverWithAShorterRetention) {
 }
 
 TEST_F(MetaLifetime, LeaseThatWasHandedOverWithAShorterRetention) {
-  Lease first = forgetful.acquire<Lease>("job");
+  auto first = forgetful.acquire<Lease>("job");
   std::optional<Lease> next;
   auto waiter = start([&] { next.emplace(client.acquire<Lease>("job", {.wait = 5s})); });
   first.release();
@@ -67,7 +67,7 @@ TEST_F(MetaLifetime, GuardThatTookOverWithALongerTtl) {
 }
 
 TEST_F(MetaLifetime, LeaseThatWasRenewedWithALongerTtl) {
-  Lease lease = client.acquire<Lease>("job");
+  auto lease = client.acquire<Lease>("job");
   ASSERT_EQ(lease.renew(24h), RenewOutcome::renewed);
   expect_meta_outlasts_lease();
 }

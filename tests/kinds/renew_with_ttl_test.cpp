@@ -8,7 +8,7 @@ using RenewWithTtl = EachBackend;
 INSTANTIATE_TEST_SUITE_P(, RenewWithTtl, all_backends, backend_name);
 
 TEST_P(RenewWithTtl, LongerTtlAppliesOnceAndKeepsTheFence) {
-  Lease lease = client.acquire<Lease>("job", {.ttl = 10s});
+  auto lease = client.acquire<Lease>("job", {.ttl = 10s});
   ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
   EXPECT_LE(lease.remaining(), 594s) << "the margin for drift grows with the ttl";
   sleep_for(593s);
@@ -21,7 +21,7 @@ TEST_P(RenewWithTtl, LongerTtlAppliesOnceAndKeepsTheFence) {
 }
 
 TEST_P(RenewWithTtl, NoRenewalShortensTheLease) {
-  Lease lease = client.acquire<Lease>("job");
+  auto lease = client.acquire<Lease>("job");
   ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
   const Deadline deadline = lease.deadline();
   EXPECT_EQ(lease.renew(1s), RenewOutcome::renewed);
@@ -33,14 +33,14 @@ TEST_P(RenewWithTtl, NoRenewalShortensTheLease) {
 using RenewWithTtlAtServer = OneServer;
 
 TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {
-  Lease lease = client.acquire<Lease>("job");
+  auto lease = client.acquire<Lease>("job");
   for (const Millis ttl : {Millis(9), Millis(25h), Millis::max(), Millis::min()})
     EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { lease.renew(ttl); }), "\"job\": ttl must be"));
   EXPECT_TRUE(lease.held());
 }
 
 TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
-  Lease lease = client.acquire<Lease>("job", {.ttl = 3s});
+  auto lease = client.acquire<Lease>("job", {.ttl = 3s});
   ASSERT_EQ(lease.renew(10min), RenewOutcome::renewed);
   servers.primary().kill();
   EXPECT_NE(lease.release(), ReleaseOutcome::released);
@@ -54,7 +54,7 @@ TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
 TEST(RenewWithTtlAtQuorum, TtlBeyondTheQuarantineIsRefused) {
   const BackendUnderTest quorum("quorum");
   sleep_for(2min);
-  Lease lease = Client(quorum.url).acquire<Lease>("job");
+  auto lease = Client(quorum.url).acquire<Lease>("job");
   EXPECT_EQ(lease.renew(10min), RenewOutcome::unavailable);
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "quarantine", lease.last_error().detail);
   EXPECT_LT(lease.remaining(), 30s);

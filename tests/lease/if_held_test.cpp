@@ -106,7 +106,7 @@ TEST_F(IfHeld, EachOfSeveralNamesMustBeHeld) {
 }
 
 TEST_F(IfHeld, HandedOverAndAdoptedLeasesCanWrite) {
-  Lease first = client.acquire<Lease>("lock", patient);
+  auto first = client.acquire<Lease>("lock", patient);
   auto waiter = std::async(std::launch::async, [&] { return client.acquire<Lease>("lock", patient); });
   ASSERT_TRUE(eventually([&] { return client.inspect("lock").value().waiters == 1; }, 20s));
   first.release();

@@ -71,8 +71,10 @@ const Error& Lease::last_error() const noexcept { return state_ ? state_->error(
 RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew(state_->context.ttl) : RenewOutcome::lost; }
 
 RenewOutcome Lease::renew(Millis ttl) {
-  if (const auto mistake = validate(LeaseOptions{.ttl = ttl}))
+  if (const auto mistake = validate(LeaseOptions{.ttl = ttl})) {
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): no_key() is moved from on purpose, to make it empty.
     throw std::invalid_argument(fmt::format("redlease: renew {}: {}", in_quotes(key().str()), *mistake));
+  }
   return state_ ? state_->renew(ttl) : RenewOutcome::lost;
 }
 
