@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "cli/terminal/shell_word.hpp"
+#include "redlease/client.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "redlease/types.hpp"
 #include "resp/certificates.hpp"
