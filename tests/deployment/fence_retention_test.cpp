@@ -1,5 +1,4 @@
 // What a name leaves on the servers, and for how long.
-#include <algorithm>
 #include <future>
 #include <thread>
 #include <vector>
@@ -66,9 +65,7 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
       clock.set_ahead(clock.ahead() + by);
     }
   }
-  bool nothing_left() const {
-    return std::ranges::all_of(all, [](RedisServer* each) { return RawClient(each->unix_url()).keys().empty(); });
-  }
+  bool nothing_left() const { return servers.count_empty() == servers.size(); }
   Lease acquire_everywhere() {
     Lease lease = taken(client, "order", long_timeout);
     EXPECT_TRUE(servers.renew_until_all_hold(lease));

@@ -44,6 +44,11 @@ class QuorumServers {
     const auto all = values(key);
     return static_cast<std::size_t>(std::count(all.begin(), all.end(), token));
   }
+  // Returns how many servers have no keys at all.
+  std::size_t count_empty() const {
+    const auto is_empty = [](const auto& server) { return RawClient(server->unix_url()).keys().empty(); };
+    return static_cast<std::size_t>(std::ranges::count_if(servers_, is_empty));
+  }
   // An acquire returns at the majority. The other servers execute it later, or get the lease only from a renewal.
   bool renew_until_all_hold(Lease& lease, const std::string& prefix = "") {
     const auto all_hold = [&] { return holding(prefix + lease.key().str(), lease.token().str()) == size(); };

@@ -184,18 +184,12 @@ TEST_F(ToolQuorum, LsSkipsUnresponsiveServers) {
 TEST_F(ToolQuorum, BenchMeasuresAndLeavesNothingBehind) {
   const Json json = json_of({"bench", "--for", "2s", "--json"});
   for (const auto* what : {"ping", "cycle", "hand_over"}) EXPECT_GT(json.at(what).at("count"), 1) << what;
-  const auto empty_servers = [&] {
-    std::size_t empty = 0;
-    for (std::size_t i = 0; i < servers_.size(); ++i) {
-      if (RawClient(servers_[i].unix_url()).keys().empty()) ++empty;
-    }
-    return empty;
-  };
-  // Without a release, the scratch key's meta would last for 12 s, which is longer than this wait.
-  EXPECT_TRUE(becomes([&] { return empty_servers() > servers_.size() / 2; }, Millis(10'000)));
-  // The tool exits as soon as a majority has confirmed its last release. A slower server then fails to send a reply,
-  // and drops the requests that it has not read yet. If the release is among them, that server's keys have to expire.
-  EXPECT_TRUE(becomes([&] { return empty_servers() == servers_.size(); }, Millis(30'000)));
+  // If bench did not release its lease, each server would keep a key for 12 s, which is longer than this wait.
+  EXPECT_TRUE(becomes([&] { return servers_.count_empty() > servers_.size() / 2; }, Millis(10'000)));
+  // The tool exits as soon as a majority has confirmed its last release. If a slower server then finds the connection
+  // closed, it drops the requests that it has not read yet. The release may be among them, so this wait is long enough
+  // for that server's keys to expire.
+  EXPECT_TRUE(becomes([&] { return servers_.count_empty() == servers_.size(); }, Millis(30'000)));
 }
 
 TEST_F(ToolQuorum, OnePasswordIsForAllServersThatHaveNoneInTheirUrl) {
