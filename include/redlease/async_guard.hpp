@@ -46,8 +46,7 @@ struct AsyncOptions {
   Millis ttl{30'000};
   /// How long the acquire keeps trying, such as `5s` or `forever`. Zero or less means one try.
   std::chrono::duration<double, std::milli> wait{0};
-  /// The timeout of one request, connecting included; 1 ms to ttl/3. By default ttl/3, but at most 1 s, or 3 s with
-  /// ClientOptions::on_disk.
+  /// The timeout of one request, connecting included; 1 ms to ttl/3. By default ttl/3, but at most 1 s.
   std::optional<Millis> op_timeout{};
   /// Whether the guard is renewed in the background. With false, it holds the lease for one ttl.
   bool renew{true};

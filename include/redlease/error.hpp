@@ -31,7 +31,7 @@ enum class Errc {
   not_ready,
   not_a_lease,   ///< the key holds other data than the call expects
   no_quorum,     ///< fewer than a majority of the servers agreed
-  too_few_acks,  ///< too few replicas have confirmed the write, or it has not reached the disk
+  too_few_acks,  ///< too few replicas have confirmed the write
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request

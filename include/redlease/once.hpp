@@ -170,8 +170,8 @@ concept CanBeEmpty = std::is_pointer_v<Work> ||
 /// moved. If it returns `void`, it has succeeded unless it throws. It may instead return an exit code as an `int`,
 /// which is 0 for success. Any other return type does not compile.
 ///
-/// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
-/// that record, a later call runs the period again. But a call that had already read the record counts the run as
+/// The start is recorded on the server first, and on as many replicas as ClientOptions::acks asks for. If the server
+/// loses that record, a later call runs the period again. But a call that had already read the record counts the run as
 /// interrupted. If `work` throws, exit code 1 is recorded and the exception is passed on. If the guard's stop token has
 /// stopped, no result is recorded, since the work may have ended early.
 ///

@@ -48,9 +48,8 @@ struct ObserverList : std::vector<std::shared_ptr<Observer>> {
 /// How one lease is acquired and kept. Options that fail validate() make a call throw std::invalid_argument before it
 /// sends anything.
 struct REDLEASE_EXPORT LeaseOptions {
-  /// Returns op_timeout if it is set, and otherwise its default. Pass ClientOptions::on_disk, which allows a longer
-  /// default.
-  Millis op_timeout_or_default(bool on_disk = false) const noexcept;
+  /// Returns op_timeout if it is set, and otherwise its default.
+  Millis op_timeout_or_default() const noexcept;
 
   /// Converts the options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument
   /// if on_lost is set, since an asynchronous guard has only its stop_token().
@@ -65,8 +64,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// How long an acquire keeps trying, such as `5s`, `1.5s` or `deadline - now`. `forever` and the `max()` of any
   /// duration mean no limit. Zero or less means one try, which is the default, except for run_as_leader.
   std::chrono::duration<double, std::milli> wait{0};
-  /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
-  /// with ClientOptions::on_disk.
+  /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s.
   std::optional<Millis> op_timeout{};
   /// Whether to renew in the background. By default a guard is renewed. With false, a guard holds the lease for one
   /// ttl, and still signals the loss. A Lease is never renewed in the background, so true is invalid for it.
@@ -167,19 +165,14 @@ struct ClientOptions {
   double drift{0.01};
   /// After a server of a quorum has started, it grants nothing for this long, because it may have forgotten leases that
   /// are still held. All clients must use the same value. An acquire whose ttl is longer than the quarantine is
-  /// refused. Tests can turn the quarantine off with 0. A server with `appendonly yes`, `appendfsync always` and
-  /// `no-appendfsync-on-rewrite no` forgets nothing and has no quarantine.
+  /// refused. With 0 there is no quarantine. Outside tests, that is safe only if every server is durable and always
+  /// restarts with its data; see "Quarantine" in docs/quorum.md.
   Millis quarantine{60'000};
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
   /// error is Errc::too_few_acks. A new lease is then released, and a renewal has the outcome `unknown` and does not
   /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
   /// the URLs `quorum:` and `memory:`.
   unsigned acks{0};
-  /// If true, a grant or a renewal counts only when it has been written to disk by the server and by `acks` replicas,
-  /// so that no restart forgets it. If that takes longer than op_timeout, the error is Errc::too_few_acks, as for
-  /// `acks`. Needs `appendonly yes`, and Valkey or Redis 7.2 or newer. With `appendfsync everysec` each call takes up
-  /// to two seconds, so use it for a ttl of at least 9 s. Must be false with the URLs `quorum:` and `memory:`.
-  bool on_disk{false};
   TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.

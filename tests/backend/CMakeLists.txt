@@ -15,7 +15,7 @@ redlease_test(faults_test
 target_compile_definitions(faults_test_objects PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(replica_acks_test
   VIRTUAL_TIME replica_acks_test.cpp
-  REAL_TIME AcksOnDisk.* *.AReplicaHasTheLease* *.AckCountsForNoOther* *.WaitersLease* *.ARefusedWait* *SentinelsAreDown)
+  REAL_TIME *.AReplicaHasTheLease* *.AckCountsForNoOther* *.WaitersLease* *.ARefusedWait* *SentinelsAreDown)
 if(NOT REDLEASE_TEST_ALL)
   return()
 endif()

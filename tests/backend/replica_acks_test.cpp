@@ -178,96 +178,9 @@ TEST_F(Acks, AcksCountWhenAllSentinelsAreDown) {
   EXPECT_NE(outcome_of(client.try_acquire<Lease>(fresh_key(), limited(500ms))), AcquireOutcome::acquired);
 }
 
-// Servers before Redis 7.2 cannot tell what is on disk. Then nothing is granted.
-class AcksOnDisk : public ::testing::Test {
- protected:
-  bool server_supports_it() { return truth.command({"WAITAOF", "0", "0", "1"}).kind == RawReply::Kind::array; }
-  void expect_refused(const std::string& part) {
-    const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
-    EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
-    EXPECT_TRUE(contains(error.detail, part)) << error.detail;
-    EXPECT_TRUE(contains(error.detail, "ClientOptions::on_disk")) << error.detail;
-    expect_for_people(error, key, server.socket_path());
-    EXPECT_FALSE(truth.exists(key));
-  }
-
-  RedisServer server{{"appendonly yes", "appendfsync everysec"}};
-  RawClient truth{server.unix_url()};
-  Client client{server.unix_url(), {.on_disk = true}};
-  const std::string key{fresh_key()};
-};
-
-TEST_F(AcksOnDisk, ALeaseCountsOnceItIsOnDisk) {
-  if (!server_supports_it()) return expect_refused("Redis 7.2");
-  const LeaseOptions options{.ttl = 20s, .op_timeout = 5s};
-  Lease lease = taken(client, key, options);
-  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-
-  truth.config_set("appendfsync", "no");  // then the server does not know what is on disk
-  const Deadline deadline = lease.deadline();
-  EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
-  EXPECT_EQ(lease.last_error().code, Errc::too_few_acks) << lease.last_error().detail;
-  EXPECT_EQ(lease.deadline(), deadline);
-  const std::string other = fresh_key();
-  const Error error = error_of(client.try_acquire<Lease>(other, limited(2s)));
-  EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
-  EXPECT_TRUE(contains(error.detail, "to disk in time")) << error.detail;
-  EXPECT_FALSE(truth.exists(other));
-}
-
-TEST_F(AcksOnDisk, AGuardIsKeptByRenewalsOnDisk) {
-  if (!server_supports_it()) return expect_refused("Redis 7.2");
-  LeaseGuard guard = guarded(client, key, {.ttl = 9s, .op_timeout = 3s});
-  const Deadline first = guard.deadline();
-  EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }, 9s));
-  EXPECT_TRUE(guard.held());
-  // One for the acquisition, one for each batch of renewals.
-  const std::string line = truth.info("cmdstat_waitaof");
-  EXPECT_GE(std::stol(line.substr(line.find("calls=") + 6)), 2) << line;
-}
-
-// While a server waits for its disk, it executes nothing else from the same connection.
-TEST_F(AcksOnDisk, GuardsThatAreRenewedAtDifferentTimesAreAllKept) {
-  if (!server_supports_it()) return expect_refused("Redis 7.2");
-  std::atomic<int> kept{0};
-  std::vector<std::jthread> threads;
-  for (int i = 0; i < 12; ++i) {
-    threads.emplace_back([&, i] {
-      pause_for(i * 100ms);
-      const LeaseGuard guard = guarded(client, key + std::to_string(i), {.ttl = 9s, .op_timeout = 3s});
-      pause_for(14s);
-      if (guard.held()) ++kept;
-    });
-  }
-  threads.clear();
-  EXPECT_EQ(kept, 12);
-}
-
-TEST_F(AcksOnDisk, AServerWithoutAnAppendOnlyFileIsRefused) {
-  truth.config_set("appendonly", "no");
-  expect_refused("appendonly yes");
-}
-
-TEST_F(AcksOnDisk, ReplicasMustAlsoHaveLeaseOnDisk) {
-  if (!server_supports_it()) return expect_refused("Redis 7.2");
-  truth.config_set("repl-diskless-sync-delay", "0");
-  RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});  // writes nothing to its disk
-  RawClient at_replica(replica.unix_url());
-  ASSERT_TRUE(eventually([&] { return at_replica.info("master_link_status") == "up"; }, 20s));
-  Client both(server.unix_url(), {.acks = 1, .on_disk = true});
-  const Error error = error_of(both.try_acquire<Lease>(key, limited(3s)));
-  EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
-  EXPECT_TRUE(contains(error.detail, "0 of the 1 replicas")) << error.detail;
-  at_replica.config_set("appendonly", "yes");
-  EXPECT_TRUE(eventually(
-      [&] { return outcome_of(both.try_acquire<Lease>(key, limited(5s))) == AcquireOutcome::acquired; }, 30s));
-}
-
 TEST(ClientWithAcks, AcksAreRejectedForBackendsWithoutReplicas) {
   EXPECT_THROW(Client("memory:", {.acks = 1}), std::invalid_argument);
   EXPECT_THROW(Client("quorum:redis://a,redis://b,redis://c", {.acks = 1}), std::invalid_argument);
-  EXPECT_THROW(Client("memory:", {.on_disk = true}), std::invalid_argument);
-  EXPECT_THROW(Client("quorum:redis://a,redis://b,redis://c", {.on_disk = true}), std::invalid_argument);
 }
 
 }  // namespace

@@ -122,8 +122,6 @@ TEST(OpTimeout, OpTimeoutDefaultsToThirdOfTtlUpToOneSecond) {
   EXPECT_EQ(LeaseOptions({.ttl = 3s}).op_timeout_or_default(), 1s);
   EXPECT_EQ(LeaseOptions({.ttl = 24h}).op_timeout_or_default(), 1s);
   EXPECT_EQ(LeaseOptions({.ttl = 24h, .op_timeout = 8h}).op_timeout_or_default(), Millis(8h));
-  EXPECT_EQ(LeaseOptions({.ttl = 6s}).op_timeout_or_default(true), 2s) << "appendfsync everysec takes its time";
-  EXPECT_EQ(LeaseOptions({.ttl = 24h}).op_timeout_or_default(true), 3s);
   EXPECT_EQ(LeaseOptions({.ttl = Millis::max()}).op_timeout_or_default(), 1s);
   EXPECT_EQ(LeaseOptions({.ttl = Millis::min()}).op_timeout_or_default(), 1ms)
       << "never 0, even for a ttl that validate() refuses";

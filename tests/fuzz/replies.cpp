@@ -136,10 +136,8 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const auto info = decode_inspect(make_response());
   check_result(info, error_reply);
   if (info.has_value()) check(info.value().held != info.value().holders.empty(), "a lease that is held has a holder");
-  for (const Acks acks : {Acks{1, false}, Acks{1, true}}) {
-    const auto too_few = too_few_acks(*reply, acks, "server");
-    check(too_few || !error_reply, "an error is no acknowledgement");
-    if (too_few) check_failure(*too_few);
-  }
+  const auto too_few = too_few_acks(*reply, /*acks=*/1, "server");
+  check(too_few || !error_reply, "an error is no acknowledgement");
+  if (too_few) check_failure(*too_few);
   return 0;
 }

@@ -264,7 +264,6 @@ TEST(DoctorDeployments, LatencyIsJudgedByTheOpTimeoutThatLeasesHave) {
     return examine(server.unix_url(), options).finding("lease.latency").at("found").get<std::string>();
   };
   EXPECT_NE(found({}).find("op_timeout 1.0 s"), std::string::npos) << found({});
-  EXPECT_NE(found({"--on-disk"}).find("op_timeout 3.0 s"), std::string::npos) << found({"--on-disk"});
 }
 
 }  // namespace

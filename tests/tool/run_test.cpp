@@ -68,13 +68,12 @@ TEST_F(ToolRun, TheToolInsideTheCommandFindsTheSameLease) {
 }
 
 TEST_F(ToolRun, TheToolInsideTheCommandInheritsNoOptionThatWasOverridden) {
-  const auto result = run({REDLEASE_TOOL, "renew", "nightly"},
-                          {"--acks", "0", "--on-disk=false", "--password-file=", "--tls-ca=", "--tls-name="},
-                          {.env = {{"REDLEASE_ACKS", "1"},
-                                   {"REDLEASE_ON_DISK", "1"},
-                                   {"REDLEASE_PASSWORD_FILE", file("absent")},
-                                   {"REDLEASE_TLS_CA", file("absent")},
-                                   {"REDLEASE_TLS_NAME", "elsewhere"}}});
+  const auto result =
+      run({REDLEASE_TOOL, "renew", "nightly"}, {"--acks", "0", "--password-file=", "--tls-ca=", "--tls-name="},
+          {.env = {{"REDLEASE_ACKS", "1"},
+                   {"REDLEASE_PASSWORD_FILE", file("absent")},
+                   {"REDLEASE_TLS_CA", file("absent")},
+                   {"REDLEASE_TLS_NAME", "elsewhere"}}});
   EXPECT_EQ(result.exit, 0) << result.err;
 }
 

@@ -142,13 +142,12 @@ TEST_F(Suggestion, SuggestionPromptsForTypedPasswordWithoutEcho) {
 
 TEST_F(Suggestion, SuggestionRepeatsOptionsThatOverrideVariables) {
   const std::map<std::string, std::string> variables{{"REDLEASE_ACKS", "1"},
-                                                     {"REDLEASE_ON_DISK", "1"},
                                                      {"REDLEASE_PASSWORD_FILE", "/absent"},
                                                      {"REDLEASE_TLS_CA", "/absent"},
                                                      {"REDLEASE_TLS_NAME", "elsewhere"}};
-  const auto refused = run_tool({"run", "nightly", "--acks", "0", "--on-disk=false",
-                                 "--password-file=", "--tls-ca=", "--tls-name=", "echo", "done"},
-                                {.url = server_.unix_url(), .env = variables});
+  const auto refused =
+      run_tool({"run", "nightly", "--acks", "0", "--password-file=", "--tls-ca=", "--tls-name=", "echo", "done"},
+               {.url = server_.unix_url(), .env = variables});
   EXPECT_EQ(refused.exit, 64);
   std::vector<std::string> exported;
   for (const auto& [name, value] : variables) exported.push_back(name + "=" + value);

@@ -113,7 +113,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   Events events;
   StopPolicy policy = policy_of(given);
   if (given.max_hold) policy.cap = deadline_in(*given.max_hold);
-  policy.renewal = given.options.op_timeout_or_default(context.on_disk());
+  policy.renewal = given.options.op_timeout_or_default();
   guard.ensure_held();
   const std::string names = names_of(guard);
   Watchdog watchdog(context.inherited, guard.deadline(), names);

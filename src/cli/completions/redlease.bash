@@ -2,7 +2,7 @@
 
 _redlease_options() { # command
   case $1 in
-    every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --tls-any-name --json --quiet --help ;;
+    every) echo --url --password-file --quarantine --fence-retention --acks --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --tls-any-name --json --quiet --help ;;
     run)
       echo --ttl --wait --stop-before --grace --max-hold --signal-command-only --min-hold --label --fence-floor --no-fence --busy-exit
       echo --limit --permits --shared --also

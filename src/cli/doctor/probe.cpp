@@ -75,7 +75,7 @@ Verdict Probe::unknown(const std::string& before) const {
 
 Millis Probe::op_timeout() const {
   return options_.op_timeout > Millis(0) ? options_.op_timeout
-                                         : LeaseOptions{.ttl = options_.ttl}.op_timeout_or_default(context_.on_disk());
+                                         : LeaseOptions{.ttl = options_.ttl}.op_timeout_or_default();
 }
 
 Millis Probe::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }

@@ -67,11 +67,8 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
       ->check(whole_number)
       ->envname("REDLEASE_ACKS")
       ->type_name("N");
-  app.add_flag("--on-disk", on_disk_, "Wait until each grant and renewal is on the server's disk")
-      ->envname("REDLEASE_ON_DISK");
   app.add_option("--prefix", prefix_, "A prefix for every key")->envname("REDLEASE_PREFIX")->type_name("TEXT");
-  add_duration(app, "--op-timeout", op_timeout_,
-               "The timeout of one request; default a third of the ttl, at most 1s (3s with --on-disk)");
+  add_duration(app, "--op-timeout", op_timeout_, "The timeout of one request; default a third of the ttl, at most 1s");
   app.add_option("--tls-ca", tls_.ca_file, "CA certificates (PEM) to trust instead of the system's")
       ->envname("REDLEASE_TLS_CA")
       ->type_name("FILE");
@@ -106,8 +103,7 @@ Context::Context(const Context& whole, std::string url, Access access)
       quiet_(whole.quiet_),
       quarantine_(whole.quarantine_),
       fence_retention_(whole.fence_retention_),
-      acks_(whole.acks_),
-      on_disk_(whole.on_disk_) {
+      acks_(whole.acks_) {
   // A quorum with TLS may include a Unix socket. For that server alone, the TLS options would be refused.
   if (url_.starts_with("unix:")) {
     tls_ = {};
@@ -214,7 +210,6 @@ ClientOptions Context::client_options(ClientOptions base) const {
   base.quarantine = quarantine_;
   base.fence_retention = fence_retention_;
   base.acks = acks_;
-  base.on_disk = on_disk_;
   if (in_memory()) return base;
   base.tls = access().tls;
   if (access().rereads_password) base.credentials = password_provider(password_file_);
@@ -228,7 +223,6 @@ std::map<std::string, std::string> Context::environment() const {
   if (on_quorum()) out["REDLEASE_QUARANTINE"] = fmt::format("{}ms", quarantine_.count());
   out["REDLEASE_FENCE_RETENTION"] = fmt::format("{}ms", fence_retention_.count());
   out["REDLEASE_ACKS"] = std::to_string(acks_);
-  out["REDLEASE_ON_DISK"] = on_disk_ ? "1" : "";
   out["REDLEASE_PREFIX"] = prefix_;
   out["REDLEASE_TLS_NAME"] = tls_.server_name;
   out["REDLEASE_TLS_ANY_NAME"] = tls_any_name_ ? "1" : "";

@@ -82,7 +82,6 @@ class Context {
   const std::string& prefix() const { return prefix_; }
   Millis quarantine() const { return quarantine_; }
   Millis fence_retention() const { return fence_retention_; }
-  bool on_disk() const { return on_disk_; }
 
   bool json() const { return json_; }
   bool quiet() const { return quiet_; }
@@ -124,7 +123,6 @@ class Context {
   Millis quarantine_{ClientOptions{}.quarantine};
   Millis fence_retention_{ClientOptions{}.fence_retention};
   unsigned acks_{0};
-  bool on_disk_{false};
 };
 
 /// Turns a parsed command back into words for Context::command_line(): its name, and then the arguments and options

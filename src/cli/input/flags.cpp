@@ -12,7 +12,6 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::fence_retention", "--fence-retention"},
     {"ClientOptions::credentials", "--password-file"},
     {"ClientOptions::key_prefix", "--prefix"},
-    {"ClientOptions::on_disk", "--on-disk"},
     {"ClientOptions::quarantine", "--quarantine"},
     {"add ?sentinel_password=… to the URL", "set REDLEASE_SENTINEL_PASSWORD"},
     {"see sentinel_password in the URL", "see sentinel_password in the URL, or REDLEASE_SENTINEL_PASSWORD"},

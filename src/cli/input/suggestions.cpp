@@ -47,7 +47,6 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
     append_option("--fence-retention", fmt::format("{}ms", fence_retention_.count()));
   }
   if (acks_ != 0 || is_exported("REDLEASE_ACKS")) append_option("--acks", std::to_string(acks_));
-  if (on_disk_ || is_exported("REDLEASE_ON_DISK")) line += on_disk_ ? " --on-disk" : " --on-disk=false";
   if (!prefix_.empty() || is_exported("REDLEASE_PREFIX")) append_option("--prefix", prefix_);
   if (op_timeout_) append_option("--op-timeout", fmt::format("{}ms", op_timeout_->count()));
   append_file("--tls-ca", tls_.ca_file, "REDLEASE_TLS_CA");

@@ -30,7 +30,7 @@ std::uint16_t unused_port() {
 
 // Ends the program: a test that ignores the error reply could pass for the wrong reason.
 void reject_if_not_simulated(std::string_view, std::span<const std::string_view> words, std::string_view reply) {
-  if (words[0] == "WAITAOF" || words[0] == "SENTINEL") return;  // unknown to a real Redis 7.0 too
+  if (words[0] == "SENTINEL") return;  // unknown to a real Redis 7.0 too
   if (reply.starts_with("-ERR unknown command") || reply.starts_with("-ERR not simulated")) {
     throw std::logic_error(fmt::format("add it to the simulated server, or run the test in real time: {}", reply));
   }

@@ -100,14 +100,11 @@ std::vector<ServerConfig> checked_servers(std::string_view url, const TlsOptions
 
 // Throws std::invalid_argument if the options ask for confirmations that the URL's servers cannot give.
 NodeConfig checked_node_config(std::string_view url, const ClientOptions& options) {
-  if (url.starts_with(memory_scheme) || is_quorum(url)) {
-    if (options.acks != 0)
-      throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
-    if (options.on_disk) throw std::invalid_argument("redlease: on_disk must be false for memory: and quorum:");
-  }
+  if (options.acks != 0 && (url.starts_with(memory_scheme) || is_quorum(url)))
+    throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
   return {.clock = options.clock != nullptr ? options.clock : &Clock::real(),
           .retention = options.fence_retention,
-          .acks = {options.acks, options.on_disk}};
+          .acks = options.acks};
 }
 
 }  // namespace

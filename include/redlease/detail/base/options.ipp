@@ -32,8 +32,8 @@ std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   return std::nullopt;
 }
 
-Millis LeaseOptions::op_timeout_or_default(bool on_disk) const noexcept {
-  return op_timeout.value_or(std::clamp<Millis>(ttl / 3, 1ms, on_disk ? 3s : 1s));
+Millis LeaseOptions::op_timeout_or_default() const noexcept {
+  return op_timeout.value_or(std::clamp<Millis>(ttl / 3, 1ms, 1s));
 }
 
 std::optional<std::string_view> validate(const ClientOptions& o) noexcept {

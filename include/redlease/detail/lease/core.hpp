@@ -85,7 +85,6 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const bool has_real_clock;
   const std::string prefix;
   const double drift;
-  const bool on_disk;
   const Millis call_timeout;
   // An asynchronous acquire owns only a plain pointer. When its guard is delivered, the guard gets its handle from
   // here.

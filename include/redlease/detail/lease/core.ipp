@@ -61,7 +61,6 @@ Core::Core(BackendFactory factory, const ClientOptions& options)
       has_real_clock(&clock == &Clock::real()),
       prefix(options.key_prefix),
       drift(options.drift),
-      on_disk(options.on_disk),
       call_timeout(options.call_timeout),
       holder(&host_and_pid),
       engine([this, add_backends = std::move(factory.add_backends)] {

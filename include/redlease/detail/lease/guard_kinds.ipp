@@ -48,7 +48,7 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   check_options_fit(*state, options);
   // The lease's op_timeout may be too long for another ttl, so a new ttl brings its own default.
   if (options.op_timeout || options.ttl != state->context.ttl)
-    state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
+    state->context.op_timeout = ShortMillis(options.op_timeout_or_default());
   state->context.ttl = ShortMillis(options.ttl);
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
   // A label that the lease was acquired with is kept, because the server shows that one.

@@ -25,7 +25,7 @@ LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, c
     : core(std::move(client)),
       key(name),
       ttl(options.ttl),
-      op_timeout(options.op_timeout_or_default(core->on_disk)),
+      op_timeout(options.op_timeout_or_default()),
       min_hold(options.min_hold.value_or(Millis(0))) {
   // full_name() also validates the key. Without a prefix, only a LeaseKey that was moved from can be invalid.
   if (!core->prefix.empty() || key.str().empty())

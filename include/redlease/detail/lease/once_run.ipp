@@ -60,7 +60,7 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
       key_(job_key(*core_, key)),
       label_(lease.label),
       options_(options),
-      op_timeout_(checked(lease).op_timeout_or_default(core_->on_disk)) {
+      op_timeout_(checked(lease).op_timeout_or_default()) {
   if (const auto what = validate(options)) throw std::invalid_argument(fmt::format("redlease: OnceOptions::{}", *what));
   if (!lease.fenced) {
     throw std::invalid_argument(

@@ -1,6 +1,6 @@
 #pragma once
-// With ClientOptions::acks or on_disk, a grant or a renewal counts only once replicas or the disk have it. AckGroup
-// waits for that confirmation. Each Node has one, which RedisBackend uses under its loop's lock.
+// With ClientOptions::acks, a grant or a renewal counts only once replicas have it. AckGroup waits for that
+// confirmation. Each Node has one, which RedisBackend uses under its loop's lock.
 #include <cstddef>
 #include <list>
 #include <optional>
@@ -10,17 +10,17 @@
 
 namespace redlease::inline v0::detail {
 
-// The commands WAIT and WAITAOF block their connection, so this class has connections of its own. Those commands also
-// cover only what their own connection has written, so each lease is first "touched": touch.lua writes it again,
-// unchanged. One WAIT serves all leases that have collected since the previous one (group commit).
+// The command WAIT blocks its connection, so this class has connections of its own. WAIT also covers only what its own
+// connection has written, so each lease is first "touched": touch.lua writes it again, unchanged. One WAIT serves all
+// leases that have collected since the previous one (group commit).
 class AckGroup {
  public:
   // `clock` is the clock that measures leases. It and the dialer must outlive this object.
-  AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
+  AckGroup(Dialer& dialer, const Clock& clock, unsigned acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
 
-  // Returns no error if the replicas or the disk have confirmed the lease with its ttl. The wait normally ends before
-  // the deadline, so that an unconfirmed grant can still be released. If the key turns out to expire earlier than
-  // expected, this function makes AckedLease::counted_from earlier by the same amount.
+  // Returns no error if the replicas have confirmed the lease with its ttl. The wait normally ends before the deadline,
+  // so that an unconfirmed grant can still be released. If the key turns out to expire earlier than expected, this
+  // function makes AckedLease::counted_from earlier by the same amount.
   Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:
@@ -40,7 +40,7 @@ class AckGroup {
 
   Dialer& dialer_;
   const Clock& clock_;
-  const Acks acks_;
+  const unsigned acks_;
   Members pending_;         // the callers whose leases are not yet part of a WAIT on any connection
   bool collecting_{false};  // a Channel's task has started, and will take `pending_` in the loop's next turn
   std::list<Channel> channels_;

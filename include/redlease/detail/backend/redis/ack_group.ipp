@@ -19,10 +19,10 @@ namespace {
 constexpr std::size_t max_ack_connections = 8;
 constexpr Millis max_ack_wait{60'000};
 
-Error unconfirmed(const Acks& acks, std::string_view server) {
-  return {Errc::too_few_acks, fmt::format("{} has not confirmed in time that it is {} asks for", server,
-                                          acks.on_disk ? "on disk, as ClientOptions::on_disk"
-                                                       : "on as many replicas as ClientOptions::acks")};
+Error unconfirmed(std::string_view server) {
+  return {Errc::too_few_acks,
+          fmt::format("{} has not confirmed in time that it is on as many replicas as ClientOptions::acks asks for",
+                      server)};
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Cancellation&
   if (done) co_return std::move(self.error);
   const bool stopped = cancellation.stop.stop_requested();
   if (stopped || self.outlasts_wait) co_return no_reply(dialer_.server(), stopped);
-  co_return unconfirmed(acks_, dialer_.server());
+  co_return unconfirmed(dialer_.server());
 }
 
 void AckGroup::start_channel() {
@@ -106,7 +106,7 @@ Task<void> AckGroup::commit(Link& link) {
   untouched.for_each([&](Member& member) { member.outlasts_wait = member.wait_until == wait_until; });
 
   std::uint32_t wait_reply = 0;
-  // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
+  // WAIT counts only what its own connection has written, so each lease's expiry is written again.
   const auto encode = [&](Encoder& out) {
     out.connection.missing_scripts |= Scripts::exclusive_touch.bit() | Scripts::shares_touch.bit();
     untouched.for_each([&](Member& member) {

@@ -18,7 +18,7 @@ namespace redlease::inline v0::detail {
 struct NodeConfig {
   const Clock* clock{&Clock::real()};  // the clock that measures leases; timeouts always use the loop's clock
   Millis retention{};
-  Acks acks{};
+  unsigned acks{0};  // how many replicas must confirm each grant and each renewal
   Link::Options link{};
 
   NodeConfig for_renewals() const {

@@ -55,7 +55,7 @@ class RedisBackend final : public Backend {
     AcquireReply reply{};
     Node* node{nullptr};
     bool was_sent{false};        // the request was passed to a connection, whether or not it then reached the server
-    bool unacknowledged{false};  // the server granted the lease, but replicas or the disk did not confirm it
+    bool unacknowledged{false};  // the server granted the lease, but replicas did not confirm it
   };
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);

@@ -67,7 +67,7 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 }  // namespace
 
 // Sends the attempt's scripts until one of them decides the outcome. If the Client requires it, a grant then waits for
-// the confirmation of replicas or the disk.
+// the confirmation of replicas.
 Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
                                       InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
   bool plain = attempt.is_plain;
@@ -125,7 +125,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
       if (late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
     }
 
-    if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
+    if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks > 0) {
       AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
       std::optional<Error> error = co_await attempt.node->acks.wait(lease, cancellation);
       granted->counted_from = lease.counted_from;
@@ -166,7 +166,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   recycle_reply(execution);
 
   // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
-  if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
+  if (config_.acks > 0 && renewal.outcome == RenewOutcome::renewed) {
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, cancellation);
     renewal.counted_from = lease.counted_from;

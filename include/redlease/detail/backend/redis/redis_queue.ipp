@@ -45,13 +45,13 @@ Channel new_channel(const AcquireRequest& request, bool is_sharded) {
 
 class ChannelMailbox final : public Mailbox {
  public:
-  // If replicas or the disk must confirm each grant (`acks`), the waiter may not use a lease just because a message
+  // If replicas must confirm each grant (`acks`), the waiter may not use a lease just because a message
   // says that it was granted. The mailbox then only tells the waiter to send an acquire request, which waits for the
   // confirmation. It does the same if the grant is only a reservation.
-  ChannelMailbox(Waiter& waiter, Channel channel, const Acks& acks)
+  ChannelMailbox(Waiter& waiter, Channel channel, unsigned acks)
       : subscription(std::move(channel), waiter.wakeup),
         waiter_(waiter),
-        must_claim_(acks || needs_reservation(waiter.request)) {}
+        must_claim_(acks > 0 || needs_reservation(waiter.request)) {}
 
   // Another waiter may reuse the channel, unless this waiter is still in the queue or a delayed request may yet put it
   // there. In those cases the channel is unsubscribed, because a missing subscriber is how the server knows to skip the

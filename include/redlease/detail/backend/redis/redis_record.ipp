@@ -33,7 +33,7 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
     co_return writes ? failure_of(execution) : execution.error;
   }
   RecordReply reply{std::string(text), run == "running", ServerTime(Millis(now_ms))};
-  if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
+  if (config_.acks > 0 && !request.desired.empty() && reply.text == request.desired) {
     // The record of the job's last run has a key of its own. The replicas must confirm that key and not the lease's,
     // because after a failover a server may have the lease but lack the record.
     AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};

@@ -1,7 +1,6 @@
 #pragma once
-// WAIT and WAITAOF ask a server whether its replicas or its disk have what it has executed. This file writes those
-// commands and interprets their replies for AckGroup. Its functions do no I/O and keep no state, so any thread may call
-// them.
+// WAIT asks a server whether its replicas have what it has executed. This file writes that command and interprets its
+// reply for AckGroup. Its functions do no I/O and keep no state, so any thread may call them.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,14 +11,6 @@
 
 namespace redlease::inline v0::detail {
 
-// Says who must confirm each grant and each renewal before it counts: a number of replicas, the disk, or both.
-struct Acks {
-  unsigned replicas{0};
-  bool on_disk{false};
-
-  explicit operator bool() const noexcept { return replicas > 0 || on_disk; }
-};
-
 // A server may answer a WAIT up to this long after its timeout.
 constexpr Millis wait_overrun{100};
 
@@ -27,7 +18,7 @@ constexpr Millis wait_overrun{100};
 // the lease if the replicas do not confirm it.
 LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept;
 
-// A lease that has just been granted or renewed, and that replicas or the disk must confirm.
+// A lease that has just been granted or renewed, and that replicas must confirm.
 struct AckedLease {
   std::string_view key, token;
   Millis ttl{};
@@ -46,11 +37,11 @@ bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexce
 // small differences.
 Deadline proven_start(const AckedLease&, long long left, Deadline touched_at) noexcept;
 
-// Appends WAIT or WAITAOF. The command blocks for at most `limit`, until the replicas or the disk have everything up to
-// this connection's last write.
-void encode_wait(Encoder&, const Acks&, LeaseClock::duration limit);
+// Appends WAIT. The command blocks for at most `limit`, until `acks` replicas have everything up to this connection's
+// last write.
+void encode_wait(Encoder&, unsigned acks, LeaseClock::duration limit);
 
-// Interprets the reply to WAIT or WAITAOF. Returns no error if it has all the confirmations that are required.
-std::optional<Error> too_few_acks(const Reply&, const Acks&, std::string_view server);
+// Interprets the reply to WAIT. Returns no error if at least `acks` replicas have confirmed.
+std::optional<Error> too_few_acks(const Reply&, unsigned acks, std::string_view server);
 
 }  // namespace redlease::inline v0::detail
