@@ -57,6 +57,18 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
   explicit operator bool() const& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE bool has_value() const&& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE explicit operator bool() const&& noexcept { return has_value(); }
+  REDLEASE_NEEDS_A_VARIABLE friend bool operator==(OptionalHolder&& holder, std::nullopt_t) noexcept {
+    return !holder.has_value();
+  }
+
+  // A temporary gives its lease away by value. A variable that is a reference then keeps the lease alive, where
+  // std::optional would leave it with a lease that has been released and destroyed.
+  Holder& operator*() & noexcept { return std::optional<Holder>::operator*(); }
+  const Holder& operator*() const& noexcept { return std::optional<Holder>::operator*(); }
+  Holder operator*() && { return std::move(value()); }
+  Holder& value() & { return std::optional<Holder>::value(); }
+  const Holder& value() const& { return std::optional<Holder>::value(); }
+  Holder value() && { return std::move(value()); }
 
   Holder* operator->() & noexcept { return &**this; }
   const Holder* operator->() const& noexcept { return &**this; }

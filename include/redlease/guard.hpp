@@ -66,12 +66,6 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Whether each lease is owned, not lost and before its deadline. It does not ask the server.
   bool held() const& noexcept;
 
-  // A temporary guard releases its lease before the work begins. Give the guard a name.
-  bool owns() const&& = delete;
-  bool held() const&& = delete;
-  void ensure_held() const&& = delete;
-  std::stop_token stop_token() const&& = delete;
-
   /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
   void ensure_held() const&;
@@ -87,9 +81,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard
   /// was moved from.
-  Deadline deadline() const noexcept;
+  Deadline deadline() const& noexcept;
   /// How a lease was lost, if one was.
-  std::optional<LossCause> loss() const noexcept;
+  std::optional<LossCause> loss() const& noexcept;
 
   /// The lease's name. With several names it is the first in sorted order. It is empty after a move.
   const LeaseKey& key() const noexcept;
@@ -98,7 +92,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   const std::string& full_key() const noexcept;
   /// The owner token of key(), or an empty one if this guard was moved from. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
-  const OwnerToken& token() const noexcept;
+  const OwnerToken& token() const& noexcept;
 
   /// The state of one name at one moment.
   struct Grant {
@@ -113,7 +107,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
     std::string full_key{};             ///< the Redis key: ClientOptions::key_prefix and the name
   };
   /// The state of each name, sorted by name. The list is empty if this guard was moved from.
-  std::vector<Grant> grants() const;
+  std::vector<Grant> grants() const&;
 
   /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. Before the first
   /// byte leaves, stop_token() has stopped, and held() and owns() are false. on_lost is not called after the return. If
@@ -126,7 +120,18 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
   /// Why the release did not succeed. The error has no code if it did.
-  const Error& last_error() const noexcept;
+  const Error& last_error() const& noexcept;
+
+  // A temporary guard releases its lease before the work begins. Give the guard a name.
+  bool owns() const&& = delete;
+  bool held() const&& = delete;
+  void ensure_held() const&& = delete;
+  std::stop_token stop_token() const&& = delete;
+  Deadline deadline() const&& = delete;
+  std::optional<LossCause> loss() const&& = delete;
+  const OwnerToken& token() const&& = delete;
+  std::vector<Grant> grants() const&& = delete;
+  const Error& last_error() const&& = delete;
 
  protected:
   Guard(detail::OfKind, Guard&& other) noexcept : Guard(static_cast<Guard&&>(other)) {}

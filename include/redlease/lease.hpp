@@ -39,29 +39,26 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// Whether the lease is held now, as far as this process knows without asking the server. The process may be paused
   /// right after this returns; only the fencing token protects against that.
   bool held() const& noexcept;
-  bool held() const&& = delete;  // a temporary releases its lease before the work begins
 
   /// Until when the lease is held without another renewal. That is the time before the request's first byte left, plus
   /// the ttl, less the margin for drift. Deadline::min() if this Lease was moved from, or adopted and never renewed.
-  Deadline deadline() const noexcept;
+  Deadline deadline() const& noexcept;
 
   /// The time left until the deadline, rounded down. It is 0 if the lease is not held.
-  Millis remaining() const noexcept;
+  Millis remaining() const& noexcept;
 
   const LeaseKey& key() const noexcept;          ///< the lease's name, without ClientOptions::key_prefix
   const std::string& full_key() const noexcept;  ///< the lease's Redis key: ClientOptions::key_prefix and key()
-  const OwnerToken& token() const noexcept;      ///< the owner token, which another process needs for Client::adopt
+  const OwnerToken& token() const& noexcept;     ///< the owner token, which another process needs for Client::adopt
 
   /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. For
   /// a reader or a semaphore's holder, treat the number as a SharedFence: a resource that refuses lower fences would
   /// refuse rightful holders.
   std::optional<FencingToken> fencing_token() const& noexcept;
-  // A temporary releases its lease before the work begins.
-  std::optional<FencingToken> fencing_token() const&& = delete;
 
   /// How the lease was lost, if it was. The cause is `gone` or `taken` if renew() or release() learned that from the
   /// server before the deadline. Otherwise it is `deadline`, as soon as the deadline has passed.
-  std::optional<LossCause> loss() const noexcept;
+  std::optional<LossCause> loss() const& noexcept;
 
   /// Asks the server for another full ttl from now. Takes at most one op_timeout, and never longer than until the
   /// deadline. After `unknown` and `unavailable` the deadline has not changed: try again while held(). Allocates no
@@ -90,7 +87,16 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// Why the last renew() or release() did not succeed, for example because the lease was lost. The error has no code
   /// if the call succeeded, or if this Lease was moved from.
-  const Error& last_error() const noexcept;
+  const Error& last_error() const& noexcept;
+
+  // A temporary Lease releases its lease before the work begins. Give the Lease a name.
+  bool held() const&& = delete;
+  Deadline deadline() const&& = delete;
+  Millis remaining() const&& = delete;
+  const OwnerToken& token() const&& = delete;
+  std::optional<FencingToken> fencing_token() const&& = delete;
+  std::optional<LossCause> loss() const&& = delete;
+  const Error& last_error() const&& = delete;
 
  private:
   friend struct detail::LeaseState;

@@ -21,6 +21,7 @@ void acquires(const Client& client, const std::stop_token& stop) {
   work();
   if (auto result = client.try_acquire("other", {.wait = 5s}, stop); result) work();
   if (auto result = client.try_acquire("other")) result->ensure_held();
+  if (auto kept = client.try_acquire("other").lease(); kept != std::nullopt) (*kept).ensure_held();
   static_assert(std::same_as<decltype(client.try_acquire("job")), AcquireResult>);
   static_assert(std::same_as<decltype(client.acquire<LeaseGuard>("job")), LeaseGuard>);
   static_assert(std::same_as<decltype(client.acquire<Lease>("job")), Lease>);

@@ -10,6 +10,16 @@ void released_before_the_work(const Client& client, const Target<SemaphoreGuard>
   if (client.try_acquire("job")) work();                           // error: deleted
   if (!client.try_acquire("job").error().code) work();             // error: deleted
   if (client.acquire("job").held()) work();                        // error: deleted
+  if (!client.acquire("job").loss()) work();                       // error: deleted
+  if (!client.acquire<Lease>("job").loss()) work();                // error: deleted
+  if (!client.acquire("job").last_error().code) work();            // error: deleted
+  if (!client.acquire<Lease>("job").last_error().code) work();     // error: deleted
+  if (!client.acquire("job").grants().empty()) work();             // error: deleted
+  work(client.acquire("job").deadline());                          // error: deleted
+  work(client.acquire<Lease>("job").deadline());                   // error: deleted
+  work(client.acquire<Lease>("job").remaining());                  // error: deleted
+  work(client.acquire("job").token().str().c_str());               // error: deleted
+  work(client.acquire<Lease>("job").token().str().c_str());        // error: deleted
   client.acquire("job").ensure_held();                             // error: deleted
   work(client.acquire("job").fencing_token());                     // error: deleted
   work(client.acquire<Lease>("job").fencing_token().has_value());  // error: deleted

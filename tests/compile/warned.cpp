@@ -30,6 +30,7 @@ void released_before_the_work(const Client& client) {
   if (client.try_acquire("job").outcome() == AcquireOutcome::acquired) work();  // warning: this is a temporary
   if (client.try_acquire("job").lease()) work();                                // warning: this is a temporary
   if (client.try_acquire("job").lease().has_value()) work();                    // warning: this is a temporary
+  if (client.try_acquire("job").lease() != std::nullopt) work();                // warning: this is a temporary
   client.try_acquire("job").lease()->ensure_held();                             // warning: this is a temporary
   if (client.try_acquire("job").busy() == nullptr) work();                      // warning: this is a temporary
   if (client.try_acquire("job").unavailable() == nullptr) work();               // warning: this is a temporary

@@ -74,14 +74,14 @@ std::stop_token Guard::stop_token() const& noexcept {
   return stopped.get_token();
 }
 
-Deadline Guard::deadline() const noexcept {
+Deadline Guard::deadline() const& noexcept {
   Deadline earliest = first_ ? Deadline::max() : Deadline::min();
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get())
     earliest = std::min(earliest, name->entry.deadline.load());
   return earliest;
 }
 
-std::optional<LossCause> Guard::loss() const noexcept {
+std::optional<LossCause> Guard::loss() const& noexcept {
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (const auto cause = name->loss()) return cause;
   }
@@ -94,7 +94,7 @@ const std::string& Guard::full_key() const noexcept {
   return first_ ? first_->lease.context.full_key() : no_key().str();
 }
 
-const OwnerToken& Guard::token() const noexcept { return first_ ? first_->lease.token : no_token(); }
+const OwnerToken& Guard::token() const& noexcept { return first_ ? first_->lease.token : no_token(); }
 
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
   if (!first_) throw LeaseLost({Errc::lost, "this guard has no lease, since it was moved from"});
@@ -109,7 +109,7 @@ std::uint64_t Guard::fence_of(const LeaseKey* key) const {
   throw std::invalid_argument(fmt::format("redlease: {} is none of this guard's names", in_quotes(key->str())));
 }
 
-std::vector<Guard::Grant> Guard::grants() const {
+std::vector<Guard::Grant> Guard::grants() const& {
   std::vector<Grant> all;
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     const LeaseState& lease = name->lease;
@@ -139,7 +139,7 @@ ReleaseOutcome Guard::cancel() noexcept {
   return release();
 }
 
-const Error& Guard::last_error() const noexcept {
+const Error& Guard::last_error() const& noexcept {
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (name->lease.error().code) return name->lease.error();
   }

@@ -49,24 +49,24 @@ Lease::~Lease() {
 }
 
 bool Lease::held() const& noexcept { return state_ && state_->held(); }
-Deadline Lease::deadline() const noexcept { return state_ ? state_->deadline : Deadline::min(); }
+Deadline Lease::deadline() const& noexcept { return state_ ? state_->deadline : Deadline::min(); }
 
-Millis Lease::remaining() const noexcept {
+Millis Lease::remaining() const& noexcept {
   if (!held()) return Millis(0);
   return std::max(Millis(0), std::chrono::floor<Millis>(state_->deadline - state_->now()));
 }
 
 const LeaseKey& Lease::key() const noexcept { return state_ ? state_->context.key : no_key(); }
 const std::string& Lease::full_key() const noexcept { return state_ ? state_->context.full_key() : no_key().str(); }
-const OwnerToken& Lease::token() const noexcept { return state_ ? state_->token : no_token(); }
+const OwnerToken& Lease::token() const& noexcept { return state_ ? state_->token : no_token(); }
 
 std::optional<FencingToken> Lease::fencing_token() const& noexcept {
   return state_ ? state_->public_fence() : std::nullopt;
 }
 
-std::optional<LossCause> Lease::loss() const noexcept { return state_ ? state_->loss() : std::nullopt; }
+std::optional<LossCause> Lease::loss() const& noexcept { return state_ ? state_->loss() : std::nullopt; }
 
-const Error& Lease::last_error() const noexcept { return state_ ? state_->error() : no_error(); }
+const Error& Lease::last_error() const& noexcept { return state_ ? state_->error() : no_error(); }
 
 RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew(state_->context.ttl) : RenewOutcome::lost; }
 
