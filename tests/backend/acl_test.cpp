@@ -1,13 +1,18 @@
 // Passwords and ACLs: what is needed, how a refusal reads, and that nothing else is ever sent.
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <atomic>
 #include <fstream>
 #include <future>
 #include <iterator>
+#include <set>
 #include <sstream>
 #include <thread>
 
 #include "lease/lease_support.hpp"
 #include "redlease/share_guard.hpp"
+#include "support/grant_message.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -18,11 +23,36 @@ using namespace testing_support;
 class Acl : public ::testing::Test {
  protected:
   // What the documentation of the errors says a user needs.
-  const std::vector<std::string> documented{
-      "&redlease:notify:*", "+eval",      "+evalsha",     "+get",    "+getrange", "+set",  "+del",  "+pttl",
-      "+pexpire",           "+pexpireat", "+exists",      "+hmget",  "+hgetall",  "+time", "+zadd", "+zcard",
-      "+zpopmin",           "+zrange",    "+zrank",       "+zrem",   "+zscore",   "+hget", "+hset", "+hdel",
-      "+publish",           "+subscribe", "+unsubscribe", "+pubsub", "+ping"};
+  const std::vector<std::string> documented{"&redlease:notify:*",
+                                            "+eval",
+                                            "+evalsha",
+                                            "+get",
+                                            "+getrange",
+                                            "+set",
+                                            "+del",
+                                            "+pttl",
+                                            "+pexpire",
+                                            "+pexpireat",
+                                            "+exists",
+                                            "+hmget",
+                                            "+hgetall",
+                                            "+time",
+                                            "+zadd",
+                                            "+zcard",
+                                            "+zpopmin",
+                                            "+zrange",
+                                            "+zrank",
+                                            "+zrem",
+                                            "+zscore",
+                                            "+hget",
+                                            "+hset",
+                                            "+hdel",
+                                            "+publish",
+                                            "+subscribe",
+                                            "+unsubscribe",
+                                            "+pubsub|numsub",
+                                            "+pubsub|shardnumsub",
+                                            "+ping"};
   // A user with only these rules cannot use the queue, but still acquires and releases leases.
   const std::vector<std::string> no_queue{"+eval", "+evalsha", "+get", "+set", "+del", "+pttl", "+pexpire", "+time"};
 
@@ -35,6 +65,25 @@ class Acl : public ::testing::Test {
       if (knows_channels || !rule.starts_with('&')) command.push_back(rule);
     }
     ASSERT_EQ(truth.command(command).text, "OK");
+  }
+  // Returns the commands in acl.md that this server understands, the one for the newest servers first.
+  std::vector<std::string> rules_of_the_guide() const {
+    std::vector<std::string> rules;
+    std::ifstream page(REDLEASE_SOURCE_DIR "/docs/acl.md");
+    for (std::string line; std::getline(page, line);) {
+      if (line.starts_with("ACL SETUSER billing on ") && (knows_channels || !contains(line, " &")))
+        rules.push_back(line);
+    }
+    return rules;
+  }
+  // Creates a user by a command from acl.md, with its own name and keys in place of "billing".
+  void make_tenant(const std::string& rule, const std::string& name) {
+    std::istringstream words(rule);
+    std::vector<std::string> command{std::istream_iterator<std::string>(words), {}};
+    std::ranges::replace(command, std::string("billing"), name);
+    std::ranges::replace(command, std::string("~billing:*"), "~" + name + ":*");
+    truth.command({"ACL", "DELUSER", name});
+    EXPECT_EQ(truth.command(command).text, "OK") << rule;
   }
   std::vector<std::string> all_but(const std::string& rule) const {
     std::vector<std::string> rules;
@@ -86,22 +135,109 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
 }
 
 TEST_F(Acl, DocumentedRulesAreAcceptedAndAllowAcquire) {
-  int tried = 0;
-  std::ifstream page(REDLEASE_SOURCE_DIR "/docs/acl.md");
-  for (std::string line; std::getline(page, line);) {
-    if (!line.starts_with("ACL SETUSER billing on ")) continue;
-    if (!knows_channels && contains(line, " &")) continue;
-    std::istringstream words(line);
-    EXPECT_EQ(truth.command({std::istream_iterator<std::string>(words), {}}).text, "OK") << line;
+  const std::vector<std::string> rules = rules_of_the_guide();
+  EXPECT_FALSE(rules.empty()) << "there is no rule for this server";
+  for (const std::string& rule : rules) {
+    make_tenant(rule, "billing");
     truth.command({"ACL", "LOG", "RESET"});
     Client billing(url_as("billing", "password"), {.key_prefix = "billing:"});
     EXPECT_EQ(taken(billing, key, limited(10s)).release(), ReleaseOutcome::released);
     const RawReply log = truth.command({"ACL", "LOG"});
     EXPECT_TRUE(log.elements.empty()) << to_string(log);
-    truth.command({"ACL", "DELUSER", "billing"});
-    ++tried;
   }
-  EXPECT_GE(tried, 1) << "there is no rule for this server";
+}
+
+// Another tenant, who listens to all channels, and answers each message with grants that it makes of what it has heard.
+class Eavesdropper {
+ public:
+  Eavesdropper(const RedisServer& server, std::vector<std::string> channels, std::string victim)
+      : listener_(server.url()), sender_(server.url()), channels_(std::move(channels)), victim_(std::move(victim)) {
+    listener_.auth("shop", "password");
+    sender_.auth("shop", "password");
+    for (const std::string& channel : channels_)
+      EXPECT_EQ(listener_.command({"SUBSCRIBE", channel}).elements.size(), 3U);
+  }
+
+  bool may_list_channels() { return sender_.command({"PUBSUB", "CHANNELS"}).kind != RawReply::Kind::error; }
+
+  // Waits for the next message from somebody else, and returns it.
+  std::string hear() {
+    for (;;) {
+      std::string message = listener_.receive(20s).elements.at(2).text;
+      if (!forged_.contains(message)) return message;
+    }
+  }
+
+  // Tries each word of the message as an owner token and as a proof. A waiter ignores a grant that is older than its
+  // latest request, so all is repeated with later times.
+  void answer(const std::string& message) {
+    for (int round = 0; round < 10; ++round) {
+      std::istringstream words(message);
+      for (std::string word; words >> word;) {
+        const RawReply time = sender_.command({"TIME"});
+        const std::string grant =
+            fmt::format("9007199254740990 {}{:0>6}", time.elements[0].text, time.elements[1].text);
+        publish(grant_message(grant, victim_, word));
+        publish(fmt::format("{} {}", grant, word));
+        publish(fmt::format("{} {} {}", word, grant, victim_));
+      }
+    }
+  }
+
+ private:
+  void publish(const std::string& message) {
+    forged_.insert(message);
+    for (const std::string& channel : channels_) EXPECT_GE(sender_.command({"PUBLISH", channel, message}).integer, 1);
+    std::this_thread::sleep_for(1ms);  // a waiter keeps only its latest message
+  }
+
+  RawClient listener_, sender_;
+  const std::vector<std::string> channels_;
+  const std::string victim_;
+  std::set<std::string> forged_;
+};
+
+TEST_F(Acl, AnotherTenantCannotForgeAGrantFromWhatItHears) {
+  const std::string rule = rules_of_the_guide().at(0);
+  make_tenant(rule, "billing");
+  make_tenant(rule, "shop");
+  const Client billing(url_as("billing", "password"), {.key_prefix = "billing:", .call_timeout = 10s});
+  Lease holder = taken(billing, key, {.op_timeout = 10s, .min_hold = 1h});
+  const auto enqueue = [&](std::size_t position) {
+    auto waiter = std::async(std::launch::async,
+                             [&] { return billing.try_acquire<Lease>(key, {.wait = 1min, .op_timeout = 10s}); });
+    EXPECT_TRUE(eventually([&] { return billing.inspect(key).value().waiters == position; }, 20s));
+    return waiter;
+  };
+  auto first = enqueue(1);
+  auto second = enqueue(2);
+
+  // The rule hides the names of the channels, but the lease must be safe from a tenant that knows them too.
+  std::vector<std::string> channels;
+  for (const RawReply& name : truth.command({"PUBSUB", "CHANNELS"}).elements) channels.push_back(name.text);
+  Eavesdropper shop(server, channels, "billing:" + key);
+  EXPECT_FALSE(shop.may_list_channels());
+
+  // A release before the end of min_hold sends a hint to each waiter.
+  ASSERT_EQ(holder.release(), ReleaseOutcome::released);
+  std::vector<std::string> heard{shop.hear(), shop.hear()};
+  for (const std::string& hint : heard) shop.answer(hint);
+  EXPECT_EQ(first.wait_for(0s), std::future_status::timeout);
+  EXPECT_EQ(second.wait_for(0s), std::future_status::timeout);
+
+  // Each waiter then gets a real grant, and nothing else.
+  EXPECT_TRUE(billing.break_lease(key).value());
+  for (auto* const waiter : {&first, &second}) {
+    heard.push_back(shop.hear());
+    shop.answer(heard.back());
+    Lease lease = lease_of(waiter->get());
+    EXPECT_EQ(truth.get("billing:" + key), lease.token().str());
+    EXPECT_EQ(lease.fencing_token(), billing.inspect(key).value().fence);
+    for (const std::string& message : heard) EXPECT_FALSE(contains(message, lease.token().str())) << message;
+    if (waiter == &first) {
+      EXPECT_EQ(second.wait_for(0s), std::future_status::timeout);
+    }
+  }
 }
 
 TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {

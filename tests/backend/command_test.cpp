@@ -288,13 +288,23 @@ TEST(QueueTexts, EntryRoundTripsAndGrantMatchesOnlyItsKey) {
   EXPECT_EQ(QueueEntry::holder(entry), "h:1 a b");
   EXPECT_EQ(QueueEntry::holder("v1 t 30000 60000 5 - h:1 "), "h:1");
   EXPECT_EQ(QueueEntry::holder(""), "");
-  const GrantMessage grant = GrantMessage::read("t 17 1000 a key", "a key");
+}
+
+TEST(GrantMessage, OnlyAProofForThisGrantKeyAndTokenCounts) {
+  const std::string proof =
+      "2d0dbea0478c29055efd338cfe7a0807f09e6a04";  // from: printf '17/3 1000 a key token' | sha1sum
+  const GrantMessage grant = GrantMessage::read("17/3 1000 " + proof, "a key", "token").value();
   EXPECT_EQ(grant.fence, FencingToken{17});
+  EXPECT_EQ(grant.slot, 3U);
   EXPECT_EQ(grant.server_time, 1000);
-  EXPECT_EQ(GrantMessage::read("t 17 1000 a key", "key").fence, FencingToken{});
-  EXPECT_EQ(GrantMessage::read("t", "k").fence, FencingToken{}) << "only a hint";
-  EXPECT_TRUE(GrantMessage::is_for("t 17", "t"));
-  EXPECT_FALSE(GrantMessage::is_for("t2 17", "t"));
+
+  EXPECT_FALSE(GrantMessage::read("17/3 1000 " + proof, "key", "token"));
+  EXPECT_FALSE(GrantMessage::read("17/3 1000 " + proof, "a key", "other"));
+  for (const std::string& forged :
+       {"18/3 1000 " + proof, "17/4 1000 " + proof, "17/3 1001 " + proof, proof, "17/3 1000 " + proof.substr(0, 39),
+        std::string("17/3 1000 "), std::string("ask")}) {
+    EXPECT_FALSE(GrantMessage::read(forged, "a key", "token")) << forged;
+  }
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "redlease/detail/resp/encoder.hpp"
 #include "scripted_backend.hpp"
 #include "support/blocking_waiter.hpp"
+#include "support/grant_message.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -253,21 +254,22 @@ TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
 }
 
 TEST_F(NodeWaiterRules, WaiterTreatsGrantForOtherKeyAsHint) {
-  push({waiter.token().str() + " 17 1700000000000000 another"});
+  push({grant_message("17 1700000000000000", "another", waiter.token().str())});
   const Notification hint = notification();
   EXPECT_EQ(hint.kind, Notification::Kind::hint);
   EXPECT_EQ(hint.fence, FencingToken{});
 }
 
-TEST_F(NodeWaiterRules, WaiterIgnoresMessageForAnotherWaiter) {
-  push({"another 17 1700000000000000 key"});
-  ASSERT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
-  EXPECT_FALSE(waiter.listen(within(200ms)));
+TEST_F(NodeWaiterRules, WaiterTreatsGrantForAnotherWaiterAsHint) {
+  push({grant_message("17 1700000000000000", "key", "another")});
+  const Notification hint = notification();
+  EXPECT_EQ(hint.kind, Notification::Kind::hint);
+  EXPECT_EQ(hint.fence, FencingToken{});
 }
 
 TEST_F(NodeWaiterRules, MessageForFormerWaiterHidesNoGrant) {
-  const std::string stale = "another 17 1700000000000000 key";
-  push({stale, waiter.token().str() + " 18 1700000000000000 key"});
+  const std::string stale = grant_message("17 1700000000000000", "key", "another");
+  push({stale, grant_message("18 1700000000000000", "key", waiter.token().str())});
   EXPECT_EQ(notification().fence, FencingToken{18});
 }
 

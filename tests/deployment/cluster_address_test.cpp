@@ -15,7 +15,8 @@ const LeaseOptions long_timeout = limited(20s, 300s);
 const std::string rules =
     "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin +zrange "
     "+zrank +zrem +zscore "
-    "+hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping +client|setname";
+    "+hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub|numsub +pubsub|shardnumsub +ping "
+    "+client|setname";
 const std::vector<std::string> users{"user minimal " + rules + " +hello",
                                      "user documented " + rules + " +cluster|slots +asking"};
 

@@ -7,6 +7,7 @@
 #include "fuzz/fuzz.hpp"
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "support/grant_message.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;
@@ -22,10 +23,10 @@ std::string word(std::string_view line) {
 }
 
 void read_a_strangers(const std::string& text, std::string_view token, std::string_view key) {
-  const GrantMessage grant = GrantMessage::read(text, key);
-  check(grant.fence == FencingToken{} || text.ends_with(key), "a grant is for the key that it names", text);
-  check(grant.fence <= FencingToken{std::uint64_t{1} << 53}, "no fence is higher than the scripts count", text);
-  check(!GrantMessage::is_for(text, token) || text.starts_with(token), "a message begins with its token", text);
+  check(!GrantMessage::read(text, key, token), "a stranger cannot prove a grant", text);
+  const auto grant = GrantMessage::read(grant_message(text, key, token), key, token);
+  check(!grant || grant->fence <= FencingToken{std::uint64_t{1} << 53}, "no fence is higher than the scripts count",
+        text);
   check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '), "an entry ends with its holder", text);
   check(!read_owner(token, text).granted_us || text.find(token) != text.npos, "meta names its token", text);
 }
@@ -44,12 +45,12 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   read_a_strangers(std::string(lines), token, key);
 
   const std::string figure(std::string_view{Decimal(number)});
-  const std::string message = token + " " + figure + " " + figure + " " + key;
-  const GrantMessage grant = GrantMessage::read(message, key);
-  check(GrantMessage::is_for(message, token), "a message has its token", message);
-  check(grant.fence == static_cast<FencingToken>(number) && grant.server_time == number, "a grant can be read",
-        message);
-  check(GrantMessage::read(message, key + "x").fence == FencingToken{}, "a grant of another key is none", message);
+  const std::string message = grant_message(figure + " " + figure, key, token);
+  const auto grant = GrantMessage::read(message, key, token);
+  check(grant && grant->fence == static_cast<FencingToken>(number) && grant->server_time == number,
+        "a grant can be read", message);
+  check(!GrantMessage::read(message, key + "x", token), "a grant of another key is none", message);
+  check(!GrantMessage::read(message, key, token + "x"), "a grant to another token is none", message);
 
   const AcquireRequest request{
       .key = key, .token = token, .ttl = Millis(number), .floor = FencingToken{7}, .holder = holder, .label = label};

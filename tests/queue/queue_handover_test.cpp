@@ -1,5 +1,6 @@
 // Who gets a lease that is released, what that one receives, and in which order it is done.
 #include "queue_at_server.hpp"
+#include "support/grant_message.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -63,8 +64,8 @@ TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   EXPECT_EQ(writes, in_order);
   ASSERT_EQ(said.size(), 3U);
   EXPECT_EQ(said[1], "redlease:notify:" + subscription);
-  const std::string time = word(said[2], 2);
-  EXPECT_EQ(said[2], a.token() + " " + std::to_string(fence()) + " " + time + " " + key);
+  const std::string time = word(said[2], 1);
+  EXPECT_EQ(said[2], grant_message(std::to_string(fence()) + " " + time, key, a.token()));
   EXPECT_GE(std::stoll(time), before);
   EXPECT_LE(std::stoll(time), after);
 }

@@ -88,7 +88,8 @@ const Words& lease_rules() {
       "+zpopmin "
       "+zrange +zrank "
       "+zrem "
-      "+zscore +hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");
+      "+zscore +hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub|numsub +pubsub|shardnumsub "
+      "+ping");
   return rules;
 }
 

@@ -28,7 +28,7 @@ std::vector<Missing> missing_rules() {
   add("+eval +evalsha +get +set +del +pttl +pexpire +time", "acl.lease", "fail");
   add("+exists +getrange +pexpireat", "acl.lease", "warn");
   add("+zadd +zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +ping", "acl.queue", "warn");
-  add("+publish +subscribe +unsubscribe +pubsub &redlease:notify:*", "acl.wake", "warn");
+  add("+publish +subscribe +unsubscribe +pubsub|numsub &redlease:notify:*", "acl.wake", "warn");
   add("+info", "memory.evictions", "unknown");
   add("+scan", "keys.expiry", "unknown");
   add("+config|get", "durability.persistence", "unknown");

@@ -9,4 +9,5 @@
 #include "redlease/detail/base/options.ipp"
 #include "redlease/detail/base/quorum_url.ipp"
 #include "redlease/detail/base/repeated_failures.ipp"
+#include "redlease/detail/base/sha1.ipp"
 #include "redlease/detail/base/types.ipp"

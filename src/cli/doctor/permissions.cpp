@@ -62,7 +62,7 @@ constexpr std::array<Rule, 11> queue_rules{{
 }};
 constexpr std::array<Rule, 3> wake_rules{{
     {"+publish", "PUBLISH C x", Kind::integer},
-    {"+pubsub", "PUBSUB NUMSUB C", Kind::array},
+    {"+pubsub|numsub", "PUBSUB NUMSUB C", Kind::array},
     {"+unsubscribe", "UNSUBSCRIBE C", Kind::array},
 }};
 // SUBSCRIBE is tested separately, because a connection accepts no ordinary commands after it.

@@ -53,7 +53,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     end
     if waiter.is_newer then
       -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.
-      if waiter.channel_id then publish(waiter.channel_id, waiter.token) end
+      if waiter.channel_id then publish(waiter.channel_id, 'ask') end
       break
     end
     if not fits(lease.totals, waiter.token) then break end

@@ -33,12 +33,15 @@ local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
 
   if not waiter.channel_id then return 'notified' end  -- it polls anyway
   if not waiter.is_subscribed then
-    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    publish(waiter.channel_id, 'ask')  -- the server does not tell whether it listens, so it is told to ask
     return 'not_notified'
   end
   local fence_and_slot = digits(fence)
   if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
-  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  local granted = fence_and_slot .. ' ' .. digits(now_us)
+  -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,
+  -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.
+  local message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)
   if publish(waiter.channel_id, message) then return 'notified' end
   pcall(set_ttl, waiter, reservation_ms)
   return 'not_notified'

@@ -1,4 +1,8 @@
 -- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+--
+-- The users of a server share these channels, so another tenant may hear a message, and publish an answer. No message
+-- may therefore contain a token. A grant carries a proof instead (see hand_over.lua), and a waiter that gets any other
+-- message only asks again.
 
 -- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
 -- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.

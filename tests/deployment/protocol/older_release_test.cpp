@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <fstream>
 #include <future>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -173,6 +174,22 @@ TEST_F(OlderRelease, EachHandsOverToTheOthersWaiter) {
   ASSERT_EQ(granted->release(), ReleaseOutcome::released);
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
   EXPECT_GT(old.wait_in_queue().value(), to_integer(granted->fencing_token().value()));
+}
+
+TEST_F(OlderRelease, OurWaiterTakesItsGrantFromTheMessage) {
+  // A waiter distrusts a message that is slow, so this may take several rounds on a busy machine.
+  const auto is_served_without_a_request = [&] {
+    const auto metrics = std::make_shared<Metrics>();
+    const Client observed(server.url(), {.observer = metrics});
+    EXPECT_TRUE(old.try_acquire());
+    auto waiter = std::async(std::launch::async, [&] { return observed.try_acquire<Lease>("job", {.wait = 1min}); });
+    EXPECT_TRUE(eventually([&] { return client.inspect("job").value().waiters == 1; }, 20s));
+    EXPECT_TRUE(old.release());
+    EXPECT_EQ(outcome_of(waiter.get()), AcquireOutcome::acquired);
+    const MetricsSnapshot counted = metrics->snapshot();
+    return counted.wait_attempts == counted.busy;
+  };
+  EXPECT_TRUE(eventually(is_served_without_a_request, 20s));
 }
 
 TEST_F(OlderRelease, SemaphoreCountsThePermitsOfBoth) {

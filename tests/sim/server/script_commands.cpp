@@ -12,8 +12,8 @@ namespace redlease::sim {
 namespace {
 
 constexpr const char* prelude = R"lua(
-local pcall = ...
-redis = {pcall = pcall}
+local pcall, sha1hex = ...
+redis = {pcall = pcall, sha1hex = sha1hex}
 function redis.error_reply(text) return {err = text} end
 function redis.call(...)
   local reply = pcall(...)
@@ -49,7 +49,11 @@ class Interpreter {
     luaL_openlibs(lua_);
     luaL_loadstring(lua_, prelude);
     lua_pushcfunction(lua_, [](lua_State*) { return instance.call_command(); });
-    lua_call(lua_, 1, 0);
+    lua_pushcfunction(lua_, [](lua_State* lua) {
+      lua_pushstring(lua, sha1(instance.text_at(1)).c_str());
+      return 1;
+    });
+    lua_call(lua_, 2, 0);
   }
   ~Interpreter() { lua_close(lua_); }
 

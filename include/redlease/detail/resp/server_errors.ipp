@@ -194,8 +194,9 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
   if (code != Errc::denied) return "";
   return "The user needs +eval +evalsha +get +set +del +exists +pttl +pexpire +pexpireat +time on keys that begin with "
          "the lease's name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) +zadd "
-         "+zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
-         "+ping; +hmget +hgetall too for semaphores and readers; +hget +hset +exists for fenced_set, +ping for ping";
+         "+zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe "
+         "+pubsub|numsub +pubsub|shardnumsub +ping; +hmget +hgetall too for semaphores and readers; +hget +hset "
+         "+exists for fenced_set, +ping for ping";
 }
 
 Error advised(Error error, std::string_view error_text) {

@@ -61,7 +61,7 @@ namespace redlease::inline v0::detail::lua {
   "    end\n" \
   "    if waiter.is_newer then\n" \
   "      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.\n" \
-  "      if waiter.channel_id then publish(waiter.channel_id, waiter.token) end\n" \
+  "      if waiter.channel_id then publish(waiter.channel_id, 'ask') end\n" \
   "      break\n" \
   "    end\n" \
   "    if not fits(lease.totals, waiter.token) then break end\n" \
@@ -320,12 +320,15 @@ namespace redlease::inline v0::detail::lua {
   "\n" \
   "  if not waiter.channel_id then return 'notified' end  -- it polls anyway\n" \
   "  if not waiter.is_subscribed then\n" \
-  "    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask\n" \
+  "    publish(waiter.channel_id, 'ask')  -- the server does not tell whether it listens, so it is told to ask\n" \
   "    return 'not_notified'\n" \
   "  end\n" \
   "  local fence_and_slot = digits(fence)\n" \
   "  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end\n" \
-  "  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key\n" \
+  "  local granted = fence_and_slot .. ' ' .. digits(now_us)\n" \
+  "  -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,\n" \
+  "  -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.\n" \
+  "  local message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)\n" \
   "  if publish(waiter.channel_id, message) then return 'notified' end\n" \
   "  pcall(set_ttl, waiter, reservation_ms)\n" \
   "  return 'not_notified'\n" \
@@ -511,6 +514,10 @@ namespace redlease::inline v0::detail::lua {
 
 #define REDLEASE_LUA_NOTIFY \
   "-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.\n" \
+  "--\n" \
+  "-- The users of a server share these channels, so another tenant may hear a message, and publish an answer. No message\n" \
+  "-- may therefore contain a token. A grant carries a proof instead (see hand_over.lua), and a waiter that gets any other\n" \
+  "-- message only asks again.\n" \
   "\n" \
   "-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.\n" \
   "-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.\n" \
@@ -648,7 +655,7 @@ namespace redlease::inline v0::detail::lua {
   "  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do\n" \
   "    local waiter = parse_entry(entry, 0)\n" \
   "    if waiter and waiter.channel_id then\n" \
-  "      local receivers = publish(waiter.channel_id, waiter.token)\n" \
+  "      local receivers = publish(waiter.channel_id, 'ask')\n" \
   "      if not receivers then return false end\n" \
   "      woken = woken + receivers\n" \
   "    end\n" \
@@ -1035,7 +1042,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "53ca088761cdb15961f2f67e9dad64eb89512440";
+inline constexpr std::string_view common_break_sha = "4271e5dfebd823a1abd61193ca30e0ef17a30762";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1322,7 +1329,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "4d53f07b094449125f0ad413db68760116b482a5";
+inline constexpr std::string_view queue_acquire_sha = "b53df4a7f5fca0015d5c2cebfaa11f314b6e7800";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1385,7 +1392,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "a17cf19e480ef2e5a8e9d9feb1bb5373e0b2407e";
+inline constexpr std::string_view queue_release_sha = "08160b67cd50c1f2f022a7a0aadbabb6062ef944";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1723,7 +1730,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "3dba97e9a1784be5c775440ea1ae82ac748c25ad";
+inline constexpr std::string_view shares_acquire_sha = "1a8518a48dc5aa7b4c150c2905bd03cadba5ea76";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -1821,7 +1828,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "e3dd795d2cd843655650c1d381a8bc468d4be283";
+inline constexpr std::string_view shares_release_sha = "8759f078d3c9e99d2b606159952d0f2c12dce5d0";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --

@@ -13,6 +13,7 @@
 
 #include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/base/number.hpp"
+#include "redlease/detail/base/sha1.hpp"
 #include "redlease/detail/resp/decimal.hpp"
 #include "redlease/options.hpp"
 
@@ -92,23 +93,28 @@ struct FenceText {
   std::optional<std::uint32_t> slot{};
 };
 
-// The message that a script publishes to a waiter. "token fence[/slot] time key" says that the lease `key` was granted
-// to this token at this time, in microseconds on the server's clock. A message of only the token tells the waiter to
-// send a request.
+// The message with which a script tells a waiter that it has the lease: "fence[/slot] time proof". The time of the
+// grant is in microseconds on the server's clock.
+//
+// Other users of the server may listen and publish on the waiter's channel. So the message does not contain the owner
+// token, and the waiter believes it only because of the proof: the SHA-1 of "fence[/slot] time key token".
 struct GrantMessage {
-  FencingToken fence{};  // 0 if the message is no grant, and only tells the waiter to send a request
+  FencingToken fence{};
   std::int64_t server_time{0};
   std::uint32_t slot{0};
 
-  static bool is_for(std::string_view message, std::string_view token) noexcept {
-    return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');
-  }
-  // Parses a message. A grant of another key than `key` is not trusted, and is returned with a fence of 0.
-  static GrantMessage read(std::string_view message, std::string_view key) noexcept {
-    take_word(message);
-    const FenceText granted(message);
-    const GrantMessage grant{granted.fence, to_number(take_word(message)), granted.slot.value_or(0)};
-    return message == key ? grant : GrantMessage{};
+  // Parses a message. Returns nothing unless it proves that the lease `key` was granted to `token`.
+  static std::optional<GrantMessage> read(std::string_view message, std::string_view key,
+                                          std::string_view token) noexcept {
+    const std::size_t last_space = message.rfind(' ');
+    if (last_space == std::string_view::npos) return std::nullopt;
+    std::string_view grant = message.substr(0, last_space);
+    const auto proof = sha1_hex({grant, " ", key, " ", token});
+    if (!std::ranges::equal(message.substr(last_space + 1), proof)) return std::nullopt;
+
+    const FenceText granted(grant);
+    if (granted.fence == FencingToken{}) return std::nullopt;
+    return GrantMessage{granted.fence, to_number(grant), granted.slot.value_or(0)};
   }
 };
 

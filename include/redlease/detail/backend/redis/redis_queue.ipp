@@ -65,20 +65,21 @@ class ChannelMailbox final : public Mailbox {
   std::optional<Notification> take() override {
     const std::optional<std::string> message = subscription.take_message();
     if (!subscribed) return std::nullopt;
-    // Channels are reused, so a message may be meant for the waiter that used this channel before.
-    if (!message || !GrantMessage::is_for(*message, waiter_.request.token)) {
+    if (!message) {
       subscribed = subscription.is_active();
       if (subscribed) return std::nullopt;
       return Notification{Notification::Kind::subscription_lost};
     }
-    const GrantMessage grant = GrantMessage::read(*message, waiter_.request.key);
     waiter_.has_turn = true;
-    if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
+    // A message that proves no grant is usually a script's hint. It may also be meant for the waiter that used this
+    // channel before, or come from a stranger, and may have replaced a real grant. A request finds out in each case.
+    const std::optional<GrantMessage> grant = GrantMessage::read(*message, waiter_.request.key, waiter_.request.token);
+    if (!grant) return Notification{Notification::Kind::hint};
     waiter_.in_queue = false;  // the script that granted the lease has also removed the queue entry
     return Notification{.kind = must_claim_ ? Notification::Kind::hint : Notification::Kind::grant,
-                        .fence = grant.fence,
-                        .server_time = grant.server_time,
-                        .slot = grant.slot};
+                        .fence = grant->fence,
+                        .server_time = grant->server_time,
+                        .slot = grant->slot};
   }
 
   // Returns the channel's name in the form that the scripts expect. The name of a shard channel is cut off after its
@@ -210,9 +211,8 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     // would wrongly tell the caller that nothing was executed. The waiter's next request waits for the replicas again.
     if (!error->is_final() && !cancellation.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
-    // If an earlier request is in doubt, the result is InDoubt even if this request was certainly not executed.
+    // An earlier request stays in doubt even if this one was certainly not executed.
     waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);
-    if (waiter.in_doubt) co_return WaitReply{InDoubt{{Errc::unknown_outcome, std::move(error->detail)}}};
     co_return WaitReply{std::move(outcome)};
   }
   waiter.in_doubt = false;

@@ -111,7 +111,7 @@ local function wake_first_waiters()
   for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
     local waiter = parse_entry(entry, 0)
     if waiter and waiter.channel_id then
-      local receivers = publish(waiter.channel_id, waiter.token)
+      local receivers = publish(waiter.channel_id, 'ask')
       if not receivers then return false end
       woken = woken + receivers
     end
