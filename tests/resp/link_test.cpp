@@ -297,5 +297,53 @@ TEST_F(LinkTest, PushedMessageIsNotTakenForAReply) {
   EXPECT_EQ(events, "c1c2 closed");
 }
 
+class SubscriberLink : public SimulatedLink {
+ protected:
+  SubscriberLink() {
+    const auto on_message = [this](std::string_view channel, std::string_view) { pushed += channel; };
+    link_.emplace(dialer_, Link::Options{.on_message = on_message, .on_disconnect = [this] { ++disconnects; }});
+  }
+  static std::string confirmation(const std::string& command, const std::string& channel) {
+    return "*3\r\n+" + command + "\r\n+" + channel + "\r\n:1\r\n";
+  }
+
+  std::string pushed;
+  int disconnects{0};
+};
+
+TEST_F(SubscriberLink, ReplyOrConfirmationThatNobodyAskedForClosesTheConnection) {
+  for (const std::string& unasked : {std::string("+OK\r\n"), std::string("-ERR stray\r\n"), std::string("*1\r\n*0\r\n"),
+                                     confirmation("subscribe", "a"), confirmation("unsubscribe", "a")}) {
+    disconnects = 0;
+    respond(open_peer(), unasked);
+    EXPECT_EQ(disconnects, 1) << unasked;
+  }
+}
+
+TEST_F(SubscriberLink, ConfirmationOfAnotherCommandOrChannelIsNoReply) {
+  for (const std::string& wrong : {confirmation("ssubscribe", "a"), confirmation("subscribe", "b"),
+                                   confirmation("unsubscribe", "a"), std::string("+OK\r\n")}) {
+    FakePeer& peer = open_peer();
+    const Call& call = submit("SUBSCRIBE", {.channel = "a"});
+    respond(peer, wrong);
+    EXPECT_EQ(call.failure(), in_doubt(Errc::bad_reply)) << wrong;
+  }
+}
+
+TEST_F(SubscriberLink, ServerMayEndAShardSubscriptionAtAnyTime) {
+  FakePeer& peer = open_peer();
+  respond(peer, confirmation("sunsubscribe", "a"));
+  const Call& begins = submit("SSUBSCRIBE", {.channel = "b"});
+  const Call& ends = submit("SUNSUBSCRIBE", {.channel = "c"});
+  respond(peer,
+          confirmation("sunsubscribe", "b") + confirmation("ssubscribe", "b") + confirmation("sunsubscribe", "d"));
+  EXPECT_EQ(begins.delivery, Delivery::replied);
+  EXPECT_TRUE(ends.pending());
+  respond(peer, confirmation("sunsubscribe", "c") + confirmation("sunsubscribe", "c"));
+  EXPECT_EQ(ends.delivery, Delivery::replied);
+  EXPECT_EQ(pushed, "abdcc");
+  EXPECT_EQ(disconnects, 0);
+}
+
 }  // namespace
 }  // namespace redlease::inline v0

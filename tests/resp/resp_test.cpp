@@ -146,6 +146,27 @@ TEST(ReplyReader, ReaderRejectsGarbageAndStaysBroken) {
   }
 }
 
+std::size_t elements_kept(const Reply& reply) {
+  std::size_t count = reply.items.capacity();
+  for (const Reply& item : reply.items) count += elements_kept(item);
+  return count;
+}
+
+// Each reply has its large array at another position, where it would stay behind as a leftover.
+TEST(ReplyReader, MemoryOfRepliesWithDifferentShapesDoesNotAddUp) {
+  ReplyReader reader;
+  for (std::size_t position = 0; position < 100; ++position) {
+    std::string bytes = "*100\r\n";
+    for (std::size_t i = 0; i < 100; ++i) {
+      if (i == position) bytes += "*2000\r\n";
+      for (int count = i == position ? 2000 : 1; count > 0; --count) bytes += ":1\r\n";
+    }
+    reader.feed(bytes);
+    ASSERT_EQ(reader.next(), State::ready);
+    ASSERT_LE(elements_kept(reader.reply()), ReplyReader::max_elements) << position;
+  }
+}
+
 TEST(Reply, ErrorIsIdentifiedByFirstWord) {
   ReplyReader reader;
   reader.feed("-NOSCRIPT whatever it says\r\n-BUSY\r\n");

@@ -20,6 +20,8 @@ class SimulatedLink : public SimulatedLoop {
     std::stop_token stop{};
     // If this is set, the request consists of two real commands: the call's text, and then this word.
     std::string second_command{};
+    // If this is set, the call's text is a command such as SUBSCRIBE, for this channel.
+    std::string channel{};
   };
   struct Call : Response {
     bool pending() const { return !task.empty(); }
@@ -69,7 +71,9 @@ class SimulatedLink : public SimulatedLoop {
  private:
   Task<void> run(Call& call) {
     const auto encode = [&call](Encoder& out) {
-      if (call.how.second_command.empty()) {
+      if (!call.how.channel.empty()) {
+        out.change_subscription(call.text, call.how.channel);
+      } else if (call.how.second_command.empty()) {
         out.output += call.text;
         out.replies = 1;
       } else {

@@ -23,14 +23,6 @@ void note_contact(World& world, std::string_view client, std::string_view comman
     process->contact = std::max(process->contact, is_script ? Contact::ran_script : Contact::was_sent_slot_map);
 }
 
-// If a stray line gets its error while an SSUBSCRIBE is in flight, the Client takes that for a refusal, and falls back
-// to SUBSCRIBE. But the server has subscribed it to the shard channel, and may later announce a grant there. The waiter
-// then finds that grant with its next heartbeat.
-void note_abandoned_channel(World& world, std::string_view client, std::string_view command) {
-  if (command == "next") world.has_stray_line.emplace(client);  // see write_stray_lines()
-  if (command == "SUBSCRIBE" && world.has_stray_line.contains(client)) world.has_abandoned_channel = true;
-}
-
 void run_phases(World& world) {
   if (!world.scenario.durable) sleep_for(world.scenario.max_ttl + 2s);  // the quarantine
   for (Process& process : world.processes) start_process(world, process);
@@ -51,9 +43,7 @@ void run_phases(World& world) {
 
   record_milestone("service must be as before");
   world.phase = World::Phase::recovery;
-  const Duration heartbeat = 1s;  // of the convoy's waiters
-  const Duration allowed = before + tolerance + (world.has_abandoned_channel ? heartbeat : 0s);
-  if (const Duration after = run_convoy(world); after > allowed)
+  if (const Duration after = run_convoy(world); after > before + tolerance)
     report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
 
   sleep_for(8s);  // for the last calls, and the backoff of withdrawals
@@ -82,7 +72,6 @@ World::World(Topology topology) : scenario{topology}, servers(deployment_of(scen
     observe(*node, [this](std::string_view client, auto words, std::string_view reply) {
       if (!scenario.is(Topology::cluster)) return;
       note_contact(*this, client, words[0], reply);
-      note_abandoned_channel(*this, client, words[0]);
     });
     if (s.drift && (s.lossy || !s.is_replicated())) node->host().set_clock_rate(random_rate());
   }

@@ -54,9 +54,6 @@ struct World {
   std::map<std::string, Duration> rivals;    ///< in take_fair_turns(), and since when each waits
   std::map<std::string, JobPeriod> periods;  ///< by key and period
 
-  std::set<std::string, std::less<>> has_stray_line;  ///< connections to a cluster, by the client's ip:port
-  bool has_abandoned_channel{false};                  ///< see note_abandoned_channel()
-
   struct Provider {
     std::string password{"secret"};
     Duration delay{0};

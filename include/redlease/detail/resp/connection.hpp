@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -168,11 +169,11 @@ class Connection final : public Pollable {
     // Once bytes_sent_ reaches this value, the request's first command has been sent completely.
     std::uint64_t in_doubt_from;
     Deadline sent_at, deadline;
-    std::uint32_t depth;      // how many requests were in flight when this one was sent, including itself
-    std::uint32_t replies;    // how many replies to the request are still to come
-    std::uint32_t scripts;    // the Script::bit() of each script that the request calls
-    std::uint32_t texts;      // the Script::bit() of each script whose text the request carries
-    bool ends_shard_channel;  // whether the command is SUNSUBSCRIBE
+    std::uint32_t depth;    // how many requests were in flight when this one was sent, including itself
+    std::uint32_t replies;  // how many replies to the request are still to come
+    std::uint32_t scripts;  // the Script::bit() of each script that the request calls
+    std::uint32_t texts;    // the Script::bit() of each script whose text the request carries
+    std::optional<Confirmation> confirmation;  // is set if the last command begins or ends a subscription
   };
   struct Shutdown {
     const Stream* stream;
@@ -186,7 +187,9 @@ class Connection final : public Pollable {
   void parse(std::string_view bytes);
   void on_reply(Reply&);
   bool deliver_push(const Reply&);
+  const Confirmation* due_confirmation() const noexcept;
   bool verify(Reply&) noexcept;
+  void on_unexpected_reply();
   void on_error_reply(const InFlight&, std::string_view text);
   LeaseClock::duration silence() const noexcept;
   void on_broken(const Transfer&) noexcept;

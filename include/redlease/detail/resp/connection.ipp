@@ -137,7 +137,7 @@ void Connection::send(Request& request) noexcept {
                         .replies = encoder.replies,
                         .scripts = encoder.scripts,
                         .texts = encoder.texts,
-                        .ends_shard_channel = encoder.ends_shard_channel});
+                        .confirmation = encoder.confirmation});
   state_.next_command += encoder.replies;
   texts_in_flight_ |= encoder.texts;
   request.connection_ = this;
@@ -241,7 +241,7 @@ void Connection::parse(std::string_view bytes) {
   reader_.feed(bytes);
   while (is_open() && !reader_.empty()) {
     if (is_idle() && !subscriber_) {
-      close({Errc::bad_reply, fmt::format("{} sent an unexpected reply", server_)});
+      on_unexpected_reply();
       return;
     }
     switch (reader_.next()) {
@@ -255,10 +255,22 @@ void Connection::parse(std::string_view bytes) {
   }
 }
 
-// Checks the request ID in a script's reply, and removes it. Returns false if the reply belongs to another request. The
-// replies to other commands have no ID, and always pass.
+void Connection::on_unexpected_reply() {
+  close({Errc::bad_reply, fmt::format("{} sent an unexpected reply", server_)});
+}
+
+// Returns the confirmation that is due if the next reply answers a command such as SUBSCRIBE, and otherwise null.
+const Confirmation* Connection::due_confirmation() const noexcept {
+  if (is_idle()) return nullptr;
+  const InFlight& next = in_flight_.front();
+  return next.confirmation && next.replies == 1 ? &*next.confirmation : nullptr;
+}
+
+// Returns false if the reply belongs to another request. A script's reply shows that by its request ID, which this
+// function removes, and a confirmation by its command and channel. The replies to other commands always pass.
 bool Connection::verify(Reply& reply) noexcept {
   const std::uint64_t command = next_reply_++;
+  if (const Confirmation* const due = due_confirmation()) return reply.is_error() || due->matches(reply);
   if (state_.script_ids.empty() || state_.script_ids.front() != command) return true;
   state_.script_ids.pop_front();
   if (!reply.is_error()) state_.cached_scripts |= in_flight_.front().scripts;
@@ -288,13 +300,13 @@ void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
 bool Connection::deliver_push(const Reply& reply) {
   if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
   const std::string& type = reply.items[0].text;
-  const bool ends_channel = type == "sunsubscribe";
-  if (!ends_channel && type != "message" && type != "smessage") return false;
+  if (type != "message" && type != "smessage" && type != "sunsubscribe") return false;
   handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
   // The server sends "sunsubscribe" both as the reply to SUNSUBSCRIBE and on its own, when a slot moves. It is taken as
-  // the reply if SUNSUBSCRIBE is the next command to be answered. If this guess is wrong, Subscription::open() notices
-  // later, because the reply to its SSUBSCRIBE names another channel.
-  return !ends_channel || is_idle() || !in_flight_.front().ends_shard_channel;
+  // the reply if that channel's SUNSUBSCRIBE is the next command to be answered. If this guess is wrong, the real reply
+  // is left over. It is harmless if it is another "sunsubscribe", and otherwise leads to a new connection.
+  const Confirmation* const due = due_confirmation();
+  return due == nullptr || !due->matches(reply);
 }
 
 void Connection::on_reply(Reply& reply) {
@@ -302,7 +314,10 @@ void Connection::on_reply(Reply& reply) {
     const bool was_message = deliver_push(reply);
     if (was_message) return;
   }
-  if (is_idle()) return;
+  if (is_idle()) {
+    on_unexpected_reply();
+    return;
+  }
   if (!verify(reply)) {
     close({Errc::bad_reply,
            fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "

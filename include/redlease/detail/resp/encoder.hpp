@@ -34,9 +34,23 @@ struct ConnectionState {
   Fifo<std::uint64_t> script_ids{};  // the request IDs of the scripts that have not been answered yet
 };
 
+// Identifies the confirmation with which a server answers a command such as SUBSCRIBE. Only a hash is kept, so that a
+// request in flight needs no copy of its channel's name.
+class Confirmation {
+ public:
+  // The command may be in upper or lower case.
+  Confirmation(std::string_view command, std::string_view channel) noexcept;
+  bool matches(const Reply&) const noexcept;
+
+ private:
+  std::size_t hash_;
+};
+
 // Writes the commands of one request straight into a connection's output buffer.
 struct REDLEASE_EXPORT Encoder {
   void command(std::initializer_list<std::string_view> words);
+  // Appends a command that begins or ends a subscription, such as SUBSCRIBE. It must be the request's last command.
+  void change_subscription(std::string_view name, std::string_view channel);
   // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the
   // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
   void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
@@ -61,10 +75,11 @@ struct REDLEASE_EXPORT Encoder {
 
   // The remaining members describe what was encoded. The Connection reads them afterwards.
 
-  std::uint32_t replies{0};        // how many commands were written, and so how many replies will come
-  bool ends_shard_channel{false};  // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
-  std::uint32_t scripts{0};        // the Script::bit() of each script that is called
-  std::uint32_t texts{0};          // the Script::bit() of each script that is sent with EVAL
+  std::uint32_t replies{0};  // how many commands were written, and so how many replies will come
+  std::uint32_t scripts{0};  // the Script::bit() of each script that is called
+  std::uint32_t texts{0};    // the Script::bit() of each script that is sent with EVAL
+  // The reply that the last command must get, unless it is refused. It is set only by change_subscription().
+  std::optional<Confirmation> confirmation{};
   // The Lua text of the request's last script. If the server reports an error in a line of it, that line is read here.
   std::string_view script_source{};
   // The size that `output` had after the request's first command was written.

@@ -1,15 +1,33 @@
 #include "redlease/detail/resp/encoder.hpp"
 
 #include <array>
+#include <functional>
 
 #include "redlease/detail/resp/decimal.hpp"
 
 namespace redlease::inline v0::detail {
 
+Confirmation::Confirmation(std::string_view command, std::string_view channel) noexcept
+    : hash_(std::hash<std::string_view>{}(channel)) {
+  constexpr unsigned lower_case_bit = 0x20;
+  for (const char letter : command) hash_ = hash_ * 31 + (static_cast<unsigned char>(letter) | lower_case_bit);
+}
+
+// A confirmation consists of the command's name, the channel, and the number of subscriptions that the connection has.
+bool Confirmation::matches(const Reply& reply) const noexcept {
+  if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
+  return Confirmation(reply.items[0].text, reply.items[1].text).hash_ == hash_;
+}
+
 void Encoder::command(std::initializer_list<std::string_view> words) {
   append_command(output, words);
   if (replies == 0) first_command_end = output.size();
   ++replies;
+}
+
+void Encoder::change_subscription(std::string_view name, std::string_view channel) {
+  command({name, channel});
+  confirmation.emplace(name, channel);
 }
 
 void Encoder::script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {

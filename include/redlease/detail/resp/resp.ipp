@@ -31,6 +31,19 @@ char* put_word(char* to, std::string_view word) noexcept {
   return std::copy_n("\r\n", 2, to);
 }
 
+// The most memory of an array that is kept for a later reply. Each element keeps the memory of all that it has ever
+// held, so without a limit, replies of different shapes would add up for as long as their connection is open.
+constexpr std::size_t max_reused_memory = std::size_t{64} * 1024;
+
+std::size_t memory_of(const std::vector<Reply>& items) noexcept {
+  std::size_t bytes = items.capacity() * sizeof(Reply);
+  for (const Reply& item : items) {
+    bytes += item.text.capacity();
+    if (!item.items.empty()) bytes += memory_of(item.items);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void append_command_parts(std::string& frame, std::initializer_list<std::span<const std::string_view>> parts) {
@@ -87,6 +100,15 @@ struct ReplyBuilder {
     return reply;
   }
 
+  // Gives the outermost array of a reply the memory of an earlier one, unless that has grown too large.
+  static void reuse_memory(ReplyReader& reader, std::vector<Reply>& items) noexcept {
+    if (items.empty() && !reader.spare_items_.empty()) {
+      items.swap(reader.spare_items_.back());
+      reader.spare_items_.pop_back();
+    }
+    if (memory_of(items) > max_reused_memory) items = std::vector<Reply>();
+  }
+
   // This is a template because hiredis 0.14 passes the count as an int, and 1.x as a size_t.
   template <class Count>
   static void* array(const redisReadTask* task, Count count) noexcept {
@@ -100,10 +122,7 @@ struct ReplyBuilder {
     reader->elements_ += elements;
     reply->kind = Reply::Kind::array;
     reply->elements = elements;
-    if (depth == 1 && reply->items.empty() && !reader->spare_items_.empty()) {
-      reply->items.swap(reader->spare_items_.back());
-      reader->spare_items_.pop_back();
-    }
+    if (depth == 1) reuse_memory(*reader, reply->items);
     if (reply->items.size() < elements) reply->items.resize(elements);
     return reply;
   }

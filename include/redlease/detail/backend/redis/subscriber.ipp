@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "redlease/detail/resp/server_errors.hpp"
-#include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -19,16 +18,6 @@ constexpr Millis min_check_interval{1'000};
 // a shard channel can be reused only for the same lease. But if clients often wait for that lease, one of its channels
 // will be among the newest.
 constexpr std::ptrdiff_t max_idle_searched = 16;
-
-// Returns whether `reply` can be the reply to an SSUBSCRIBE of `channel`. If a slot moves while one of its channels is
-// being unsubscribed, the server confirms the end of the subscription twice. The extra confirmation is taken for a
-// reply, so later replies are matched to the wrong requests.
-bool answers_ssubscribe(const Reply& reply, std::string_view channel) {
-  if (!reply.is_error()) return reply.elements == 3 && reply.items[1].text == channel;
-  const std::optional<Redirection> redirection = redirection_in(reply.text);
-  if (!redirection || redirection->kind != Redirection::Kind::moved) return true;
-  return redirection->slot == slot_of(channel);
-}
 
 }  // namespace
 
@@ -49,7 +38,7 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
   message_.reset();
   const std::string channel = fmt::format("{}{}", channel_prefix, channel_.name);
   const auto encode = [&](Encoder& out) {
-    out.command({channel_.is_sharded ? "SSUBSCRIBE" : "SUBSCRIBE", channel});
+    out.change_subscription(channel_.is_sharded ? "SSUBSCRIBE" : "SUBSCRIBE", channel);
     subscriber.connection_ = out.connection.id;
     active_ = true;  // from now on the channel must be unsubscribed at the end, even if no reply comes
   };
@@ -64,10 +53,6 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
   if (closed_twice) {
     error_.detail += " on SUBSCRIBE; waiters poll for their turn";
     co_return Subscribed::refused;
-  }
-  if (channel_.is_sharded && response.has_reply() && !answers_ssubscribe(response.reply, channel)) {
-    subscriber.disconnect();
-    co_return Subscribed::no;
   }
   if (!response.reply.is_error()) {
     const bool is_subscribed = response.has_reply() && active_;
@@ -159,9 +144,8 @@ Task<void> Subscriber::unsubscribe(Channel channel, ChannelReuse reuse) {
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
   const auto encode = [&](Encoder& out) {
-    out.command(
-        {channel.is_sharded ? "SUNSUBSCRIBE" : "UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, channel.name)});
-    out.ends_shard_channel = channel.is_sharded;
+    out.change_subscription(channel.is_sharded ? "SUNSUBSCRIBE" : "UNSUBSCRIBE",
+                            fmt::format("{}{}", channel_prefix, channel.name));
   };
   const Cancellation unlimited{};
   const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
@@ -189,7 +173,9 @@ Task<void> Subscriber::check_health(Millis timeout) {
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
   next_check_ = link_.loop().now() + min_check_interval;
-  const auto encode = [](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}probe", channel_prefix)}); };
+  const auto encode = [](Encoder& out) {
+    out.change_subscription("UNSUBSCRIBE", fmt::format("{}probe", channel_prefix));
+  };
   const Cancellation cancellation{link_.loop().cached_now() + timeout, {}};
   (void)co_await connection->call(encode, cancellation);
   if (id == connection_ && !link_.is_usable()) disconnect();

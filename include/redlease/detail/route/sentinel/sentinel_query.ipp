@@ -52,7 +52,7 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
     out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
     out.command({"SENTINEL", "MASTER", primary});
     out.command({"SENTINEL", "MYID"});
-    out.command({"SUBSCRIBE", "+switch-master"});
+    out.change_subscription("SUBSCRIBE", "+switch-master");
   };
   const Deadline requested_at = connection.loop().now();
   const auto replies = co_await connection.call(encode, cancellation);
