@@ -29,7 +29,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// Takes over a Lease of this Client, and renews it from now on with these options. Their ttl replaces that of
   /// the Lease, even if it is the default of 30 s.
   ///
-  /// A new ttl applies from the next renewal on, and the other options at once. If the options have no min_hold, the
+  /// The options apply at once. A lease with more than the new ttl left keeps its deadline, and is renewed as often as
+  /// that ttl demands all the same, so that the guard notices a break. If the options have no min_hold, the
   /// lease keeps its own. The same goes for op_timeout, unless the ttl changes. The server keeps the grant's label.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
   /// guard is lost from the start.

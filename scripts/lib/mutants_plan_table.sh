@@ -58,10 +58,14 @@ plan 'the first deadline is no later than the end of max_hold' \
   's/deadline_(std::min(deadline, config.cap))/deadline_(deadline)/' \
   AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal
 plan 'a lease is not renewed once its deadline is the end of max_hold' \
-  's/renew_ && deadline_ < cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold
+  's/renew_ && !reaches_cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold
+plan 'a renewal never moves the deadline back' 's/deadline_ = std::max(deadline_, /deadline_ = std::max(Deadline::min(), /' \
+  ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDeadline
+plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^  reaches_cap_ = false;/d' \
+  ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl
 plan 'max_hold is reported as the cause if it ended the lease' \
   's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold
-plan 'a lease with renew = false is not renewed' 's/renew_ && deadline_ < cap_ ? at/deadline_ < cap_ ? at/' \
+plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter

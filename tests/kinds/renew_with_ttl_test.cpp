@@ -30,7 +30,32 @@ TEST_P(RenewWithTtl, NoRenewalShortensTheLease) {
   EXPECT_GT(info("job").remaining, 9min);
 }
 
+TEST_P(RenewWithTtl, GuardThatTakesOverALongLeaseKeepsItsDeadlineAndNoticesABreakWithinItsOwnTtl) {
+  for (const std::optional<Millis> max_hold : {std::optional<Millis>(), std::optional<Millis>(5min)}) {
+    auto lease = client.acquire<Lease>("job", {.ttl = 10min});
+    const LeaseGuard guard{client, std::move(lease), {.ttl = 3s, .max_hold = max_hold}};
+    const Deadline deadline = guard.deadline();
+    EXPECT_GT(deadline, LeaseClock::now() + 4min);
+    sleep_for(1min);
+    EXPECT_EQ(guard.deadline(), deadline);
+    EXPECT_GT(info("job").remaining, 8min);
+    break_lease("job");
+    sleep_for(1500ms);
+    EXPECT_EQ(guard.loss(), LossCause::gone);
+  }
+}
+
 using RenewWithTtlAtServer = OneServer;
+
+TEST_F(RenewWithTtlAtServer, GuardThatTakesOverALongLeaseOutlastsAnOutageOfManyTtls) {
+  const LeaseGuard guard{client, client.acquire<Lease>("job", {.ttl = 10min}), {.ttl = 3s}};
+  sleep_for(5s);
+  servers.primary().host().pause();
+  sleep_for(2min);
+  servers.primary().host().resume();
+  sleep_for(10min);
+  EXPECT_TRUE(guard.held());
+}
 
 TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {
   auto lease = client.acquire<Lease>("job");

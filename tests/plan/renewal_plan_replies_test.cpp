@@ -125,16 +125,40 @@ TEST(RenewalPlan, NothingChangesALostOrReleasedLease) {
   }
 }
 
-TEST(RenewalPlan, ALongLeaseThatIsTakenOverIsRenewedNearItsEndWithTheNewTtl) {
+TEST(RenewalPlan, ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDeadline) {
   const RenewalConfig t = config();
   const Deadline long_after = start + 10min;
   RenewalPlan plan(t, long_after, 1);
-  EXPECT_EQ(plan.deadline(), long_after);
-  const Deadline due = plan.next().at;
-  EXPECT_GE(due, long_after - t.ttl);
-  EXPECT_LT(due, long_after - 6s);
-  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 1s), start + 1s, start + 1s));  // asked for early
-  EXPECT_EQ(plan.deadline(), full(t, start + 1s));
+  plan.take_over(start);
+  EXPECT_EQ(plan.next().at, start);
+  for (Deadline now = start; now < start + 11min; now = plan.next().at) {
+    ASSERT_EQ(plan.next().step, Step::renew);
+    ASSERT_TRUE(plan.on_renewed(plan.sent(now), now, now));
+    ASSERT_EQ(plan.deadline(), std::max(long_after, full(t, now)));
+    ASSERT_LT(plan.next().at, now + t.ttl / 2);
+  }
+}
+
+TEST(RenewalPlan, ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl) {
+  RenewalConfig t = config();
+  t.cap = start + 5min;
+  RenewalPlan plan(t, start + 10min, 1);
+  plan.take_over(start);
+  Deadline last = start;
+  while (plan.next().step == Step::renew) {
+    last = plan.next().at;
+    ASSERT_TRUE(plan.on_renewed(plan.sent(last), last, last));
+    ASSERT_EQ(plan.deadline(), t.cap);
+  }
+  EXPECT_GT(last, t.cap - t.ttl);
+  EXPECT_LT(last, t.cap - t.ttl / 2);
+}
+
+TEST(RenewalPlan, ALeaseWithItsOwnTtlNeedsNoRenewalWhenItIsTakenOver) {
+  const RenewalConfig t = config();
+  RenewalPlan plan(t, full(t, start), 1);
+  plan.take_over(start);
+  EXPECT_GT(plan.next().at, start + t.ttl / 4);
 }
 
 TEST(RenewalPlan, AShorterLeaseThatIsTakenOverIsRenewedAtOnce) {

@@ -140,7 +140,8 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
 // Sends one renewal and handles its result. The task keeps waiting after the request's timeout, because a late reply
 // still extends the lease if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
 Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
-  const auto left = entry.plan.deadline() - now;
+  // A lease that a guard has taken over may have hours left, but a reply that comes after the ttl is of no use.
+  const auto left = std::min<LeaseClock::duration>(entry.plan.deadline() - now, entry.plan.ttl());
   const Cancellation cancellation{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left),
                                   {}};
   InFlight in_flight(*this, entry, entry.plan.sent(now), now, cancellation.deadline);

@@ -74,6 +74,7 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   std::unique_ptr<GuardState> name(
       new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(loss_callback)));
   name->queues_release = !options.await_release;
+  name->entry.plan.take_over(name->lease.now());
   name->start_renewals();
   return GuardState::make_guard(std::move(name));
 }

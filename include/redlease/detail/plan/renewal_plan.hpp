@@ -37,7 +37,8 @@ struct RenewalConfig {
 //   request has timed out.
 // - The lease is lost as soon as the server says that the key is gone or has another holder, or when the deadline
 //   passes. Nothing revives a lease that was lost or released.
-// - The deadline never moves past the cap that max_hold sets. Once it has reached the cap, no renewal is sent.
+// - The deadline never moves back, since no renewal shortens the key's time.
+// - The deadline never moves past the cap that max_hold sets. Once a renewal has reached the cap, no other is sent.
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
@@ -78,8 +79,7 @@ class RenewalPlan {
   // Ends the plan without a loss, because the lease was released or need not be kept any more.
   void end() noexcept { ended_ = true; }
 
-  // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts and has
-  // set a new deadline.
+  // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts.
   bool on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept;
   // Records that a renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and changes
   // nothing, if that renewal was no longer in flight.
@@ -91,6 +91,9 @@ class RenewalPlan {
   // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
   // each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
   void repair(Deadline from) noexcept;
+  // Call this if the lease was not acquired with this plan's ttl, and so may have much more time left. Such a lease is
+  // renewed at once, and then as often as any other. That adds no time, but shows whether the key is still ours.
+  void take_over(Deadline now) noexcept;
 
  private:
   bool in_flight() const noexcept { return give_up_at_ != Deadline::max(); }
@@ -113,9 +116,10 @@ class RenewalPlan {
   std::optional<LossCause> loss_{};
   std::uint8_t failures_{0};  // how many renewals in a row have failed, counted until the backoff stops growing
   bool renew_ : 1;
-  bool asked_ : 1 {false};      // The holder's work has been asked to stop.
-  bool ended_ : 1 {false};      // The lease was lost, or end() was called.
-  bool repairing_ : 1 {false};  // repair() has brought the next renewal forward.
+  bool asked_ : 1 {false};        // The holder's work has been asked to stop.
+  bool ended_ : 1 {false};        // The lease was lost, or end() was called.
+  bool reaches_cap_ : 1 {false};  // The ttl of the latest renewal, or of the grant, lasts until the cap.
+  bool repairing_ : 1 {false};    // repair() has brought the next renewal forward.
 };
 
 }  // namespace redlease::inline v0::detail

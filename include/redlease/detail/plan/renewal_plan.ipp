@@ -59,7 +59,7 @@ void RenewalPlan::lost() noexcept {
 bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
-  deadline_ = std::min(deadline_after(counted_from, term_), cap_);
+  deadline_ = std::max(deadline_, std::min(deadline_after(counted_from, term_), cap_));
   failures_ = 0;
   if (number == number_) give_up_at_ = Deadline::max();
   schedule(counted_from);
@@ -96,8 +96,15 @@ void RenewalPlan::repair(Deadline from) noexcept {
   repairing_ = true;
 }
 
+void RenewalPlan::take_over(Deadline now) noexcept {
+  if (deadline_ <= deadline_after(now, term_)) return;
+  reaches_cap_ = false;
+  renew_at(now);
+}
+
 void RenewalPlan::schedule(Deadline counted_from) noexcept {
   repairing_ = false;
+  reaches_cap_ = reaches_cap_ || deadline_after(counted_from, term_) >= cap_;
   const LeaseClock::duration whole = ttl();
   // The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
   // asked to stop by then, so the renewal is due at the latest after 3/4 of the time until that stop request. But the
@@ -107,8 +114,8 @@ void RenewalPlan::schedule(Deadline counted_from) noexcept {
   renew_at(deadline_after(counted_from, interval));
 }
 
-// Sets the time of the next renewal, unless renewing is switched off or max_hold allows no later deadline.
-void RenewalPlan::renew_at(Deadline at) noexcept { due_ = renew_ && deadline_ < cap_ ? at : Deadline::max(); }
+// Sets the time of the next renewal, unless renewing is switched off or max_hold ends the lease first.
+void RenewalPlan::renew_at(Deadline at) noexcept { due_ = renew_ && !reaches_cap_ ? at : Deadline::max(); }
 
 // Returns `d`, made up to 10 % shorter or longer at random. The random generator is xorshift32.
 LeaseClock::duration RenewalPlan::jittered(LeaseClock::duration d) noexcept {
