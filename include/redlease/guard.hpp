@@ -35,11 +35,11 @@ struct GuardState;
 /// lease, as long as fewer than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a
 /// callback calls fork(), the child must end in exec or _exit.
 ///
-/// If a guard was lost, on_lost has run when its release or its destructor returns, and it never runs later. The
-/// release waits for a call that is running on another thread, and otherwise makes the call itself. So on_lost must not
-/// wait for the releasing thread, lock a mutex that this thread holds, or destroy a guard whose destructor is running.
-/// If only the server's reply to a release shows the loss, and nobody waits for that reply
-/// (LeaseOptions::await_release), only the observers are told.
+/// If a guard was lost before its release or its destructor began, on_lost has run when that returns, and it never runs
+/// later. The release waits for a call that is running on another thread, and otherwise makes the call itself. So
+/// on_lost must not wait for the releasing thread, lock a mutex that this thread holds, or destroy a guard whose
+/// destructor is running. A loss that only the server's reply to the release shows does not call on_lost. The observers
+/// are told of it, and release() returns `not_held`.
 ///
 /// **Threads.** All const members may be called from several threads at once. Moving, releasing and destroying must not
 /// overlap with any other call. In a forked child nothing is held.

@@ -1,6 +1,9 @@
-// Each loss is told once to on_lost and to the observers, even if the release comes before anything has noticed it.
+// Each loss is told once to on_lost and to the observers, even if the release comes before anything has noticed it. If
+// only the release's reply shows the loss, on_lost is left out.
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "kinds/fixture.hpp"
@@ -21,11 +24,14 @@ struct LossEvents : Observer {
 struct LossAtRelease : OneServer {
   void expect_told_once(LossCause cause, std::size_t names = 1) {
     EXPECT_EQ(called, Causes{cause}) << "when the release has returned";
+    called.clear();
+    expect_only_observers_told(cause, names);
+  }
+  void expect_only_observers_told(LossCause cause, std::size_t names = 1) {
     sleep_for(1s);
-    EXPECT_EQ(called, Causes{cause});
+    EXPECT_EQ(called, Causes{});
     EXPECT_EQ(events->causes, Causes(names, cause));
     EXPECT_EQ(metrics->snapshot().held, 0U);
-    called.clear();
     events->causes.clear();
   }
 
@@ -57,21 +63,35 @@ TEST_F(LossAtRelease, EachEndOfAGuardCallsOnLostAfterAPause) {
   }
 }
 
-TEST_F(LossAtRelease, ReleaseThatFindsTheLossTellsOfIt) {
-  LeaseGuard gone{paused, "a", options};
+TEST_F(LossAtRelease, LossThatOnlyTheReplyShowsGoesToTheObserversAndTheOutcome) {
+  std::optional<LeaseGuard> gone = paused.acquire("a", options);
   break_lease("a");
-  EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
-  expect_told_once(LossCause::gone);
+  EXPECT_EQ(gone->release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(gone->loss(), LossCause::gone);
+  EXPECT_EQ(gone->release(), ReleaseOutcome::not_held);
+  gone.reset();
+  expect_only_observers_told(LossCause::gone);
 
   std::optional<Guard> taken = paused.acquire(multi_lease("a", "b"), options);
   break_lease("b");
   const LeaseGuard successor{other, "b"};
   taken.reset();
-  expect_told_once(LossCause::taken);
+  expect_only_observers_told(LossCause::taken);
   EXPECT_EQ(metrics->snapshot().lost_gone, 1U);
   EXPECT_EQ(metrics->snapshot().lost_taken, 1U);
   EXPECT_EQ(metrics->snapshot().hold_time.count, 3U);
+}
+
+TEST_F(LossAtRelease, OwnerMayEndAHeldGuardUnderTheMutexOfOnLostAfterARestart) {
+  std::mutex mutex;
+  options.on_lost = [&](LossCause) { EXPECT_TRUE(std::unique_lock(mutex, std::try_to_lock)) << "lock() would hang"; };
+  std::optional<LeaseGuard> guard = paused.acquire("a", options);
+  servers.primary().restart(sim::Node::Data::lost);
+  sleep_for(1s);
+  const std::scoped_lock lock(mutex);
+  ASSERT_TRUE(guard->held());
+  guard.reset();
+  expect_only_observers_told(LossCause::gone);
 }
 
 TEST_F(LossAtRelease, LossThatWasNoticedEarlierIsNotToldAgain) {
@@ -99,8 +119,9 @@ TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsAssignedTo) {
   std::optional<LeaseGuard> guard;
   options.on_lost = [&](LossCause) { guard.reset(); };
   guard = paused.acquire("a", options);
-  break_lease("a");
-  guard = other.acquire("b");
+  LeaseGuard next = other.acquire("b");
+  clock.advance(1min);
+  guard = std::move(next);
   EXPECT_FALSE(guard || info("b").held);
 }
 

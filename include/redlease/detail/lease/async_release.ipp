@@ -107,7 +107,7 @@ void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation)
   const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
   if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
   stop_work(guard);
-  call_missed_on_lost(guard);
+  MissedOnLost(guard).call();
   std::unique_ptr<GuardState> name = GuardState::take(guard);
   while (name) {
     std::unique_ptr<GuardState> next = std::move(name->next);

@@ -36,9 +36,10 @@ Guard& Guard::operator=(Guard&& other) noexcept {
 Guard::~Guard() {
   if (!first_) return;
   stop_work(*this);
+  const MissedOnLost missed_on_lost(*this);
   if (first_ && !first_->queues_release && !first_->in_forked_child())
     (void)release_all(*first_, ReleasedBy::destructor);
-  call_missed_on_lost(*this);
+  missed_on_lost.call();
   while (first_) {
     std::unique_ptr<GuardState> name = std::move(first_);
     first_ = std::move(name->next);
@@ -129,8 +130,9 @@ ReleaseOutcome Guard::release() noexcept {
   if (!first_) return ReleaseOutcome::not_held;
   const bool released_by_callback = !stop_work(*this);
   if (released_by_callback) return ReleaseOutcome::not_held;
+  const MissedOnLost missed_on_lost(*this);
   const ReleaseOutcome outcome = release_all(*first_, ReleasedBy::call);
-  call_missed_on_lost(*this);
+  missed_on_lost.call();
   return outcome;
 }
 

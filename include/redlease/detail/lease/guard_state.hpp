@@ -55,9 +55,24 @@ struct GuardState {
 // have destroyed it.
 bool stop_work(const Guard&) noexcept;
 
-// If the guard is lost and its on_lost has not been called, calls it on this thread. After a pause of the process, the
-// work often notices a loss and releases the guard before any background thread has run. on_lost may destroy the guard.
-void call_missed_on_lost(const Guard&) noexcept;
+// The call of on_lost that a release owes to a guard which was lost before the release began. After a pause of the
+// process, the work often notices a loss and releases the guard before any background thread has run.
+//
+// A loss that only the release's reply shows gets no such call. The work is over by then, and its owner may be holding
+// a lock that on_lost takes, or may already have destroyed what on_lost uses.
+class MissedOnLost {
+ public:
+  // Finds out whether the guard is lost. Construct this object before the release.
+  explicit MissedOnLost(const Guard&) noexcept;
+  // If the guard was lost, calls on_lost on this thread, unless it has been called before. It may destroy the guard.
+  void call() const noexcept {
+    if (loss_callback_) loss_callback_->lose_at_release(cause_);
+  }
+
+ private:
+  std::shared_ptr<LossCallback> loss_callback_;
+  LossCause cause_{};
+};
 
 // Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
 // begun, so that another process can do it.

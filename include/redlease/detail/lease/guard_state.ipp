@@ -146,14 +146,14 @@ bool stop_work(const Guard& guard) noexcept {
   return loss_callback->stop_for_release();
 }
 
-void call_missed_on_lost(const Guard& guard) noexcept {
+MissedOnLost::MissedOnLost(const Guard& guard) noexcept {
+  if (!guard.owns()) return;
   for (const GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get()) {
     if (!name->entry.loss_callback || !name->entry.loss_callback->has_on_lost()) return;
     const std::optional<LossCause> cause = name->loss();
     if (!cause) continue;
-    // The pointer is copied because on_lost may destroy the guard.
-    const std::shared_ptr<LossCallback> loss_callback = name->entry.loss_callback;
-    loss_callback->lose_at_release(*cause);
+    loss_callback_ = name->entry.loss_callback;
+    cause_ = *cause;
     return;
   }
 }
