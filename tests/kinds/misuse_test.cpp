@@ -82,6 +82,14 @@ void expect_empty_after_move(Guard& guard) {
 
 using WithoutALease = OneServer;
 
+TEST_F(WithoutALease, ReferenceToTheLeaseOfATemporaryOptionalKeepsIt) {
+  const auto& by_star = *client.try_acquire("a").lease();
+  auto&& by_value = client.try_acquire<Lease>("b").lease().value();
+  ASSERT_TRUE(info("a").held && info("b").held);
+  EXPECT_TRUE(by_star.held() && by_value.held());
+  EXPECT_THROW((void)*other.try_acquire("a").lease(), std::bad_optional_access);
+}
+
 TEST_F(WithoutALease, FailedTryTellsNameAndHolder) {
   const LeaseGuard holder{other, "job", {.label = "nightly run"}};
   const auto check = [](const auto& result) {

@@ -57,6 +57,39 @@ TEST_P(Unfenced, LeaseCanBeAdopted) {
   EXPECT_EQ(taker.release(), ReleaseOutcome::released);
 }
 
+// A quorum always uses scripts, and so knows each holder.
+using UnfencedHolder = EachBackend;
+INSTANTIATE_TEST_SUITE_P(, UnfencedHolder, backends_with_queue, backend_name);
+
+TEST_P(UnfencedHolder, FreeLeaseIsTakenWithoutATrace) {
+  auto lease = client.acquire<Lease>("cache", {.fenced = false});
+  const auto refused = other.try_acquire("cache");
+  EXPECT_EQ(refused.busy()->holder, "");
+  const LeaseInfo held = info("cache");
+  EXPECT_EQ(held.fence, FencingToken{0});
+  EXPECT_EQ(held.holders.at(0).holder, "");
+  EXPECT_EQ(held.holders.at(0).fence, FencingToken{0});
+  EXPECT_FALSE(held.holders.at(0).held_for);
+  EXPECT_FALSE(other.break_lease("cache", FencingToken{0}).value());
+  lease.release();
+  EXPECT_FALSE(info("cache").last_holder);
+}
+
+TEST_P(UnfencedHolder, EarlierGrantStaysOnRecordUntilAnAdoptionNeedsAFence) {
+  LeaseGuard earlier = client.acquire("cache", {.label = "earlier"});
+  const FencingToken fence = earlier.fencing_token();
+  earlier.release();
+  client.acquire("cache", {.fenced = false}).release();
+  EXPECT_EQ(info("cache").fence, fence);
+  EXPECT_EQ(info("cache").last_holder.value().label, "earlier");
+
+  auto giver = client.acquire<Lease>("cache", {.fenced = false});
+  giver.abandon();
+  const LeaseGuard taker{other, other.adopt("cache", giver.token())};
+  EXPECT_GT(taker.fencing_token(), fence);
+  EXPECT_EQ(info("cache").holders.at(0).fence, taker.fencing_token());
+}
+
 class UnfencedRequests : public OneServer {
  protected:
   UnfencedRequests() {

@@ -17,6 +17,12 @@ namespace {
 
 constexpr std::size_t shown_waiters = 100;
 
+Error no_fence_left(std::string_view key, std::string_view server) {
+  return {Errc::server_error,
+          fmt::format("the fence of {} in {} cannot grow beyond 2^53 - 2; nothing was granted. Choose another name",
+                      in_quotes(key), server)};
+}
+
 // Converts a time on the table's clock to microseconds, the unit in which a real server reports its time.
 std::int64_t micros(Deadline at) noexcept {
   return std::chrono::floor<std::chrono::microseconds>(at.time_since_epoch()).count();
@@ -93,17 +99,19 @@ WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
   self.hinted = false;
   if (entry.value_fence) return {wrong_type(request.key, Expected::lease)};
 
+  // As on a server, only the first request for a lease without a fence can leave no trace. A later one gets an ordinary
+  // grant, whose fence the caller is not shown.
+  if (!request.fenced && self.arrival == 0) {
+    table_.serve(entry, now);
+    if (entry.holders.empty()) MemoryTable::take_without_fence(entry, request, now);
+  }
+
   const bool has_joined = self.state == State::queued || self.state == State::refused;
   // A waiter whose grant ended before the waiter noticed it gets its old position in the queue back, which may be the
   // first. So the waiter must join before serve() grants the lease to the head of the queue.
   if (!has_joined && !entry.held_by(request.token, now)) table_.join(entry, self, now);
   table_.serve(entry, now);
-  if (self.state == State::refused) {
-    return {
-        Error{Errc::server_error,
-              fmt::format("the fence of {} in {} cannot grow beyond 2^53 - 2; nothing was granted. Choose another name",
-                          in_quotes(request.key), server())}};
-  }
+  if (self.state == State::refused) return {no_fence_left(request.key, server())};
   if (MemoryHolder* const holder = entry.holder_of(request.token, now)) {
     self.state = State::idle;
     holder->extend(now, request.ttl);
@@ -128,6 +136,10 @@ Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Cancellati
   if (const auto cause = MemoryTable::loss(entry, request.token, now)) co_return Renewal{RenewOutcome::lost, cause};
   MemoryHolder& holder = *entry->holder_of(request.token, now);
   holder.extend(now, request.ttl);
+  if (request.adopt && !holder.has_fence()) {
+    const bool has_fence = table_.add_fence(*entry, holder, now);
+    if (!has_fence) co_return Renewal{.error = no_fence_left(request.key, server())};
+  }
   co_return Renewal{.outcome = RenewOutcome::renewed,
                     .fence = request.adopt ? std::optional(holder.fence) : std::nullopt,
                     .counted_from = sent};
@@ -154,8 +166,8 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Cance
   }
   for (const MemoryHolder& each : entry->holders) {
     if (now >= each.expires) continue;
-    info.holders.push_back({each.holder, each.label, each.share, each.slot, each.fence, each.remaining(now),
-                            std::chrono::floor<Millis>(now - each.since)});
+    info.holders.push_back({each.holder, each.label, each.share, each.slot, each.fence, each.remaining(now)});
+    if (each.has_fence()) info.holders.back().held_for = std::chrono::floor<Millis>(now - each.since);
     info.released = each.released;
   }
   summarize_holders(info);
@@ -172,6 +184,7 @@ Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optiona
   const MutexLock lock(table_.mutex);
   Entry* const entry = table_.find(key);
   if (entry != nullptr && entry->value_fence) co_return wrong_type(key, Expected::lease);
+  if (only == FencingToken{0}) co_return Result<bool>(false);  // that is no fence, so it names no holder
   co_return Result<bool>(entry != nullptr && table_.free(*entry, only, table_.clock.now()));
 }
 

@@ -44,12 +44,13 @@ struct MemoryHolder {
   Granted granted(Deadline counted_from) const noexcept {
     return {.fence = fence, .counted_from = counted_from, .slot = slot.value_or(0)};
   }
+  bool has_fence() const noexcept { return fence != FencingToken{0}; }
 
-  std::string token, holder, label;
-  Share share;
-  std::optional<std::uint32_t> slot;
-  FencingToken fence;
-  Deadline since, expires;
+  std::string token{}, holder{}, label{};
+  Share share{};
+  std::optional<std::uint32_t> slot{};
+  FencingToken fence{};  // 0 after MemoryTable::take_without_fence()
+  Deadline since{}, expires{};
   bool released{false};  // the holder has released the lease, which stays busy until its min_hold is over
 };
 
@@ -103,6 +104,11 @@ class MemoryTable {
   // Adds a holder. The caller must have checked with Entry::fits() that the other holders allow it. Returns false if
   // the name has run out of fencing tokens.
   bool grant(Entry&, const AcquireRequest&, Deadline now) REDLEASE_REQUIRES(mutex);
+  // Takes a free name as a server's plain SET NX does: without a fence, and without a record of who holds it.
+  static void take_without_fence(Entry&, const AcquireRequest&, Deadline now);
+  // Gives a fence to a holder that has none, as adopt.lua does. Returns false if the name has run out of fencing
+  // tokens.
+  bool add_fence(Entry&, MemoryHolder&, Deadline now) REDLEASE_REQUIRES(mutex);
   // Removes expired holders. It then grants the lease to the waiters in order, until it reaches one that must go on
   // waiting.
   void serve(Entry&, Deadline now) REDLEASE_REQUIRES(mutex);

@@ -153,6 +153,21 @@ bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline no
   return true;
 }
 
+void MemoryTable::take_without_fence(Entry& entry, const AcquireRequest& request, Deadline now) {
+  entry.holders.push_back(
+      {.token = std::string(request.token), .since = now, .expires = deadline_after(now, request.ttl)});
+}
+
+bool MemoryTable::add_fence(Entry& entry, MemoryHolder& holder, Deadline now) {
+  const auto fence = next_fence(entry, /*floor=*/std::nullopt);
+  if (!fence) return false;
+  holder.fence = FencingToken{*fence};
+  holder.since = now;
+  entry.fence = *fence;
+  entry.last_holder.clear();
+  return true;
+}
+
 void MemoryTable::serve(Entry& entry, Deadline now) {
   for (const MemoryHolder& each : entry.holders) {
     if (now >= each.expires) entry.freed = std::max(entry.freed, each.expires);
