@@ -33,6 +33,11 @@ TEST_P(FencedRead, StaleFenceIsAnErrorAndLowersNothing) {
   EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
 }
 
+TEST_P(FencedRead, ValueThatCouldNotBeReadIsNotWritten) {
+  const std::string large((15U << 20) + 1, 'x');
+  EXPECT_THROW((void)fenced_set(client, "balance", large, present), std::invalid_argument);
+}
+
 TEST_P(FencedRead, OtherKeysAndImpossibleFencesAreRefused) {
   const SharedLeaseGuard reader{client, "job"};
   EXPECT_EQ(fenced_get(client, "job", present).error().code, Errc::not_a_lease);

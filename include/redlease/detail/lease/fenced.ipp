@@ -1,13 +1,20 @@
 // fenced_set() and fenced_get(): they check their arguments and pass the call to the Client's backend.
 #include "redlease/fenced.hpp"
 
+#include <fmt/format.h>
+
+#include <cstddef>
 #include <stdexcept>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/lease/core.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
 namespace {
+
+// A reply may have 16 MiB (ReplyReader::raise_size_limits), so a larger value could be written but never read.
+constexpr std::size_t max_value_size = std::size_t{15} << 20;
 
 void check_fence(FencingToken fence) {
   if (fence > highest_fencing_token)
@@ -27,6 +34,11 @@ Result<std::optional<std::string>> read_fenced_value(const Client& client, std::
 Result<Fenced> fenced_set(const Client& client, std::string_view resource_key, std::string_view value,
                           FencingToken fence) {
   check_fence(fence);
+  if (value.size() > max_value_size) {
+    throw std::invalid_argument(
+        fmt::format("redlease: fenced_set {}: a value may have at most 15 MiB, and this has {} bytes",
+                    in_quotes(resource_key), value.size()));
+  }
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = core->full_name(LeaseKey(resource_key).str());
   const Cancellation cancellation = core->call_cancellation();
