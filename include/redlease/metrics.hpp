@@ -37,9 +37,9 @@ struct LeaseMetrics {
     /// Calls that found another holder, and had no wait or only stood by (Event::standby).
     std::uint64_t busy{};
     std::uint64_t wait_timed_out{};  ///< the other calls that found the lease busy until their wait had ended
-    std::uint64_t unknown{};         ///< calls whose last request got no reply
+    std::uint64_t unknown{};         ///< calls that ended with a request in doubt
     std::uint64_t unavailable{};     ///< calls that failed and left nothing on the server
-    std::uint64_t cancelled{};       ///< calls that a stop request has ended
+    std::uint64_t cancelled{};       ///< calls that a stop request has ended, even during a request
   };
 
   std::uint64_t acquired{};     ///< attempts to acquire that got the lease
@@ -71,7 +71,7 @@ struct LeaseMetrics {
   std::uint64_t released{};        ///< releases that the server confirmed
   std::uint64_t release_failed{};  ///< releases whose outcome was `not_held`, `unknown` or `unavailable`
 
-  /// Acquires, renewals and releases whose request left and whose reply did not come.
+  /// Acquires, renewals and releases whose request left and whose reply did not come, unless the caller stopped.
   std::uint64_t unknown_outcomes{};
   /// Tokens that a failed or unanswered request may have left on the server, and that the Client has removed since.
   std::uint64_t withdrawn{};

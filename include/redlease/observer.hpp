@@ -61,8 +61,10 @@ struct Event {
   std::chrono::nanoseconds slack{};
   /// For `wait_ended`: how many attempts the wait took. For the events of run_once(): RunRecord::attempt.
   unsigned attempts{};
-  std::uint64_t count{};        ///< for `dropped`: how many events were not reported
-  const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
+  std::uint64_t count{};  ///< for `dropped`: how many events were not reported
+  /// Why something has failed, or why the lease was lost. If a stop request has ended an acquire, the code is
+  /// Errc::cancelled, even if the outcome is `unknown`.
+  const Error* error{nullptr};
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
   /// The final outcome of an acquire, in the one event that ends it. That is `wait_ended` if the acquire has a

@@ -410,6 +410,10 @@ mutant 'a late reply completes its abandoned request' resp/connection.ipp \
   protocol_test ConnectionTest.ConnectionSettlesWhenPendingRepliesArrive
 mutant 'an unsolicited reply closes the connection' resp/connection.ipp 's/if (is_idle() && !subscriber_)/if (false)/' \
   protocol_test ConnectionTest.UnsolicitedReplyMatchesNoRequest
+mutant 'an unsolicited reply closes a connection with subscriptions' resp/connection.ipp '/::on_reply/,/^}/{/on_unexpected_reply/d}' \
+  protocol_test SubscriberLink.ReplyOrConfirmationThatNobodyAskedForClosesTheConnection
+mutant 'a confirmation must name its command and channel' resp/connection.ipp 's/return reply.is_error() || due/return true || due/' \
+  protocol_test SubscriberLink.ConfirmationOfAnotherCommandOrChannelIsNoReply
 mutant 'trickling bytes do not extend a timeout' io/loop.ipp \
   's/while (timers_.next() <= /while (descriptors_[0].revents == 0 \&\& timers_.next() <= /' \
   protocol_test ConnectionTest.TricklingBytesDoNotExtendTimeout
@@ -506,11 +510,8 @@ mutant 'a waiter leaves the queue behind its pending request' backend/redis/redi
   faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
 mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = in_doubt_requests.connection;/d' \
   faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
-mutant 'a grant for another key is only a hint' backend/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
-  faults_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
-mutant 'a message for the former user of a channel is skipped' backend/redis/redis_queue.ipp \
-  's/ || !GrantMessage::is_for(.*token)//' \
-  faults_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
+mutant 'a grant for another key or waiter is only a hint' backend/redis/queue_entry.hpp '/if (!std::ranges::equal(/s/if (/if (false \&\& /' \
+  faults_test NodeWaiterRules.WaiterTreatsGrantForAnotherWaiterAsHint
 mutant 'the channel of a waiter that is still queued is not reused' backend/redis/redis_queue.ipp 's/ && !waiter_.in_queue//' \
   faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d' \
@@ -547,7 +548,7 @@ mutant 'a queued renewal is not sent once its lease is lost' background/renewer_
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
   lease_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
-mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp '/if (answered >= deadline) return/d' \
+mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp 's/if (answered >= deadline) {/if (false) {/' \
   lease_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
 mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.ipp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
@@ -868,10 +869,10 @@ simulated 'completion: a call completes only once' lease/async.hpp 's/std::move(
 simulated 'loss: on_lost is called' background/loss_callback.hpp 's/on_lost_(cause);//'
 simulated 'loss: on_lost is called only once' background/loss_callback.hpp 's/on_lost_(cause);/& &/'
 simulated 'loss: on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
-simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp '/->lose_at_release(/d'
+simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp '/loss_callback_ = name->entry/d'
 simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
 simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
-simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, plan.deadline())/plan.deadline()/'
+simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, /std::max(Deadline::min(), /'
 simulated 'loss: a guard is renewed again and again' plan/renewal_plan.ipp 's/^  schedule(counted_from);/renew_at(Deadline::max());/'
 simulated "loss: a failed renewal does not move a guard's deadline" plan/renewal_plan.ipp \
   's/^  failures_ = std::min.*/& deadline_ = std::min(deadline_ + Millis(10), cap_);/'

@@ -10,6 +10,8 @@
 namespace redlease::kinds_test {
 namespace {
 
+using testing_support::outcome_of;
+
 struct CallMetrics : EachBackend {
   // In the order of LeaseMetrics::Calls.
   std::string calls() const {
@@ -91,7 +93,84 @@ TEST_P(CallMetrics, OldestWaitLeavesOutACandidateForLeader) {
   EXPECT_EQ(oldest_wait(), 0);
 }
 
+TEST_P(CallMetrics, TryThatIsStoppedBeforeItBeginsIsCancelled) {
+  const std::stop_source stop;
+  stop.request_stop();
+  EXPECT_THROW((void)client.acquire("k", {}, stop.get_token()), AcquireError);
+  EXPECT_EQ(calls(), "0 acquired, 0 busy, 0 timed out, 0 unknown, 0 unavailable, 1 cancelled");
+}
+
+TEST_P(CallMetrics, LeaseLeavesTheGaugesWhenItsRenewalSaysLost) {
+  auto lease = client.acquire<Lease>("k", {.ttl = 10s});
+  sleep_for(20s);
+  for (int renewals = 0; renewals < 2; ++renewals) EXPECT_EQ(lease.renew(), RenewOutcome::lost);
+  EXPECT_EQ(metrics->snapshot().held, 0U);
+  EXPECT_EQ(oldest_held(), 0);
+
+  const LeaseGuard next = client.acquire("k");
+  EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(metrics->snapshot().held, 1U);
+  EXPECT_EQ(metrics->snapshot().lost_by_deadline, 1U);
+}
+
+struct CallsInDoubt : CallMetrics {
+  CallsInDoubt() { client.acquire("k").release(); }
+};
+INSTANTIATE_TEST_SUITE_P(, CallsInDoubt, ::testing::Values("server", "sentinel", "cluster", "quorum"), backend_name);
+
+TEST_P(CallsInDoubt, CallThatIsStoppedDuringARequestIsCancelled) {
+  const LeaseGuard holder = other.acquire("k");
+  for (sim::Node& node : servers.nodes()) node.host().latency = 15ms;
+  int stopped = 0;
+  int in_doubt = 0;
+  for (const Millis wait : {0ms, 60'000ms}) {
+    for (Millis delay = 1ms; delay < (wait == 0ms ? 30ms : 300ms); delay += 7ms) {
+      std::stop_source stop;
+      const std::jthread stopper([&] {
+        sleep_for(delay);
+        stop.request_stop();
+      });
+      if (outcome_of(client.try_acquire("k", {.wait = wait}, stop.get_token())) == AcquireOutcome::unknown) ++in_doubt;
+      ++stopped;
+      sleep_for(2s);
+    }
+  }
+  EXPECT_GT(in_doubt, 0);
+  EXPECT_EQ(calls(), fmt::format("1 acquired, 0 busy, 0 timed out, 0 unknown, 0 unavailable, {} cancelled", stopped));
+  EXPECT_EQ(metrics->snapshot().unknown_outcomes, 0U);
+}
+
+TEST_P(CallsInDoubt, RequestKeepsItsReasonAndCountsOnceIfLaterAttemptsCannotConnect) {
+  for (sim::Node& node : servers.nodes()) node.host().pause();
+  std::optional<AcquireError> failure;
+  std::jthread waiter = start([&] { failure = thrown_by([&] { (void)client.acquire("k", {.wait = 5s}); }); });
+  for (sim::Node& node : servers.nodes()) node.kill();
+  waiter.join();
+
+  EXPECT_EQ(failure->outcome(), AcquireOutcome::unknown);
+  EXPECT_FALSE(says(*failure, "nothing was")) << failure->what();
+  EXPECT_FALSE(says(*failure, "refused")) << failure->what();
+  EXPECT_EQ(metrics->snapshot().unknown, 1U);
+  EXPECT_EQ(metrics->snapshot().unknown_outcomes, 1U);
+  EXPECT_GT(metrics->snapshot().unavailable, 1U);
+  EXPECT_EQ(calls(), "1 acquired, 0 busy, 0 timed out, 1 unknown, 0 unavailable, 0 cancelled");
+}
+
 using CallsAtServer = OneServer;
+
+TEST_F(CallsAtServer, RequestInDoubtDoesNotHideAnErrorThatEndsTheWait) {
+  client.acquire("k").release();
+  servers.primary().host().pause();
+  std::optional<AcquireError> failure;
+  std::jthread waiter = start([&] { failure = thrown_by([&] { (void)client.acquire("k", {.wait = 1h}); }); });
+  const Deadline restarted = LeaseClock::now();
+  servers.primary().config.emplace_back("requirepass new");
+  servers.primary().restart(sim::Node::Data::kept);
+  waiter.join();
+  EXPECT_LT(LeaseClock::now(), restarted + 10s);
+  EXPECT_EQ(failure->outcome(), AcquireOutcome::unknown);
+  EXPECT_TRUE(says(*failure, "NOAUTH"));
+}
 
 TEST_F(CallsAtServer, JobThatRunsElsewhereIsNoWaitThatTimedOut) {
   const auto holder = other.acquire("job");

@@ -183,6 +183,15 @@ TEST(JobRecords, RunThatHangsOutlastsTheRetention) {
 
 using JobFaults = OneServer;
 
+TEST_F(JobFaults, ResultInDoubtKeepsItsReasonIfLaterTriesCannotConnect) {
+  const OnceResult result = run_once(client, "job", today, [&] {
+    servers.primary().host().pause();
+    sim::after(50ms, [&] { servers.primary().kill(); });
+  });
+  EXPECT_EQ(result.error, Errc::unknown_outcome);
+  EXPECT_PRED_FORMAT2(IsSubstring, "may have been executed", result.message);
+}
+
 TEST_F(JobFaults, WaiterCountsARunThatTheServerForgotAsInterrupted) {
   const auto first = start_run(other, today);
   auto waiter =

@@ -72,7 +72,7 @@ struct Waiter {
 };
 
 struct WaitReply {
-  Acquisition outcome;
+  Acquisition outcome;  // describes only this request; Waiter::in_doubt says whether an earlier one is in doubt
   std::optional<QueuePosition> position{};  // is set if the lease is busy and the waiter is in the queue
 };
 

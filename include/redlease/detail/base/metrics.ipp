@@ -81,6 +81,10 @@ class Histogram {
   std::atomic<std::uint64_t> sum_{0};  // in nanoseconds
 };
 
+inline bool was_stopped(const Event& event) noexcept {
+  return event.error != nullptr && event.error->code == Errc::cancelled;
+}
+
 // Counts calls to acquire by their final outcome.
 class CallTally {
  public:
@@ -99,13 +103,13 @@ class CallTally {
  private:
   Counter& counter_for(const Event& event) noexcept {
     if (event.outcome == AcquireOutcome::acquired) return acquired_;
+    if (was_stopped(event)) return cancelled_;
     if (event.outcome == AcquireOutcome::unknown) return unknown_;
     if (event.outcome == AcquireOutcome::busy) {
       const bool has_waited_in_vain = event.kind == Event::Kind::wait_ended && !event.standby;
       return has_waited_in_vain ? wait_timed_out_ : busy_;
     }
-    const bool was_stopped = event.error != nullptr && event.error->code == Errc::cancelled;
-    return was_stopped ? cancelled_ : unavailable_;
+    return unavailable_;
   }
 
   Counter acquired_, busy_, wait_timed_out_, unknown_, unavailable_, cancelled_;
@@ -124,7 +128,7 @@ class LeaseTally {
         break;
       case busy: add_attempt(busy_, event); break;
       case unknown:
-        unknown_outcomes_.add();
+        if (!was_stopped(event)) unknown_outcomes_.add();
         add_attempt(unknown_, event);
         break;
       case unavailable: add_attempt(unavailable_, event); break;

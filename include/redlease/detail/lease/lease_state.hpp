@@ -137,7 +137,7 @@ struct LeaseState {
  private:
   void withdraw_after(const Releasing&);
   void lose(LossCause) noexcept;
-  void report_loss(Deadline at) const noexcept;
+  void report_loss(Deadline at) noexcept;
   RenewOutcome not_renewed(std::string_view why) noexcept;
   void remember(Error) noexcept;
 };

@@ -96,10 +96,11 @@ void LeaseState::lose(LossCause why) noexcept {
   if (was_held) report_loss(at);
 }
 
-void LeaseState::report_loss(Deadline at) const noexcept {
+void LeaseState::report_loss(Deadline at) noexcept {
   if (loss_reported || !core().observer) return;
+  loss_reported = true;
   const Error error = not_held_error();
-  report({.kind = Event::Kind::lost, .held = at - acquired, .error = &error, .loss = cause});
+  report({.kind = Event::Kind::lost, .held = at - acquired, .error = &error, .loss = loss()});
 }
 
 void LeaseState::remember(Error error) noexcept {
@@ -107,6 +108,9 @@ void LeaseState::remember(Error error) noexcept {
 }
 
 RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
+  // A lease that has passed its deadline stays in the phase `held`, so that its release still removes the key. The
+  // observers must not wait for that release, though, because a program has no reason to release a lost lease soon.
+  if (phase == Phase::held && loss()) report_loss(deadline);
   Error error = not_held_error();
   if (!why.empty()) error.detail = with_sentence(std::move(error.detail), why);
   remember(std::move(error));
@@ -153,8 +157,11 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   }
   if (renewal.kept_meta) meta.expiry = renewal.counted_from + ttl;
   phase = Phase::held;
-  deadline = std::max(old_deadline, plan.deadline());
-  if (answered >= deadline) return not_renewed("It was renewed, but the new deadline has passed already");
+  deadline = std::max(old_deadline, deadline_after(renewal.counted_from, ttl - plan.margin()));
+  if (answered >= deadline) {
+    if (adopted) loss_reported = true;  // the observers have never heard that it is held
+    return not_renewed("It was renewed, but the new deadline has passed already");
+  }
   const auto slack = adopted ? LeaseClock::duration::zero() : old_deadline - answered;
   report({.kind = Event::Kind::renewed, .elapsed = answered - begun, .slack = slack});
   return RenewOutcome::renewed;

@@ -74,25 +74,25 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 }
 
 // Reads or replaces the job's record. After a temporary failure it tries again, until the deadline of `retries` or a
-// stop request. The error is `unknown_outcome` if any try may have changed the record.
+// stop request. The error is `unknown_outcome` if any try may have changed the record, and gives the
+// reason of the first such try.
 Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Cancellation& retries,
                                          const OnWait& on_wait) {
   // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.
   const bool only_reads = request.expected == request.desired;
   const std::stop_token stop_request = only_reads ? retries.stop : std::stop_token();
-  bool in_doubt = false;
+  std::optional<Error> in_doubt;
   for (Backoff backoff(Millis(10), Millis(250));;) {
     Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), stop_request});
     if (reply.has_value()) return reply;
     Error error = reply.error();
-    in_doubt = in_doubt || error.code == Errc::unknown_outcome;
+    if (!in_doubt && error.code == Errc::unknown_outcome) in_doubt = error;
     if (!error.is_final() && LeaseClock::now() < retries.deadline) {
       if (on_wait) on_wait("the server: " + error.detail);
       if (sleep_caller(*core_, backoff.next(), retries)) continue;
       error.code = Errc::cancelled;
     }
-    if (in_doubt) error.code = Errc::unknown_outcome;
-    return error;
+    return in_doubt.value_or(error);
   }
 }
 

@@ -61,7 +61,8 @@ class Wait {
   void withdraw_if_in_doubt() const;
   Task<void> await_turn(Waiter&);
   LeaseClock::duration next_timeout(const Waiter&, LeaseClock::duration grace) noexcept;
-  Task<bool> on_not_granted(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
+  Task<bool> on_not_granted(const Waiter&, WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
+  const Error* mark_as_stopped(Acquisition&) const noexcept;
   void report_attempt(Acquisition&) const noexcept;
   AcquireFailure latest_failure();
   void report_end(std::optional<AcquireOutcome>, const Error*) noexcept;
@@ -84,7 +85,7 @@ class Wait {
   OwnerToken token_;
   InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
-  Deadline step_begun_{};
+  Deadline step_begun_{begun_};
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
   Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock
   unsigned attempts_{0};

@@ -133,9 +133,12 @@ void Wait::withdraw_if_in_doubt() const {
 
 AcquireFailure Wait::take_failure() {
   withdraw_if_in_doubt();
+  // A single try is reported by its attempt. If it was stopped before that, it must still be counted.
+  if (!may_wait() && attempts_ == 0) report_attempt(latest_);
   AcquireFailure failure = latest_failure();
   is_taken_ = true;
-  report_end(failure.outcome, &failure.reason.error);
+  const Error* const stopped = mark_as_stopped(latest_);
+  report_end(failure.outcome, stopped != nullptr ? stopped : &failure.reason.error);
   return failure;
 }
 
@@ -215,7 +218,7 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
         latest_.emplace<Granted>(*granted);
         done = true;
       } else {
-        done = co_await on_not_granted(reply, plan, timeout, cancellation.deadline);
+        done = co_await on_not_granted(waiter, reply, plan, timeout, cancellation.deadline);
       }
       // The waiter has slept and then got the lease by asking, without any notification. Its subscription may have died
       // unnoticed, so have the subscription checked.
@@ -289,7 +292,8 @@ LeaseClock::duration Wait::next_timeout(const Waiter& waiter, LeaseClock::durati
 
 // Handles the result of a request that has not got the lease. `timeout` and `deadline` are those of the request.
 // Returns true if trying again cannot help.
-Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout, Deadline deadline) {
+Task<bool> Wait::on_not_granted(const Waiter& waiter, WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout,
+                                Deadline deadline) {
   contended_ = true;
   const bool is_late = backend_.loop().cached_now() >= deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
@@ -308,6 +312,13 @@ Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::du
     plan.on_failure(now(), {.maybe_executed = !is_timeout, .timed_out = is_timeout || (error == nullptr && is_late)});
   }
   const bool final = error != nullptr && error->is_final();
+  // While a request is in doubt, the outcome stays `unknown` for that request's reason. The error of a later request
+  // would mislead, since it may say that nothing was sent. It is added only if it explains why the wait ends early.
+  if (auto* const first = std::get_if<InDoubt>(&latest_); first != nullptr && waiter.in_doubt) {
+    if (final && !stop_.stop_requested())
+      first->error.detail = with_sentence(first->error.detail, "A later attempt has failed too: " + error->detail);
+    co_return final;
+  }
   // A request that timed out only because the wait was ending says nothing about the lease. The caller learns more from
   // the previous result, such as who holds it.
   const bool cut_short = is_timeout && timeout < context_.op_timeout && attempts_ > 1;
@@ -315,7 +326,17 @@ Task<bool> Wait::on_not_granted(WaitReply& reply, WaitPlan& plan, LeaseClock::du
   co_return final;
 }
 
+// If the caller has stopped while a request is in doubt, this gives that request's error the code `cancelled`, and
+// returns it. The caller's outcome is `unknown` all the same, but the observers must not blame the server for it.
+const Error* Wait::mark_as_stopped(Acquisition& outcome) const noexcept {
+  auto* const in_doubt = std::get_if<InDoubt>(&outcome);
+  if (in_doubt == nullptr || !stop_.stop_requested()) return nullptr;
+  in_doubt->error.code = Errc::cancelled;
+  return &in_doubt->error;
+}
+
 void Wait::report_attempt(Acquisition& outcome) const noexcept {
+  (void)mark_as_stopped(outcome);
   Event event{.key = context_.key.str(), .elapsed = now() - step_begun_, .error = error_in(outcome)};
   if (const Busy* const busy = std::get_if<Busy>(&outcome)) {
     const std::string_view who = busy->holder;

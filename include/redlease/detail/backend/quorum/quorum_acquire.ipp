@@ -169,7 +169,7 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
                                     .kind = ReleaseKind::withdraw,
                                     .in_doubt_requests = &waiter.in_doubt_requests};
     Released withdrawn = co_await release(withdrawal, cancellation);
-    if (!nothing_left(withdrawn.outcome)) co_return WaitReply{InDoubt{std::move(withdrawn.error)}};
+    if (!nothing_left(withdrawn.outcome)) co_return WaitReply{std::move(withdrawn.error)};
     waiter.in_doubt_requests = {};
   }
   // Each further request of a waiter has a new owner token. A release of the previous token may still be in flight, and
