@@ -79,6 +79,7 @@ class FaultProxy::Links {
   void change_all(Change change) {
     loop.run([&] {
       change(for_new.up, for_new.down);
+      for (Faults& faults : for_next) change(faults.up, faults.down);
       for (auto& [number, link] : links) change(link.up().faults, link.down().faults);
     });
   }

@@ -76,6 +76,19 @@ TEST(FaultProxy, FaultsApplyToOpenAndNewConnections) {
   EXPECT_EQ(fresh.receive().text, "PONG");
 }
 
+TEST(FaultProxy, StallAppliesToAConnectionWithFaultsOfItsOwn) {
+  const RedisServer server;
+  FaultProxy proxy(server.url());
+  proxy.on_next({.cut_at = {"SET"}});
+  proxy.stall();
+  RawClient client(proxy.url());
+  client.send({"PING"});
+  ASSERT_THROW(client.receive(milliseconds(200)), std::runtime_error);
+  proxy.stall(false);
+  EXPECT_EQ(client.receive().text, "PONG");
+  EXPECT_THROW(client.command({"SET", "key", "value"}), std::runtime_error);
+}
+
 TEST(FaultProxy, ProxyDelaysConnectionClose) {
   RedisServer server;
   FaultProxy proxy(server.url());
