@@ -71,9 +71,9 @@ static_assert(std::is_trivially_destructible_v<AsyncOptions>);
 /// renews it from the grant on, even while the program's loop is blocked. At a loss, callbacks on stop_token() run on a
 /// thread of the Client.
 ///
-/// The destructor only queues the release, and that stays so if the guard is moved into a plain `Kind`. A later acquire
-/// of the same name by the same Client waits for that release. The destructor itself waits only if this guard was the
-/// last owner of its Client. A normal exit of the process waits for the release too, for up to one op_timeout.
+/// The destructor only queues the release, and that stays so if the guard is moved into a plain `Kind`. The Client's
+/// next acquire of that name waits up to half an op_timeout for it. The destructor itself waits only if this guard was
+/// the Client's last owner. A normal exit of the process waits for the release too, for up to one op_timeout.
 template <std::derived_from<Guard> Kind>
 class [[nodiscard]] Async : public Kind {
  public:

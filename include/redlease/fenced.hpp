@@ -17,7 +17,7 @@ namespace redlease::inline v0 {
 /// check Fenced::accepted. The key must not be the name of a lease.
 ///
 /// Stores a hash with the fields `version`, `fence` and `value` that never expires, since it is your data. A key that
-/// holds anything else is left alone, and the call fails with Errc::not_a_lease. If the server does not reply in time,
+/// holds anything else is left alone, and the call fails with Errc::not_a_lease. If a sent request gets no reply,
 /// the error is Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no
 /// LeaseKey and for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
@@ -26,7 +26,7 @@ REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resour
 /// Reads a value in order to change it. In one atomic step, the server stores the fence and returns the value, so no
 /// former holder can write between this read and your fenced_set(). The fence is stored even if there is no value yet.
 ///
-/// Fails with Errc::lost if the value has seen a newer fence. If the server does not reply in time, the error is
+/// Fails with Errc::lost if the value has seen a newer fence. If a sent request gets no reply, the error is
 /// Errc::unknown_outcome, and the call may be repeated. Throws as fenced_set() does, and is otherwise like the overload
 /// without a fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key,

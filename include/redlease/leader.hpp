@@ -13,7 +13,7 @@ namespace redlease::inline v0 {
 
 /// Waits for the lease, calls `work` on this thread, and releases the lease when `work` has returned. If the lease was
 /// lost meanwhile, it waits for the lease again and calls `work` anew. It returns after a stop request on `stop`, or
-/// when `work` returns while this process is still the leader.
+/// when `work` returns before any loss and before LeaseOptions::stop_before.
 ///
 /// The work gets the guard. It should check held() before each step. After a long pause of the process, held() is false
 /// at once, whereas the guard's stop_token() stops only when another thread has noticed the loss. That token also stops
@@ -31,8 +31,8 @@ REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions,
 /// Who led when the server replied.
 struct Leader {
   std::string label;    ///< the leader's LeaseOptions::label, such as its address
-  std::string holder;   ///< the leader's "host:pid"; empty if it does not use this library
-  FencingToken term{};  ///< its fence, which is above that of each earlier leader; 0 if it uses another library
+  std::string holder;   ///< the leader's "host:pid"; empty if its lock has no fence
+  FencingToken term{};  ///< its fence, which is above that of each earlier leader; 0 if it has none
   /// Compares all members.
   friend bool operator==(const Leader&, const Leader&) = default;
 };

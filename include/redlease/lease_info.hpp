@@ -99,8 +99,7 @@ struct LeaseInfo {
   /// help.
   bool may_be_data{};
   /// If the name is free, the client that got the last grant, whose fence is `fence`. The server forgets that client
-  /// together with the fence: see ClientOptions::fence_retention. A lease without a fence leaves no such trace on a
-  /// server.
+  /// together with the fence: see ClientOptions::fence_retention. A lease without a fence may leave no such trace.
   std::optional<LastHolder> last_holder{};
 };
 

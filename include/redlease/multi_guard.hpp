@@ -58,9 +58,9 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 /// is called for the first loss. The other options apply to each name, from its grant on.
 class [[nodiscard]] MultiLeaseGuard : public Guard {
  public:
-  /// Acquires all names. If that fails, it releases those that it has got. Throws as multi_lease() and the constructor
-  /// of Guard do. The AcquireError describes the name that failed. Its code is Errc::lost if a name that had been
-  /// acquired was lost, and no time was left to start again.
+  /// Acquires all names. If that fails, it releases those that it has got, perhaps in the background. Throws as
+  /// multi_lease() and Guard's constructor do. The AcquireError describes the name that failed. Its code is Errc::lost
+  /// if an acquired name was lost, and no time was left to start again.
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
       : Guard(client, detail::view_of(multi_lease(std::move(keys))), options, stop) {}

@@ -108,7 +108,7 @@ inline constexpr bool detail::is_named_enum<OnceOutcome> = true;
 
 /// The result of run_once().
 struct [[nodiscard]] OnceResult {
-  /// Whether the period's work has succeeded, in this call or an earlier one.
+  /// Whether the period is known to have succeeded. It is false if `superseded`.
   bool done() const noexcept { return outcome == OnceOutcome::succeeded || outcome == OnceOutcome::succeeded_earlier; }
 
   OnceOutcome outcome{OnceOutcome::unavailable};  ///< what happened

@@ -88,9 +88,9 @@ struct REDLEASE_EXPORT LeaseOptions {
   std::optional<FencingToken> fence_floor{};
   /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less than
   /// half as much, and nothing of the name is left after the release. Everything else works as usual, even if other
-  /// callers acquire the same name with a fence, but you give up four things. The lease has no fencing token. Nobody is
-  /// told who holds it. The server does not refuse an acquire that arrives after its timeout. And the call may overtake
-  /// waiters when a crashed holder's lease expires.
+  /// callers acquire the same name with a fence, but you give up four things. The lease has no fencing token. Others
+  /// may not learn its holder. The server does not refuse an acquire that arrives after its timeout. And the call may
+  /// overtake waiters when a ttl or min_hold ends.
   ///
   /// False cannot be combined with min_hold, fence_floor, label, semaphores, readers or run_once. It saves nothing at a
   /// quorum, which always uses scripts, and it is unsafe on Kvrocks. See "Without a fence" in docs/limits.md.
@@ -98,10 +98,10 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// Whether a guard's destructor waits for the server's reply to the release. With false, it only queues the release,
   /// so the program waits for one round trip (the acquire) instead of two.
   ///
-  /// The release is still sent at once. A later acquire of the name by the same Client is sent after the release, and
-  /// both the Client's destructor and a normal exit of the process wait for the release, for up to one op_timeout. What
-  /// you give up is that the lease is free when the destructor returns: for a moment, another Client or process may
-  /// still find it busy. Guard::release() always waits.
+  /// The release is still sent at once. The Client's next acquire of the name waits for it, for up to half an
+  /// op_timeout. The Client's destructor and a normal exit of the process wait for up to one op_timeout. What you give
+  /// up is that the lease is free when the destructor returns: for a moment, another Client or process may still find
+  /// it busy. Guard::release() always waits.
   ///
   /// False is invalid for a Lease. run_once and run_as_leader call release(), whose reply tells them of a late loss.
   bool await_release{true};
