@@ -19,7 +19,7 @@ namespace redlease::inline v0 {
 /// Stores a hash with the fields `version`, `fence` and `value` that never expires, since it is your data. A key that
 /// holds anything else is left alone, and the call fails with Errc::not_a_lease. If a sent request gets no reply,
 /// the error is Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no
-/// LeaseKey and for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
+/// LeaseKey, a value above 15 MiB and a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
                                           FencingToken);
 
@@ -32,9 +32,9 @@ REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resour
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key,
                                                               FencingToken);
 
-/// Reads the value that fenced_set() has written last, of up to 15 MiB, for a reader that holds no lease. Returns
-/// nothing if there is no value, and fails with Errc::not_a_lease if the key holds anything else. Takes at most
-/// ClientOptions::call_timeout. Throws std::invalid_argument for a name that is no LeaseKey.
+/// Reads the value that fenced_set() has written last, for a reader that holds no lease. Returns nothing if there is no
+/// value, and fails with Errc::not_a_lease if the key holds anything else. Takes at most ClientOptions::call_timeout.
+/// Throws std::invalid_argument for a name that is no LeaseKey.
 ///
 /// A quorum fails with Errc::unsupported: its servers may have different values that were written with one fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key);
