@@ -168,23 +168,25 @@ class Eavesdropper {
     }
   }
 
-  // Tries each word of the message as an owner token and as a proof. A waiter ignores a grant that is older than its
-  // latest request, so all is repeated with later times.
+  // Tries each word of the message as an owner token and as a proof.
   void answer(const std::string& message) {
     for (int round = 0; round < 10; ++round) {
       std::istringstream words(message);
       for (std::string word; words >> word;) {
-        const RawReply time = sender_.command({"TIME"});
-        const std::string grant =
-            fmt::format("9007199254740990 {}{:0>6}", time.elements[0].text, time.elements[1].text);
-        publish(grant_message(grant, victim_, word));
-        publish(fmt::format("{} {}", grant, word));
-        publish(fmt::format("{} {} {}", word, grant, victim_));
+        publish(grant_message(grant_of_now(), victim_, word));
+        publish(fmt::format("{} {}", grant_of_now(), word));
+        publish(fmt::format("{} {} {}", word, grant_of_now(), victim_));
       }
     }
   }
 
  private:
+  // A waiter ignores a grant that is older than its latest request, so each forgery needs the current time.
+  std::string grant_of_now() {
+    const RawReply time = sender_.command({"TIME"});
+    return fmt::format("9007199254740990 {}{:0>6}", time.elements.at(0).text, time.elements.at(1).text);
+  }
+
   void publish(const std::string& message) {
     forged_.insert(message);
     for (const std::string& channel : channels_) EXPECT_GE(sender_.command({"PUBLISH", channel, message}).integer, 1);
