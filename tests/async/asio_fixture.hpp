@@ -1,10 +1,12 @@
 #pragma once
 #include <utility>
 #ifdef REDLEASE_TEST_BOOST
+#include <boost/asio/any_completion_handler.hpp>
 #include <boost/asio/deferred.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/io_context_strand.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_future.hpp>
 
@@ -14,6 +16,7 @@ namespace asio = boost::asio;
 #include <asio/detached.hpp>
 #include <asio/experimental/awaitable_operators.hpp>
 #include <asio/io_context.hpp>
+#include <asio/io_context_strand.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_future.hpp>
 

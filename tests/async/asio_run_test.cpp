@@ -31,7 +31,20 @@ struct AsioRun : AsioTest {
       ++cancellations;
     }
   }
+  // Calls async_run, and notes in `destroyed` when the frames of the work and of this coroutine end.
+  asio::awaitable<void> traced_caller(const Work& work) {
+    const auto outer = trace("caller");
+    const Work traced_work = [&]() -> asio::awaitable<void> {
+      const auto inner = trace("work ");
+      co_await work();
+    };
+    co_await leases.async_run(key, long_wait, traced_work, asio::use_awaitable);
+  }
+  std::shared_ptr<void> trace(const char* name) {
+    return {nullptr, [this, name](void*) { destroyed += name; }};
+  }
 
+  std::string destroyed;
   std::optional<std::exception_ptr> completion;
   int sleeps{0}, cancellations{0};
 };
@@ -133,34 +146,81 @@ TEST_F(AsioRun, CancellationEndsTheWait) {
   EXPECT_TRUE(queue_becomes(0));
 }
 
-TEST_F(AsioRun, CancellationThatCrossesTheGrantIsNotLost) {
-  start([] { return sleep(1h); });
-  ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);  // is behind it
-  signal.emit(asio::cancellation_type::terminal);
-  run();
-  EXPECT_TRUE(completion.value());
-  EXPECT_TRUE(becomes_free());
+// The caller cancels when the grant has been posted, and in each further round one handler later.
+TEST_F(AsioRun, WorkDoesNotBeginAfterACancellationThatCrossesTheGrant) {
+  bool has_begun = false;
+  const Work work = [&] {
+    has_begun = true;
+    return sleep(1h);
+  };
+  for (int handlers = 0; !has_begun; ++handlers) {
+    completion.reset();
+    start(work, {.ttl = 1h, .op_timeout = 15min, .min_hold = 1h});
+    ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);  // is behind it
+    for (int i = 0; i < handlers; ++i) io->poll_one();
+    const bool is_in_time = !has_begun;
+    signal.emit(asio::cancellation_type::terminal);
+    try {
+      finish();
+      FAIL() << "the cancellation was lost";
+    } catch (const AcquireError& error) {
+      EXPECT_PRED1(is_cancellation, error.code());
+      EXPECT_FALSE(has_begun);
+      ASSERT_TRUE(becomes_free()) << "min_hold is for work that has begun";
+    } catch (const std::runtime_error&) {
+      EXPECT_FALSE(is_in_time) << "the work began after " << handlers << " handlers and a cancellation";
+    }
+  }
 }
 
 TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {
-  std::string destroyed;
-  const auto trace = [&](const char* name) {
-    return std::shared_ptr<void>(nullptr, [&destroyed, name](void*) { destroyed += name; });
-  };
-  const auto caller = [&]() -> asio::awaitable<void> {
-    const auto outer = trace("caller");
-    const Work work = [&]() -> asio::awaitable<void> {
-      const auto inner = trace("work ");
-      co_await await_cancellation();
-    };
-    co_await leases.async_run(key, long_wait, work, asio::use_awaitable);
-  };
   asio::steady_timer(*io).cancel();  // services shut down in the reverse order of their first use
-  asio::co_spawn(asio::make_strand(*io), caller, asio::detached);
+  const Work work = [&] { return await_cancellation(); };
+  asio::co_spawn(asio::make_strand(*io), traced_caller(work), asio::detached);
   run_until_sleeps(1);
   io.reset();
   EXPECT_EQ(destroyed, "work caller");
   EXPECT_TRUE(becomes_free());
+}
+
+// The caller runs on another context than its AsioClient's. In each round, that context stops one handler later.
+TEST_F(AsioRun, ContextsMayBeDestroyedInEitherOrderAtEachStep) {
+  const Work work = [] { return sleep(0ms); };
+  for (const bool clients_context_is_first : {false, true}) {
+    bool has_returned = false;
+    for (int handlers = 1; !has_returned; ++handlers) {
+      io = std::make_unique<asio::io_context>();
+      leases = AsioClient(*client, *io);
+      auto second = std::make_unique<asio::io_context>();
+      asio::steady_timer(*second).cancel();  // so that the work's timer shuts down after the caller's strand
+      destroyed.clear();
+      asio::co_spawn(asio::make_strand(*second), traced_caller(work),
+                     [&](const std::exception_ptr&) { has_returned = true; });
+      for (int i = 0; i < handlers; ++i) second->run_one_for(120s);
+      if (clients_context_is_first) io.reset();
+      second.reset();
+      io.reset();
+      EXPECT_TRUE(destroyed == "caller" || destroyed == "work caller") << destroyed;
+      ASSERT_TRUE(becomes_free());
+    }
+  }
+}
+
+// With this kind of strand, as with use_future, the work runs on the AsioClient's context, and the handler elsewhere.
+TEST_F(AsioRun, ContextOfTheWorkMayBeDestroyedWhileTheHandlerIsQueuedOnAnother) {
+  asio::io_context second;
+  const asio::io_context::strand strand(second);
+  const auto value = std::make_shared<int>();
+  const auto work = [value]() -> asio::awaitable<void> { co_return; };
+  leases.async_run(key, no_wait, work, asio::bind_executor(strand, into(completion)));
+  // The copy of the work is destroyed when the release begins. The next acquire waits for the release's reply, and
+  // handling that reply queues the handler.
+  while (value.use_count() > 2) ASSERT_EQ(io->run_one_for(120s), 1U);
+  ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key, long_wait)), AcquireOutcome::acquired);
+  io->poll();
+  io.reset();
+  second.run();
+  EXPECT_FALSE(completion);
 }
 
 TEST_F(AsioRun, ExcludesOnContextWithSeveralThreads) {

@@ -72,6 +72,35 @@ TEST_F(AsioAcquire, CountsAsWorkOnBothExecutorsAndCompletesOnTheHandlers) {
   EXPECT_EQ(calls, 1);
 }
 
+#ifdef REDLEASE_TEST_BOOST  // standalone Asio 1.22 has no any_completion_handler
+TEST_F(AsioAcquire, TypeErasedHandlerKeepsItsExecutorAndCancellationSlot) {
+  using ErasedHandler = asio::any_completion_handler<void(AsyncResult)>;
+  const LeaseGuard holder = occupy();
+  const auto strand = asio::make_strand(*io);
+  const auto handler = [&](AsyncResult cancelled) {
+    EXPECT_TRUE(strand.running_in_this_thread());
+    result = std::move(cancelled);
+  };
+  leases.async_try_acquire(key, long_wait, ErasedHandler(cancellable(asio::bind_executor(strand, handler))));
+  signal.emit(asio::cancellation_type::terminal);
+  run();
+  EXPECT_PRED1(is_cancellation, result.value().error().code);
+}
+
+// The erased executor would run the handler at once, on any thread that gives it one.
+TEST_F(AsioAcquire, TypeErasedHandlerIsNotCalledInsideTheCall) {
+  using ErasedHandler = asio::any_completion_handler<void(ReleaseOutcome)>;
+  AsyncGuard empty = AsyncCaller(*client).hold(key, no_wait);
+  const AsyncGuard owner = std::move(empty);
+  std::optional<ReleaseOutcome> outcome;
+  // NOLINTNEXTLINE(bugprone-use-after-move)
+  leases.async_release(std::move(empty), ErasedHandler(asio::bind_executor(asio::system_executor(), into(outcome))));
+  EXPECT_FALSE(outcome);
+  run();
+  EXPECT_EQ(outcome, ReleaseOutcome::not_held);
+}
+#endif
+
 TEST_F(AsioAcquire, HandlerOnAnotherContextMayDestroyTheFirst) {
   asio::io_context second;
   leases.async_try_acquire(key, no_wait, asio::bind_executor(second, [&](AsyncResult) { io.reset(); }));
@@ -139,6 +168,19 @@ TEST_F(AsioAcquire, DestroyedContextReleasesGrantsAndCancelsWaits) {
   ASSERT_TRUE(queue_becomes(2));
   io.reset();
   EXPECT_EQ(frames.use_count(), 1);
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsioAcquire, DestructorMayReleaseWhileItsContextIsBeingDestroyed) {
+  leases.async_try_acquire(key, no_wait, into(result));
+  run();
+  const auto handlers = std::make_shared<int>();
+  const auto release = [&](void*) { leases.async_release(std::move(**result), [handlers](ReleaseOutcome) {}); };
+  asio::post(*io, [session = std::shared_ptr<void>(nullptr, release)] {});
+  server.pause();  // so that the reply comes when the context is gone
+  io.reset();
+  server.resume();
+  EXPECT_EQ(handlers.use_count(), 1);
   EXPECT_TRUE(becomes_free());
 }
 

@@ -40,12 +40,14 @@ class Initiation {
   }
   template <class Handler, class Kind, class Work>
   void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
+    // If the work runs on the handler's context, the operation does not touch ours. The two may then be destroyed in
+    // either order.
     executor_type executor = executor_;
     if constexpr (HasContext<net::associated_executor_t<Handler, executor_type>>) {
       executor = net::get_associated_executor(handler, executor_);
     }
     std::make_shared<RunFor<Kind, Work>>(scope, executor, std::move(work))
-        ->start(std::move(handler), executor_, std::move(request));
+        ->start(std::move(handler), executor, std::move(request));
   }
 
   detail::AsyncScope scope;
@@ -71,15 +73,20 @@ concept MayBeMiscompiled =
 /// `<redlease/asio.hpp>` for standalone Asio, or `<redlease/boost_asio.hpp>`.
 ///
 /// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
-/// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
+/// counts as work there until then. They do not use a handler's allocator or immediate executor. Invalid arguments
+/// throw std::invalid_argument from the call, whatever the token.
 ///
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire or
 /// async_release as `unknown`. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
-/// Destroying the execution context cancels all of them. A grant that a stopped context has not taken within one ttl is
-/// released. Completions are posted from other threads, so do not turn off the context's locking with a concurrency
-/// hint.
+/// Destroying an execution context cancels its operations, and destroys their handlers without calling them. A grant
+/// that a stopped context has not taken within one ttl is released. Completions are posted from other threads, so do
+/// not turn off the context's locking with a concurrency hint.
+///
+/// One AsioClient can serve several contexts, which may be destroyed in any order once all have stopped. Give each
+/// context its own AsioClient if they end at different times, if the AsioClient's executor is a strand, or if you use
+/// cancel_after, cancel_at or any_completion_handler.
 class AsioClient {
  public:
   using executor_type = asio_detail::net::any_io_executor;  ///< the type of get_executor(), which Asio requires
@@ -97,13 +104,17 @@ class AsioClient {
   /// cancellation: its current and later `co_await`s throw.
   ///
   /// `work` takes the guard by const reference, or nothing, and returns an `awaitable<T>`. It is copied or moved, and
-  /// runs on a strand of the handler's executor. As with co_spawn, the completion handler has the signature
-  /// `void(std::exception_ptr, T)`, or `void(std::exception_ptr)` if T is void. The exception is:
-  /// - AcquireError if the lease was not acquired, so the work did not run;
+  /// runs on a strand of the handler's executor. If that is not an I/O executor, as with use_future,
+  /// any_completion_handler and io_context::strand, it runs on a strand of the AsioClient's.
+  ///
+  /// As with co_spawn, the completion handler has the signature `void(std::exception_ptr, T)`, or
+  /// `void(std::exception_ptr)` if T is void. The exception is:
+  /// - AcquireError if the work did not run, because the lease was not acquired or the caller had cancelled;
   /// - LeaseLost if it was lost or stop_before was reached, even if the work returned. What the work threw is nested;
   /// - otherwise what the work threw.
   ///
-  /// A terminal or partial cancellation cancels the wait or the work, but not the release.
+  /// A terminal or partial cancellation cancels the wait or the work, but not the release. If it comes between the
+  /// grant and the work, the work does not begin, and the lease is released in the background whatever min_hold says.
   template <class Key = LeaseKey, class Work, class Token>
   auto async_run(const Key& key, const AsyncOptions& options, Work&& work, Token&& token) const {
     const auto run = [&] {

@@ -15,6 +15,8 @@ namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
 // An operation that has not completed yet, whatever the type of its handler.
 class Pending : public detail::Scheduler, public std::enable_shared_from_this<Pending> {
  public:
+  // Makes the operation known to its execution contexts, which abandon it when they shut down, or now if one has.
+  virtual void attach() = 0;
   // Cancels the operation and destroys its handler. Nothing is posted afterwards.
   virtual void abandon() noexcept = 0;
 
@@ -30,9 +32,12 @@ class Service final : public net::execution_context::service {
 
   explicit Service(net::execution_context& owner) : service(owner) {}
 
-  void add(std::shared_ptr<Pending> operation) {
+  // Returns false after the shutdown, which happens if the context destroys a handler that then starts an operation.
+  bool add(std::shared_ptr<Pending> operation) {
     const std::scoped_lock lock(mutex_);
+    if (has_shut_down_) return false;
     pending_.insert(std::move(operation));
+    return true;
   }
   void remove(const std::shared_ptr<Pending>& operation) noexcept {
     const std::scoped_lock lock(mutex_);
@@ -41,15 +46,16 @@ class Service final : public net::execution_context::service {
 
  private:
   void shutdown() override {
-    while (const std::shared_ptr<Pending> operation = first()) operation->abandon();
-  }
-  std::shared_ptr<Pending> first() {
-    const std::scoped_lock lock(mutex_);
-    return pending_.empty() ? nullptr : *pending_.begin();
+    std::unique_lock lock(mutex_);
+    has_shut_down_ = true;
+    const auto pending = std::exchange(pending_, {});
+    lock.unlock();
+    for (const std::shared_ptr<Pending>& operation : pending) operation->abandon();
   }
 
   std::mutex mutex_;
   std::unordered_set<std::shared_ptr<Pending>> pending_;
+  bool has_shut_down_{false};
 };
 
 template <class Executor>
@@ -67,8 +73,13 @@ Service* service_of(const Executor& executor) {
   }
 }
 
-// Owns a handler until it is called or abandoned. Meanwhile it counts as outstanding work on the AsioClient's executor
-// and on the handler's, so that their run() does not return. Thread-safe.
+// Whether net::post accepts the executor, which must be able to promise that it does not run the function at once.
+template <class Executor>
+concept CanPost = !net::execution::is_executor<Executor>::value ||
+                  net::can_require<const Executor&, net::execution::blocking_t::never_t>::value;
+
+// Owns a handler until it is called or abandoned. Meanwhile it counts as outstanding work on the executor `io` and on
+// the handler's, so that their run() does not return. Thread-safe.
 template <class Handler, class... Results>
 class PendingHandler final : public Pending, public detail::Receiver<Results...> {
  public:
@@ -76,13 +87,8 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
       : io_work_(std::in_place, io),
         work_(std::in_place, net::get_associated_executor(handler, io)),
         handler_(std::move(handler)),
-        services_{service_of(io), service_of(work_->get_executor())} {}
-
-  void attach() {
+        services_{service_of(io), service_of(work_->get_executor())} {
     if (services_[1] == services_[0]) services_[1] = nullptr;
-    for (Service* const service : services_) {
-      if (service != nullptr) service->add(shared_from_this());
-    }
     auto slot = net::get_associated_cancellation_slot(*handler_);
     if (!slot.is_connected()) return;
     // Asio's `total` cancellation is not supported. It promises that the operation had no effect, but other clients may
@@ -93,10 +99,28 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     });
   }
 
+  void attach() override {
+    std::unique_lock lock(mutex_);
+    if (!io_work_) return;
+    for (Service* const service : services_) {
+      if (service == nullptr || service->add(shared_from_this())) continue;
+      lock.unlock();
+      abandon();
+      return;
+    }
+  }
+
   void post(std::function<void()> function) override {
     const std::exception_ptr failure = detail::exception_of([&] {
       const std::scoped_lock lock(mutex_);
-      if (work_) net::post(work_->get_executor(), std::move(function));
+      if (!work_) return;
+      if constexpr (CanPost<HandlerExecutor>) {
+        net::post(work_->get_executor(), std::move(function));
+      } else {
+        // The executor of an any_completion_handler might run the function on this thread, even inside the call that
+        // starts the operation. So it gets the function from a thread of the AsioClient's executor.
+        net::post(io_work_->get_executor(), net::bind_executor(work_->get_executor(), std::move(function)));
+      }
     });
     if (failure) abandon();
   }
@@ -123,6 +147,7 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
   }
 
  private:
+  using HandlerExecutor = net::associated_executor_t<Handler, net::any_io_executor>;
   template <class Executor>
   using Work = net::executor_work_guard<Executor>;
 
@@ -143,7 +168,7 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
 
   std::mutex mutex_;
   std::optional<Work<net::any_io_executor>> io_work_;
-  std::optional<Work<net::associated_executor_t<Handler, net::any_io_executor>>> work_;
+  std::optional<Work<HandlerExecutor>> work_;
   std::optional<Handler> handler_;
   Service* services_[2];
 };

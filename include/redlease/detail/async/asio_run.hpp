@@ -49,8 +49,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
       receiver_ = pending;
     });
     // When the context shuts down, the caller's handler must be destroyed after the work, which may refer to the
-    // caller's variables. So the handler is taken off the Service's list, and ~Run abandons it after destroying the
-    // work.
+    // caller's variables. So the handler is off the Service's list until complete(), and meanwhile ~Run abandons it
+    // after destroying the work.
     service_of(strand_)->remove(caller_);
     auto next = [self = this->shared_from_this()](BasicAcquireResult<Kind> result) {
       self->on_acquire(std::move(result));
@@ -73,11 +73,27 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
     auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {
       self->error_ = std::move(error);
       self->value_ = std::make_shared<std::tuple<Value...>>(std::move(value)...);
-      self->release();
+      self->end_work();
+      if (self->guard_) {
+        self->release();
+      } else {
+        self->complete();
+      }
     };
     net::co_spawn(
-        strand_, [this] { return call_work(*work_, *guard_); },
-        net::bind_cancellation_slot(cancellation_.slot(), std::move(next)));
+        strand_, [this] { return begin_work(); }, net::bind_cancellation_slot(cancellation_.slot(), std::move(next)));
+  }
+
+  // The caller may have cancelled since the grant. That is checked only here, because on some executors other handlers
+  // run between co_spawn and this call.
+  auto begin_work() {
+    if (!caller_->stop.stop_requested()) return call_work(*work_, *guard_);
+    end_work();
+    Unavailable refusal = detail::release_unseen(*std::exchange(guard_, std::nullopt), Errc::cancelled,
+                                                 "async_run was cancelled before its work began");
+    // Unlike a throw expression, this compiles with -fno-exceptions.
+    std::rethrow_exception(
+        std::make_exception_ptr(AcquireError(AcquireOutcome::unavailable, std::move(refusal.error))));
   }
 
   // Cancels the work when this token stops. The caller's token and the guard's each cause a cancellation of their own,
@@ -98,7 +114,6 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   }
 
   void release() {
-    end_work();
     if (const std::optional<LeaseLost> loss = detail::loss_of(*guard_)) {
       report(*loss);
     } else if (guard_->stop_token().stop_requested()) {
@@ -126,6 +141,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   void complete() {
     work_.reset();
     if (!value_) value_ = std::make_shared<std::tuple<Value...>>();
+    caller_->attach();
     std::exchange(caller_, nullptr)
         ->post([to = receiver_, error = std::move(error_), values = std::move(value_)]() mutable {
           std::apply([&](Value&... value) { to->complete(std::move(error), std::move(value)...); }, *values);

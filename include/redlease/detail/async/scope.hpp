@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string_view>
 #include <utility>
 
 #include "redlease/async_guard.hpp"
@@ -53,6 +54,8 @@ struct AsyncRequest {
 template <class Kind>
 struct TypedRequest : AsyncRequest {};
 
+// Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
+REDLEASE_EXPORT Unavailable release_unseen(Guard, Errc, std::string_view why) noexcept;
 // Returns the exception that Guard::ensure_held() would throw, or nothing if the guard is held.
 REDLEASE_EXPORT std::optional<LeaseLost> loss_of(const Guard&);
 // The loss as an exception, with `inner` nested in it unless that is null.

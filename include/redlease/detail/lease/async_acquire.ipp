@@ -17,15 +17,15 @@
 
 namespace redlease::inline v0 {
 using namespace detail;
-namespace {
 
-// Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
-Unavailable release_unseen(Guard guard, Errc code, std::string_view why) noexcept {
+Unavailable detail::release_unseen(Guard guard, Errc code, std::string_view why) noexcept {
   waive_min_hold(guard);
   const auto& lease = GuardState::of(guard)->lease;
   return {{code, fmt::format("acquire {} at {}: the lease was granted, but is released: {}",
                              in_quotes(lease.context.key.str()), lease.core().server, why)}};
 }
+
+namespace {
 
 // A result that was posted to the program's loop. Only the posted function owns it, so the lease is released if the
 // loop drops that function. Thread-safe.
