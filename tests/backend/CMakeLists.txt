@@ -9,7 +9,7 @@ redlease_test(faults_test
     pool_test.cpp proxy_test.cpp server_reply_test.cpp server_state_test.cpp tls_advice_test.cpp
   REAL_TIME
     # What a real server does.
-    Acl.* ServerState.* LoadingServer.* TlsAdvice.* *.TheSameNameInTwoDatabases* *.SlowReplicaConfirms*
+    Acl.* ServerState.* LoadingServer.* HostileServer.* TlsAdvice.* *.TheSameNameInTwoDatabases* *.SlowReplicaConfirms*
     # Real threads.
     *.ManyThreadsShareOne* *.TwoHundredContenders* *.MissingLeaseFailsNoOther* *.CallersGetOwnReplies*)
 target_compile_definitions(faults_test_objects PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -189,5 +189,45 @@ TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {
   EXPECT_TRUE(contains(error.detail, "ERR syntax error")) << error.detail;
 }
 
+const std::string hostile = "\x1b[2J\u0085\u2028";
+const std::string hostile_escaped = R"(\x1b[2J\u0085\u2028)";
+
+std::string bulk(const std::string& text) { return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n"; }
+
+TEST(HostileServer, ErrorsEscapeWhatItSays) {
+  const std::string all_slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n";
+  // The host names are too long for DNS, so no query is sent.
+  const std::string host = bulk(hostile + std::string(300, 'x'));
+  const std::vector<std::pair<std::string, std::string>> replies{
+      {"redis://", "-ERR " + hostile + "\r\n"},
+      {"redis://:password@", "-WRONGPASS " + hostile + "\r\n"},
+      {"redis://", "-OOM " + hostile + " script: 0, on @user_script:1.\r\n"},
+      {"redis+cluster://", all_slots + host + ":1\r\n" + bulk("id")},
+      {"redis+cluster://", all_slots + bulk("") + ":0\r\n" + bulk(hostile)},
+      {"redis+sentinel://", "*2\r\n" + host + bulk("1")},
+      {"redis+sentinel://", "*2\r\n" + bulk("") + bulk(hostile)}};
+  for (const auto& [scheme, reply] : replies) {
+    const ScriptedServer server(answering(reply));
+    const std::string path = scheme == "redis+sentinel://" ? "/main" : "";
+    const Client client(scheme + "127.0.0.1:" + std::to_string(server.port()) + path);
+    const auto result = client.try_acquire<Lease>("job");
+    const std::string& detail = result.error().detail;
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, hostile_escaped, detail);
+    EXPECT_EQ(detail.find('\x1b'), detail.npos) << detail;
+  }
+}
+
+TEST(HostileServer, MessageOfAJobEscapesTheRecordedPeriod) {
+  const RedisServer server;
+  const Client client(server.unix_url());
+  RawClient raw(server.unix_url());
+  ASSERT_TRUE(run_once(client, "job", {.period_id = "LATER"}, [](auto&&...) {}).done());
+  std::string record = raw.command({"GET", "job:{job}lease:once"}).text;
+  raw.set("job:{job}lease:once", record.insert(record.find("LATER") + 1, hostile));
+  const OnceResult result = run_once(client, "job", {.period_id = "EARLIER"}, [](auto&&...) {});
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, hostile_escaped, result.message);
+  EXPECT_EQ(result.message.find('\x1b'), result.message.npos) << result.message;
+}
+
 }  // namespace
 }  // namespace redlease

@@ -85,6 +85,12 @@ TEST_F(LoggerTest, NoTextCanForgeAPairOrALine) {
   EXPECT_EQ(line_of({.kind = Kind::busy, .key = "{}"}), R"(busy key="{}")") << "a text is no format";
 }
 
+// Some readers of logs end a line at U+0085 or U+2028, and a terminal obeys U+009B as it obeys ESC [.
+TEST_F(LoggerTest, HiddenCharactersBeyondAsciiAreEscaped) {
+  EXPECT_EQ(line_of({.kind = Kind::busy, .key = "\u0085\u009b", .holder = "\u2028\u2029", .label = "\u200f\x9b é"}),
+            R"(busy key="\u0085\u009b" holder="\u2028\u2029" label="\u200f\x9b é")");
+}
+
 TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   std::map<Level, std::string> kinds;
   for (int i = 0; i <= static_cast<int>(Kind::run_interrupted); ++i) {

@@ -6,12 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/base/printable.hpp"
+
 namespace redlease::cli {
 
-/// Makes text from a server, another process or the command line safe to show on a terminal. It replaces control
-/// characters, invisible characters, characters that change the writing direction, and bytes that are not UTF-8 by
-/// escapes such as \x1b and \u202e.
-std::string printable(std::string_view);
+/// Makes text from a server, another process or the command line safe to show on a terminal.
+using detail::printable;
 
 /// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not
 /// change. The document must be valid UTF-8.

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "redlease/detail/base/printable.hpp"
+
 namespace redlease::inline v0::detail {
 
 inline constexpr std::string_view meta_suffix = "lease:meta";
@@ -27,23 +29,16 @@ constexpr std::string_view name_under(std::string_view prefix, std::string_view 
   return key.substr(key.starts_with(prefix) ? prefix.size() : 0);
 }
 
-// Puts a name in quotes for a message or a log. Control characters appear as \xHH. The function is not called `quoted`,
-// because for a std::string the compiler would find std::quoted too.
+// Puts a name in quotes for a message or a log, and makes it printable(). The function is not called `quoted`, because
+// for a std::string the compiler would find std::quoted too.
 inline std::string in_quotes(std::string_view name) {
   std::string out = "\"";
   for (const char c : name) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (byte >= 0x20 && byte != 0x7f) {
-      out += c;  // the bytes of UTF-8 characters are copied unchanged too
-    } else {
-      out += fmt::format("\\x{:02x}", byte);
-    }
+    if (c == '"' || c == '\\') out += '\\';
+    out += c;
   }
   out += '"';
-  return out;
+  return printable(out);
 }
 
 // Appends a sentence to a message. Messages end without a full stop, but they may end with a question.

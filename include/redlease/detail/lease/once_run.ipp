@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/base/backoff.hpp"
+#include "redlease/detail/base/printable.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/os/thread.hpp"
@@ -98,7 +99,8 @@ Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Can
 
 bool OnceRun::State::conclude(OnceOutcome outcome, std::string_view text, std::error_code error) {
   result_.outcome = outcome;
-  result_.message = fmt::format("job {}: {}", in_quotes(name_under(core_->prefix, key_)), text);
+  // The text may name a period that another client has recorded.
+  result_.message = fmt::format("job {}: {}", in_quotes(name_under(core_->prefix, key_)), printable(text));
   result_.error = error;
   return false;
 }

@@ -21,7 +21,7 @@ struct Reply {
   enum class Kind : std::uint8_t { nil, integer, text, status, error, array };
   Kind kind{Kind::nil};
   long long integer{0};
-  std::string text;          // the content of a text, status or error reply, which may be any bytes
+  std::string text;          // a text or status, which may be any bytes, or an error, which has been made printable()
   std::vector<Reply> items;  // the elements of an array, possibly followed by leftovers of an earlier reply
   std::size_t elements{0};   // the size of an array: only this many of `items` are valid
 

@@ -8,6 +8,8 @@
 #include <new>
 #include <stdexcept>
 
+#include "redlease/detail/base/printable.hpp"
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -97,6 +99,8 @@ struct ReplyBuilder {
       default: return nullptr;
     }
     reply->text.append(bytes, size);  // the text is empty here, and append() is faster than assign()
+    // Many messages quote a server's error. It is escaped here, so that none of them can forget to do that.
+    if (reply->is_error()) reply->text = printable(reply->text);
     return reply;
   }
 

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/base/number.hpp"
+#include "redlease/detail/base/printable.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -47,13 +48,14 @@ std::optional<NodeAddress> address_in(std::string_view text) {
 }
 
 // CLUSTER SLOTS lists a node as an array that begins with its host, its port and its ID. If the array is malformed, the
-// returned address is not usable().
+// returned address is not usable(). The host and the ID appear in errors, so they are escaped, which changes no valid
+// one.
 NodeAddress listed_address(const Reply& node) {
   if (node.elements < 2) return {};
-  return {node.items[0].text, number_up_to(node.items[1].integer, 65'535).value_or(0)};
+  return {printable(node.items[0].text), number_up_to(node.items[1].integer, 65'535).value_or(0)};
 }
 
-std::string listed_id(const Reply& node) { return node.elements < 3 ? std::string() : node.items[2].text; }
+std::string listed_id(const Reply& node) { return node.elements < 3 ? std::string() : printable(node.items[2].text); }
 
 }  // namespace
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include "redlease/detail/base/number.hpp"
+#include "redlease/detail/base/printable.hpp"
 #include "redlease/detail/resp/decimal.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
@@ -73,8 +74,9 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   if (address.kind != Reply::Kind::array || address.elements != 2) {
     co_return Error{Errc::bad_reply, fmt::format("{} gave no address. Is it a sentinel?", connection.server())};
   }
-  const std::string& host = address.items[0].text;
-  const std::string& port_text = address.items[1].text;
+  // The address appears in errors, so it is escaped, which changes no valid one.
+  const std::string host = printable(address.items[0].text);
+  const std::string port_text = printable(address.items[1].text);
   const auto port = number_in<std::uint16_t>(port_text);
   if (host.empty() || port.value_or(0) == 0) {
     co_return Error{
