@@ -258,6 +258,17 @@ TEST(Endpoint, PercentEncodedPasswordMayContainAnyPunctuation) {
   EXPECT_EQ(percent_encoded("a-1._~ %/?@:,\xff"), "a-1._~%20%25%2F%3F%40%3A%2C%FF");
 }
 
+// These parts of a URL appear in errors, logs and metrics, or in the commands that the tool suggests.
+TEST(Endpoint, PasswordInAPartThatIsShownIsRefused) {
+  for (const std::string url : {"unix:///app:S3cret@/s", "unix:///s&password=S3cret", "unix:///s,redsi://:S3cret@h",
+                                "redis+sentinel://h/m&sentinel_password=S3cret",
+                                "redis+sentinel://h/m?sentinel_user=a?sentinel_password=S3cret",
+                                "redis+sentinel://h/m?sentinel_user=a:S3cret"}) {
+    EXPECT_FALSE(contains(refusal(url, parse_server), "S3cret")) << url;
+  }
+  EXPECT_EQ(parse_server("unix:///a%3Ab@c/redis@6379:1").path, "/a:b@c/redis@6379:1");
+}
+
 TEST(Endpoint, UrlErrorsNeverShowCredentials) {
   const std::string user = "Us3rN";
   for (const std::string password :

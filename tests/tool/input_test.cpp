@@ -119,6 +119,18 @@ TEST_F(ToolInput, APipeThatHasBeenReadIsNotHandedToTheCommand) {
   EXPECT_EQ(result.out.find(password_), std::string::npos);
 }
 
+TEST_F(ToolInput, CommandInheritsAllDescriptorsButThatOfThePassword) {
+  std::ofstream(file("password")) << password_ << "\n";
+  const auto open_files = [password = file("password"), other = given_at(spare, "other")] {
+    other();
+    const int opened = ::open(password.c_str(), O_RDONLY);
+    ::dup2(opened, 99);
+  };
+  const auto result =
+      run({"run", "other", "--", "cat", "/dev/fd/9", "/dev/fd/99"}, "/dev/fd/99", {.before_exec = open_files});
+  EXPECT_EQ(result.out, "other") << result.err;
+}
+
 TEST_F(ToolInput, ASignalEndsTheWaitForAPassword) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
   for (const auto& [command, exit] : {std::pair{Words{"ls"}, 128 + SIGTERM}, {Words{"show", "nightly"}, -SIGTERM}}) {

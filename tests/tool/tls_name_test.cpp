@@ -70,6 +70,21 @@ TEST_F(UnnamedServer, TlsOptionsWithAPlainUrlSendNoPassword) {
   EXPECT_EQ(commands.find("cmdstat_auth"), std::string::npos) << commands;
 }
 
+TEST_F(UnnamedServer, PasswordForTlsIsNotSentInClearToAnotherServer) {
+  const Identity named(dir_.path() + "/named", {.name = "server", .san = "IP:127.0.0.1"}, &ca_);
+  const std::string port = std::to_string(free_port());
+  const RedisServer secure({"tls-port " + port, "tls-cert-file " + named.cert_file, "tls-key-file " + named.key_file,
+                            "tls-auth-clients no", "user app on >secret ~* +@all"});
+  const std::string url = "rediss://app@127.0.0.1:" + port;
+  ToolSetup setup = publicly_trusted_;
+  setup.env["REDLEASE_PASSWORD"] = "secret";
+  expect_error(run_tool({"doctor", "--url", url, "--node", server_.url()}, setup), 64, "Use a URL with rediss://");
+  const std::string quorum = "quorum:" + url + "," + server_.url() + ",rediss://127.0.0.1:1";
+  expect_error(run_tool({"show", "job", "--url", quorum}, setup), 64, "Use a URL with rediss://");
+  const std::string commands = RawClient(server_.unix_url()).command({"INFO", "commandstats"}).text;
+  EXPECT_EQ(commands.find("cmdstat_auth"), std::string::npos) << commands;
+}
+
 TEST_F(UnnamedServer, QuorumWithTlsMayIncludeUnixSockets) {
   const RedisServer second, third;
   const ToolSetup setup{.url = "quorum:" + url_ + "," + second.unix_url() + "," + third.unix_url(),

@@ -96,6 +96,7 @@ TEST(ToolUsage, AnEmptyUrlVariableDoesNotMeanLocalhost) {
 
 TEST(ToolUsage, ErrorsRepeatNoPassword) {
   const std::string with_password = "redis://:hunter2@127.0.0.1:1", unescaped = "redis://:hunter2/b@127.0.0.1:1";
+  const std::string as_for_redis_cli = "redis://hunter2@127.0.0.1:1";
   struct Mistake {
     std::vector<std::string> words;
     std::string said;
@@ -109,10 +110,32 @@ TEST(ToolUsage, ErrorsRepeatNoPassword) {
            {{"show", "nightly", with_password}, "unexpected argument '…' for redlease show\n"},
            {{"show", "nightly", "redis+sentinel://h/m?sentinel_password=hunter2"}, "unexpected argument '…' for"},
            {{"ls", "--acks", with_password}, "--acks: '…' is not a whole number\n"},
-           {{"ls", "--acks", "'" + with_password}, "--acks: ''…' is not a whole number\n"},
+           {{"ls", "--acks", "'" + with_password}, "--acks: '…' is not a whole number\n"},
            {{"acquire", "nightly", "--ttl", with_password}, "'…' is not a duration: write 250ms"},
-           {{"doctor", "--accept", with_password}, "'…' is not a check"},
-           {{"run", with_password, "./x", with_password}, " run redis://127.0.0.1:1 -- ./x '…'\n"},
+           {{"doctor", "--accept", with_password}, "--accept: this is a server's URL"},
+           {{"doctor", "--accept", "app:hunter2@h"}, "'…' is not a check"},
+           {{"ls", "--json=" + with_password}, "invalid value: --json = …\n"},
+           {{"ls", "--acks", "app:hunter2@h"}, "--acks: '…' is not a whole number\n"},
+           {{"ls", "--password:hunter2"}, "unknown option --password for"},
+           {{"ls", "--password hunter2"}, "unknown option --password for"},
+           {{"show", "nightly", "redis:/:hunter2@h"}, "unexpected argument '…' for"},
+           {{"show", "nightly", "redis://app:hunter2"}, "unexpected argument '…' for"},
+           {{"REDLEASE_PASSWORD=hunter2", "ls"}, "unexpected argument '…' for"},
+           {{"run", "nightly", "./x", "--password", "hunter2", "y"}, " -- ./x --password '…' y\n"},
+           {{"ls", with_password}, "pattern: this is a server's URL"},
+           {{"ls", "redis://hunter2@h"}, "pattern: this is a server's URL"},
+           {{"run", unescaped, "--", "true"}, "key: this is a server's URL"},
+           {{"trace", "nightly", "quorum:" + with_password}, "key: this is a server's URL"},
+           {{"acquire", "nightly", "--label", with_password}, "--label: this is a server's URL"},
+           {{"ls", "--tls-ca", with_password}, "--tls-ca: this is a server's URL"},
+           {{"ls", "--password-file", "hunter2"}, "it may be the password itself"},
+           {{"ls", "--password-file", "/hunter2/b="}, "it may be the password itself"},
+           {{"run", "nightly", "--password-file", "hunter2", "./x"}, " --password-file /dev/tty "},
+           {{"run", "nightly", "./x"}, " --url redis://USER@127.0.0.1:1 ", as_for_redis_cli},
+           {{"break", "nightly", "--fence", "1"}, " --url redis://USER@127.0.0.1:1 ", as_for_redis_cli},
+           {{"reset", "nightly"}, " --url redis://USER@127.0.0.1:1 ", as_for_redis_cli},
+           {{"run", with_password, "./x", with_password}, "key: this is a server's URL"},
+           {{"run", "nightly", "./x", with_password}, " run nightly -- ./x '…'\n"},
            {{"run", "nightly", "./x"}, "put -- before the command: redlease --url redis://127.0.0.1:1 ", with_password},
            {{"run", "nightly", "./x"}, "REDLEASE_URL: not a server URL: an '@' after the host", unescaped},
            {{"break", "nightly"}, "REDLEASE_URL: not a server URL: an '@' after the host", unescaped}}) {
@@ -122,6 +145,20 @@ TEST(ToolUsage, ErrorsRepeatNoPassword) {
     EXPECT_EQ(result.exit, 64) << result.err;
     EXPECT_NE(result.err.find(mistake.said), std::string::npos) << result.err;
     EXPECT_EQ((result.err + result.out).find("hunter2"), std::string::npos) << result.err << result.out;
+  }
+}
+
+TEST(ToolUsage, CommandThatCannotBeRunRepeatsNoPassword) {
+  for (const std::string command : {"PGPASSWORD=hunter2", "redis-cli -u redis://:hunter2@h ping"}) {
+    const auto result = run_tool({"run", "nightly", "--", command, "true"}, {.url = "memory:"});
+    EXPECT_EQ(result.exit, 127);
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "'…' cannot be run", result.err);
+  }
+}
+
+TEST(ToolUsage, KeysMayLookLikeUrlsOrAddresses) {
+  for (const std::string key : {"user:bob@example.com", "https://a:b@example.com/?q", "redis://h:1/0", "unix:///r@1"}) {
+    EXPECT_EQ(run_tool({"run", key, "--", "true"}, {.url = "memory:"}).exit, 0) << key;
   }
 }
 

@@ -66,17 +66,18 @@ std::string aim_text(const Aim& aim, const LeaseInfo& seen) {
   return fmt::format("any holder (last seen: {})", holders_text(seen));
 }
 
-Failure not_confirmed(const Context& context, const std::string& key, const Aim& aim, const LeaseInfo& seen) {
+Failure not_confirmed(const Context& context, const std::string& key, const Aim& aim, const LeaseInfo& seen,
+                      Context::Login login) {
   std::string next_step = "add --yes";
   if (aim.fence) {
-    next_step = "run: " + context.break_line(key, aim.fence);
+    next_step = "run: " + context.break_line(key, aim.fence, login);
   } else if (is_shared(seen)) {
     next_step = "add --yes, and --fence with that holder's fence";
   }
   return {Exit::usage, "usage",
           fmt::format("break would take {} from {}. A holder that is alive keeps working until its next renewal. Check "
                       "it with `{}`, and if the holder is dead, {}",
-                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key), next_step)};
+                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
 }
 
 std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
@@ -109,7 +110,8 @@ int break_one(const Context& context, const BreakArguments& given) {
   const Result<LeaseInfo> inspected = client.inspect(key);
   const LeaseInfo seen = inspected.has_value() ? inspected.value() : LeaseInfo{};
   const Aim aim = aim_of(context, given, seen);
-  if (!given.yes) throw not_confirmed(context, key.str(), aim, seen);
+  const auto login = inspected.has_value() ? Context::Login::confirmed : Context::Login::unconfirmed;
+  if (!given.yes) throw not_confirmed(context, key.str(), aim, seen, login);
   // If the lease can never be inspected, the break may still work, or else it has the more helpful error.
   if (!inspected.has_value() && !inspected.error().is_final()) throw failure(inspected.error());
 

@@ -134,6 +134,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     throw Failure(Exit::usage, "usage", usage_error(app, error));
   }
+  reject_misplaced_url(app);
   if (!words.has_separator && !context.command.empty()) {
     throw Failure(Exit::usage, "usage", unmarked_command(app, context));
   }

@@ -60,7 +60,7 @@ int reset_one(const Context& context, const ResetArguments& given) {
         Exit::usage, "usage",
         fmt::format(
             "reset lets {} run again in a period in which it has already run: check it with `{}`, then add --yes",
-            printable(key.str()), context.command_line({"show"}, key.str())));
+            printable(key.str()), context.command_line({"show"}, key.str(), Context::Login::unconfirmed)));
   }
   const auto reset = reset_last_run(client, key);
   if (!reset.has_value()) throw failure(reset.error());

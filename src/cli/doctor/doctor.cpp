@@ -19,7 +19,7 @@
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
-#include "cli/input/usage_error.hpp"
+#include "cli/input/server_url.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/status_line.hpp"
@@ -57,11 +57,18 @@ bool names_check(std::string_view id, std::string_view accepted) {
 }
 
 // Throws if the URL of a --node is invalid. That server gets the password and the TLS options of --url, so it must not
-// be reached over the network without TLS if there are such options.
+// be reached over the network without TLS if --url uses TLS.
 void validate_node(const Context& context, const std::string& url) {
-  if (parse_server(url).kind == Endpoint::Kind::unix_socket) return;
+  const Endpoint node = parse_endpoint(url);
+  if (node.kind == Endpoint::Kind::unix_socket) return;
   if (const auto mistake = validate_url(url, {.tls = context.client_options().tls}))
     throw Failure(Exit::usage, "usage", "--node: " + with_flags(without_tool_prefix(*mistake)));
+  if (node.kind == Endpoint::Kind::tcp && parse_endpoint(context.url_with_login()).kind == Endpoint::Kind::tls) {
+    throw Failure(Exit::usage, "usage",
+                  fmt::format("--node: --url uses TLS, but the connection to {} would not be encrypted. Use a URL with "
+                              "rediss://",
+                              node.display));
+  }
 }
 
 // Throws a usage error if a value of --accept names no check.
@@ -196,10 +203,10 @@ int run(const Context& context, const DoctorOptions& options) {
   if (const auto wrong = validate(lease))
     throw Failure(Exit::usage, "usage", with_flags("LeaseOptions::" + std::string(*wrong)));
   if (options.limit < Millis(1'000)) throw Failure(Exit::usage, "usage", "--limit must be at least 1s");
-  for (const std::string& node : options.nodes) validate_node(context, node);
   if ((context.on_quorum() || context.on_cluster()) && !options.nodes.empty()) {
     throw Failure(Exit::usage, "usage", "--node cannot be used with a quorum or cluster URL");
   }
+  for (const std::string& node : options.nodes) validate_node(context, node);
   validate_accepted(options.accepted);
   const StopOnSignal signals;
   std::optional<StatusLine> progress;

@@ -28,6 +28,11 @@ std::string_view from_environment(const char* name) {
 }
 
 std::string read_password(const std::string& file) {
+  if (!looks_like_path(file)) {
+    throw Failure(Exit::usage, "usage",
+                  "the file of --password-file or REDLEASE_PASSWORD_FILE was not found. Its name is not shown, because "
+                  "it may be the password itself, which belongs in REDLEASE_PASSWORD");
+  }
   std::string line = InputFile(file).first_line();
   if (line.empty())
     throw Failure(Exit::usage, "usage", fmt::format("{} contains no password: its first line is empty", file));

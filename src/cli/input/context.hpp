@@ -4,6 +4,7 @@
 //
 // The first call that needs the password or the TLS files reads them, and must be made on the main thread. After that,
 // any thread may call the const functions.
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -67,13 +68,16 @@ class Context {
   std::string server() const;
   /// The URL's user, as named in the server's ACL.
   std::string user() const;
+  /// Whether the server is known to accept the URL's login. Until then, its user may be a misplaced password.
+  enum class Login : std::uint8_t { confirmed, unconfirmed };
   /// Returns a shell command to suggest to the user, which runs this tool with the arguments `words` and the current
   /// connection options. The command contains no password, and prompts for one unless the environment or a file
   /// provides it. A `key` is put last, after "--" if it looks like an option. Throws Failure if the URL is invalid.
-  std::string command_line(const std::vector<std::string>& words, const std::string& key = {}) const;
+  std::string command_line(const std::vector<std::string>& words, const std::string& key = {},
+                           Login = Login::confirmed) const;
   /// Returns the command_line() that breaks a lease. Pass the holder's fence if it has one, because the lease may have
   /// gone to a healthy successor by the time that somebody runs the command.
-  std::string break_line(const std::string& key, std::optional<FencingToken>) const;
+  std::string break_line(const std::string& key, std::optional<FencingToken>, Login = Login::confirmed) const;
   /// Returns a redis-cli command that connects to the given server, to suggest to the user.
   std::string server_shell(const Endpoint&) const;
   std::optional<Millis> op_timeout() const { return op_timeout_; }

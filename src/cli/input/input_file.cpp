@@ -42,8 +42,11 @@ std::optional<int> descriptor_in(std::string_view path) {
 // Opens the path for reading, without blocking if it is a FIFO that has no writer yet. A descriptor that is already
 // open is duplicated instead, because opening it by its path fails for a socket and for another user's pipe.
 int opened(const std::string& path) {
-  if (const auto descriptor = descriptor_in(path)) return ::fcntl(*descriptor, F_DUPFD_CLOEXEC, 0);
-  return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  const std::optional<int> descriptor = descriptor_in(path);
+  if (!descriptor) return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  // The user's command could read the secret again through this descriptor.
+  if (*descriptor > STDERR_FILENO) ::fcntl(*descriptor, F_SETFD, FD_CLOEXEC);
+  return ::fcntl(*descriptor, F_DUPFD_CLOEXEC, 0);
 }
 
 std::string system_message() { return std::generic_category().message(errno); }
@@ -133,6 +136,11 @@ void InputFile::fail(const std::string& why) const {
 bool can_be_read_again(const std::string& path) {
   struct stat status {};
   return !descriptor_in(path) && (::stat(path.c_str(), &status) != 0 || S_ISREG(status.st_mode));
+}
+
+bool looks_like_path(const std::string& text) {
+  struct stat status {};
+  return descriptor_in(text) || ::lstat(text.substr(0, text.find('/', 1)).c_str(), &status) == 0;
 }
 
 std::string path_in_memory(const std::string& content) {

@@ -8,7 +8,8 @@
 namespace redlease::cli {
 
 /// A file that is named on the command line. It may be a regular file, a FIFO, or an open descriptor of this process,
-/// such as /dev/stdin or the /dev/fd/63 that a shell passes for `<(command)`.
+/// such as /dev/stdin or the /dev/fd/63 that a shell passes for `<(command)`. The user's command does not inherit such
+/// a descriptor, unless it is a standard stream.
 ///
 /// Reading throws Failure if it takes longer than `limit`, if the first line exceeds 64 KiB or the whole file 1 MiB, or
 /// if a signal arrives while a pipe is being read.
@@ -36,6 +37,10 @@ class InputFile {
 
 /// Whether this path gives the same content when it is opened later or by another process. False for pipes.
 bool can_be_read_again(const std::string& path);
+
+/// Whether the first component of the path exists, as /run does for /run/secrets/redis. If not, the text may be a
+/// secret that was given in place of its file.
+bool looks_like_path(const std::string& text);
 
 /// Keeps the content in memory until this process ends. Returns a path under which this process can read it any number
 /// of times. Throws Failure.

@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "cli/input/exit_code.hpp"
+#include "redlease/client.hpp"
+#include "redlease/detail/base/address_text.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/url.hpp"
 
@@ -32,6 +34,27 @@ std::string each_changed(const std::string& url, Change change) {
     }
   }
   return names_quorum(url) ? fmt::format("quorum:{}", fmt::join(urls, ",")) : urls.front();
+}
+
+bool has_server_scheme(const std::string& word) {
+  const auto url = Url::split(word);
+  return url && (names_quorum(word) || detail::parse_scheme(url->scheme));
+}
+
+// Throws if the common password of a quorum would be sent in clear, although the quorum uses TLS. The user has probably
+// left out the second "s" of one "rediss".
+void refuse_partial_tls(const std::string& url) {
+  const std::vector<std::string> servers = server_urls(url);
+  const auto has_tls = [](const std::string& one) { return parse_endpoint(one).kind == Endpoint::Kind::tls; };
+  if (std::ranges::none_of(servers, has_tls)) return;
+  for (const std::string& one : servers) {
+    const Endpoint server = parse_endpoint(one);
+    if (server.kind != Endpoint::Kind::tcp || server.password) continue;
+    throw Failure(Exit::usage, "usage",
+                  fmt::format("the quorum uses TLS, but its password would be sent in clear to {}. Use a URL with "
+                              "rediss://, or give that server its own password in the URL",
+                              server.display));
+  }
 }
 
 }  // namespace
@@ -61,6 +84,7 @@ std::string with_password(const std::string& url, std::string_view password) {
   if (!lacks_password(url)) {
     throw Failure(Exit::usage, "usage", "a password is given twice: in the URL, and in a file or REDLEASE_PASSWORD");
   }
+  if (names_quorum(url)) refuse_partial_tls(url);
   return each_changed(url, [&](Url& one) {
     if (!one.password) one.password = Url::encoded(password);
   });
@@ -93,6 +117,24 @@ std::string without_password(const std::string& url) {
     one.password.reset();
     std::erase_if(one.query, is_sentinel_password);
   });
+}
+
+std::string without_possible_password(const std::string& url) {
+  return without_password(each_changed(url, [](Url& one) {
+    if (!one.user.empty() && !one.password) one.user = "USER";
+  }));
+}
+
+bool is_url_with_password(const std::string& word) {
+  if (!has_server_scheme(word)) return false;
+  // The colon of the scheme must not be taken for the one between a user and a password.
+  return without_possible_password(word) != word || detail::may_hold_password(word.substr(word.find("://") + 1));
+}
+
+std::string without_secret(const std::string& word) {
+  const bool has_login_or_query = word.find_first_of("@?", word.find("://")) != word.npos;
+  const bool is_mistyped_url = has_server_scheme(word) && validate_url(word);
+  return has_login_or_query || is_mistyped_url || detail::may_hold_password(word) ? "…" : word;
 }
 
 }  // namespace redlease::cli

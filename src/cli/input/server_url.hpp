@@ -15,7 +15,8 @@ inline bool names_quorum(std::string_view url) noexcept { return url.starts_with
 std::vector<std::string> server_urls(const std::string& url);
 
 /// Returns the URL with the password added in percent-encoding. In a quorum's URL, it is added to each server that has
-/// no password yet. Throws Failure with Exit::usage if every server already has one.
+/// no password yet. Throws Failure with Exit::usage if every server already has one, or if the password would be sent
+/// in clear to one server although another has TLS.
 std::string with_password(const std::string& url, std::string_view password);
 
 /// Adds the sentinels' password to a Sentinel URL, and returns any other URL unchanged. Throws Failure with Exit::usage
@@ -36,5 +37,16 @@ std::string node_url(const std::string& cluster_url, const Endpoint& node);
 
 /// Removes all passwords from the URL, including that of the sentinels. User names are kept.
 std::string without_password(const std::string& url);
+
+/// Like without_password(), but also replaces each user that has no password by "USER". For redis-cli, the word in
+/// redis://word@host is the password, so it may be one here too.
+std::string without_possible_password(const std::string& url);
+
+/// Whether a word of the command line begins like the URL of a server, and seems to contain a password.
+bool is_url_with_password(const std::string& word);
+
+/// Makes a word of the command line safe to quote. Returns "…" if it looks as if it may contain a password, as a
+/// mistyped URL does. Returns any other word unchanged.
+std::string without_secret(const std::string& word);
 
 }  // namespace redlease::cli

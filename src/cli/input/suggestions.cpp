@@ -13,7 +13,7 @@
 
 namespace redlease::cli {
 
-std::string Context::command_line(const std::vector<std::string>& words, const std::string& key) const {
+std::string Context::command_line(const std::vector<std::string>& words, const std::string& key, Login login) const {
   std::string line = "redlease";
   const auto append_option = [&](std::string_view option, std::string_view value) {
     line += fmt::format(" {}{}{}", option, value.starts_with('-') ? '=' : ' ', shell_word(value));
@@ -33,9 +33,14 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   };
   // server() throws if the URL is invalid. Such a URL must not be printed, as its password cannot be reliably removed.
   (void)server();
-  append_option("--url", without_password(url_));
+  const bool has_separate_password = !password_file_.empty() || is_exported("REDLEASE_PASSWORD") ||
+                                     has_password(url_from_environment().value_or(url_));
+  const bool trusts_user = login == Login::confirmed || has_separate_password;
+  append_option("--url", trusts_user ? without_password(url_) : without_possible_password(url_));
   const bool typed_password = has_password(url_) && !url_from_environment();
-  if (typed_password || (!password_file_.empty() && !can_be_read_again(password_file_))) {
+  const bool can_name_file =
+      password_file_.empty() || (looks_like_path(password_file_) && can_be_read_again(password_file_));
+  if (typed_password || !can_name_file) {
     append_option("--password-file", "/dev/tty");  // makes the suggested command prompt for the password
   } else {
     append_file("--password-file", password_file_, "REDLEASE_PASSWORD_FILE");
@@ -63,9 +68,9 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   return line;
 }
 
-std::string Context::break_line(const std::string& key, std::optional<FencingToken> fence) const {
-  if (!fence) return command_line({"break", "--yes"}, key);
-  return command_line({"break", "--fence", std::to_string(to_integer(*fence)), "--yes"}, key);
+std::string Context::break_line(const std::string& key, std::optional<FencingToken> fence, Login login) const {
+  if (!fence) return command_line({"break", "--yes"}, key, login);
+  return command_line({"break", "--fence", std::to_string(to_integer(*fence)), "--yes"}, key, login);
 }
 
 std::vector<std::string> given_words(const CLI::App& command) {
@@ -74,7 +79,7 @@ std::vector<std::string> given_words(const CLI::App& command) {
     const bool is_flag = option->get_items_expected_max() == 0;
     for (const std::string& value : option->results()) {
       if (!option->get_positional()) words.push_back(option->get_name());
-      if (!is_flag) words.push_back(value.find("://") == value.npos ? value : without_password(value));
+      if (!is_flag) words.push_back(value.find("://") == value.npos ? value : without_possible_password(value));
     }
   }
   return words;

@@ -7,31 +7,24 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/input/exit_code.hpp"
+
 namespace redlease::cli {
-
-std::string without_secret(const std::string& word) {
-  const auto url = word.find("://");
-  const bool may_have_password = url != word.npos && word.find_first_of("@?", url) != word.npos;
-  return may_have_password ? "…" : word;
-}
-
 namespace {
 
-// Parse errors quote the wrong value, as in "'VALUE' is not a duration" or "Could not convert: --json = VALUE". If that
-// value is a URL that may contain a password, this replaces it by "…".
+// Parse errors quote the wrong value, as in "'VALUE' is not a duration". If that value may contain a password, this
+// replaces it by "…".
 std::string without_value(const std::string& message) {
-  const auto url = message.find("://");
-  if (url == message.npos) return message;
-  const auto begin = message.find_last_of("' ", url) + 1;
-  const auto quote = begin > 0 && message[begin - 1] == '\'' ? message.rfind('\'') : message.npos;
-  const auto end = quote != message.npos && quote >= begin ? quote : message.size();
-  return message.substr(0, begin) + without_secret(message.substr(begin, end - begin)) + message.substr(end);
+  const auto open = message.find('\''), close = message.rfind('\'');
+  if (open == close) return without_secret(message);
+  return message.substr(0, open + 1) + without_secret(message.substr(open + 1, close - open - 1)) +
+         message.substr(close);
 }
 
 // Strips the value from an option, since it may be a secret. "--password=secret" becomes "--password", and "-psecret"
 // becomes "-p".
 std::string option_name(const std::string& word) {
-  return without_secret(word.substr(0, word.starts_with("--") ? word.find('=') : 2));
+  return word.substr(0, word.starts_with("--") ? word.find_first_of("=: ") : 2);
 }
 
 // If `option` is one of redis-cli's, returns a line that says what to use instead. Otherwise returns an empty text.
@@ -67,8 +60,12 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
     if (message.find("At Most") != message.npos) return option + " is given more than once";
   }
   constexpr std::string_view not_converted = "Could not convert: ";
-  if (message.starts_with(not_converted))
-    return "invalid value: " + without_value(message.substr(not_converted.size()));
+  if (message.starts_with(not_converted)) {
+    // The rest of the message is "--option = VALUE".
+    const auto value = message.find("= ") + 2;
+    const std::string option = message.substr(not_converted.size(), value - not_converted.size());
+    return "invalid value: " + option + without_secret(message.substr(value));
+  }
   return without_value(message);
 }
 
@@ -105,8 +102,23 @@ std::string unmarked_command(const CLI::App& app, const Context& context) {
   std::vector<std::string> words = given_words(*app.get_subcommand("run"));
   words.emplace_back("--");
   words.insert(words.end(), context.command.begin(), context.command.end());
-  std::ranges::transform(words, words.begin(), without_secret);
-  return with_help("put -- before the command: " + context.command_line(words), "run");
+  bool is_password = false;
+  for (std::string& word : words) {
+    word = is_password ? "…" : without_secret(word);
+    is_password = word == "--password" || word == "--pass";
+  }
+  return with_help("put -- before the command: " + context.command_line(words, {}, Context::Login::unconfirmed), "run");
+}
+
+void reject_misplaced_url(const CLI::App& app) {
+  for (const CLI::Option* option : app.get_options()) {
+    const std::string name = option->get_name();
+    if (name == "--url" || name == "--node" || std::ranges::none_of(option->results(), is_url_with_password)) continue;
+    throw Failure(
+        Exit::usage, "usage",
+        fmt::format("{}: this is a server's URL with a login. Name the server with --url, or set REDLEASE_URL", name));
+  }
+  for (const CLI::App* command : app.get_subcommands()) reject_misplaced_url(*command);
 }
 
 std::string help_used_as_host(const CLI::App& app) {

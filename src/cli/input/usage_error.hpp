@@ -8,10 +8,6 @@
 
 namespace redlease::cli {
 
-/// Makes a word of the command line safe to quote. Returns "…" if it contains a URL with a login or a query, either of
-/// which may hold a password. Returns any other word unchanged.
-std::string without_secret(const std::string& word);
-
 /// Says that `word` is not a command, and lists the commands.
 std::string unknown_command(const CLI::App&, const std::string& word);
 /// Explains what is wrong with the command line and which --help to read.
@@ -19,6 +15,9 @@ std::string usage_error(const CLI::App&, const CLI::ParseError&);
 
 /// Returns the error for a `run` that lacks "--" before the user's command. It shows the corrected command line.
 std::string unmarked_command(const CLI::App&, const Context&);
+/// Throws Failure with Exit::usage if a server's URL with a password was given as a key, a label or the like. The tool
+/// would print it, and store it at the server.
+void reject_misplaced_url(const CLI::App&);
 /// The error for a -h that seems to name a host, as it does in redis-cli.
 std::string help_used_as_host(const CLI::App&);
 /// The error for --help or --version on a line that also has a command to run.

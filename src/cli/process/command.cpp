@@ -14,6 +14,7 @@
 #include <system_error>
 #include <utility>
 
+#include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
 
 namespace redlease::cli {
@@ -109,7 +110,7 @@ Failure not_run(const std::string& name, int error) {
     why = "it is not in PATH";
   }
   if (absent && name.find(' ') != name.npos) why += " (to run a shell command line, use sh -c '…')";
-  const std::string message = fmt::format("'{}' cannot be run: {}", printable(name), why);
+  const std::string message = fmt::format("'{}' cannot be run: {}", printable(without_secret(name)), why);
   if (absent) return {status_not_found, "not_found", message};
   return {status_not_executable, "not_executable", message};
 }

@@ -1,6 +1,7 @@
 #pragma once
 // Writes the address of a server as a URL without user and password. That text, Endpoint::display, names the server in
 // errors, events and metrics. The functions have no state, so any thread may call them.
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,16 @@
 #include "redlease/detail/base/server_config.hpp"
 
 namespace redlease::inline v0::detail {
+
+// Whether a text that should have no password looks as if one had slipped into it, as in "user:secret@" or
+// "password=secret".
+inline bool may_hold_password(std::string_view text) noexcept {
+  const auto is_same = [](char c, char lower) { return (c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c) == lower; };
+  constexpr std::string_view word = "password=";
+  const bool has_assignment = std::search(text.begin(), text.end(), word.begin(), word.end(), is_same) != text.end();
+  const bool has_login = text.find('@', text.find(':')) != text.npos;
+  return has_assignment || has_login;
+}
 
 // Returns the scheme, host and port of a TCP or TLS server, such as "redis://10.0.0.5:6379" or
 // "rediss://[fe80::1%25eth0]:6379".

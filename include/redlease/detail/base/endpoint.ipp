@@ -43,6 +43,15 @@ std::string decode_part(std::string_view text, const char* where) {
   return *std::move(decoded);
 }
 
+// Throws if a mistyped separator, such as '&' for '?', has put a password into a part of the URL that messages show.
+void refuse_stray_password(std::string_view text, const char* where) {
+  if (!may_hold_password(text)) return;
+  refuse(fmt::format(
+      "the {} seems to contain a password (a login follows '//', the first parameter '?', and each further one '&'). "
+      "If it does not, write ':' as %3A and '=' as %3D",
+      where));
+}
+
 unsigned db_number(std::string_view text) {
   const auto db = number_in<unsigned>(text);
   if (!db || *db > 0x7fffffffU) refuse("the database is not a number (0, 1, 2, …)");
@@ -61,6 +70,8 @@ void use_tls(ServerConfig& endpoint) {
 bool read_sentinel_option(std::string_view key, std::string_view value, std::vector<ServerConfig>& sentinels) {
   for (ServerConfig& sentinel : sentinels) {
     if (key == "sentinel_user") {
+      refuse_stray_password(value, "sentinel_user");
+      if (value.find(':') != value.npos) refuse("a ':' in sentinel_user (use sentinel_password, or write ':' as %3A)");
       sentinel.user = decode_part(value, "sentinel_user");
     } else if (key == "sentinel_password") {
       sentinel.password = decode_part(value, "sentinel_password");
@@ -197,6 +208,7 @@ void read_sentinels(const Url& url, ServerConfig& endpoint) {
   if (name.empty()) {
     refuse("the name of the primary is missing after the sentinels, as in redis+sentinel://host/mymaster");
   }
+  refuse_stray_password(name, "name of the primary");
   read_db_and_query(url, path.substr(slash), endpoint);
   endpoint.primary = name;
   // The display name is made before the primary's name is decoded. Otherwise a %0A in that name would put a line break
@@ -220,6 +232,7 @@ void read_unix(const Url& url, ServerConfig& endpoint) {
         "the path of a unix socket comes behind three slashes, as in unix:///run/redis.sock; only user:password@ may "
         "stand before it (and a '/' in them as %2F)");
   }
+  refuse_stray_password(url.path, "path of the socket");
   read_db_and_query(url, "", endpoint);
   endpoint.path = url.path;
   // The display name is made before the path is decoded. Otherwise a %0A in the path would put a line break into logs.
