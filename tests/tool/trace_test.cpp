@@ -1,7 +1,9 @@
 // trace by the real binary.
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -152,12 +154,13 @@ TEST_F(ToolTrace, UnwritableOutputIsReportedBeforeTracing) {
 }
 
 TEST_F(ToolTrace, TraceWritesThroughLinkAndKeepsMode) {
-  std::ofstream(file("real.svg")) << "old";
+  std::ofstream(file("real.svg")) << std::string(100'000, 'x');
   ::chmod(file("real.svg").c_str(), 0640);
   std::filesystem::create_symlink("real.svg", file("link.svg"));
   EXPECT_EQ(run({"trace", "nightly", "--for", "20ms", "--interval", "10ms", "--output", file("link.svg")}).exit, 0);
   EXPECT_TRUE(std::filesystem::is_symlink(file("link.svg")));
   EXPECT_TRUE(content(file("real.svg")).starts_with("<svg "));
+  EXPECT_TRUE(content(file("real.svg")).ends_with("</svg>\n"));
   struct stat there {};
   ::stat(file("real.svg").c_str(), &there);
   EXPECT_EQ(there.st_mode & 0777, 0640U);
@@ -166,6 +169,41 @@ TEST_F(ToolTrace, TraceWritesThroughLinkAndKeepsMode) {
   EXPECT_EQ(run({"trace", "nightly", "--for", "20ms", "--interval", "10ms", "--output", file("dangling.svg")}).exit, 0);
   EXPECT_TRUE(std::filesystem::is_symlink(file("dangling.svg")));
   EXPECT_TRUE(std::filesystem::exists(file("to_come.svg")));
+}
+
+// fs.protected_symlinks is a setting of the whole machine, which a test must not change. On a mount with the option
+// nosymfollow, the kernel also refuses to follow links, and also lets programs read them.
+TEST_F(ToolTrace, LinkThatTheKernelRefusesIsNotFollowed) {
+  std::ofstream(file("victim")) << "precious";
+  std::filesystem::create_symlink("victim", file("link.svg"));
+  constexpr int cannot_mount = 98;
+  const auto forbid_links = [directory = directory_.path(), link = file("link.svg")] {
+    constexpr unsigned long no_symfollow = 256;  // MS_NOSYMFOLLOW, which older C libraries lack
+    const bool is_mounted =
+        ::unshare(::geteuid() == 0 ? CLONE_NEWNS : CLONE_NEWNS | CLONE_NEWUSER) == 0 &&
+        ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
+        ::mount(directory.c_str(), directory.c_str(), nullptr, MS_BIND, nullptr) == 0 &&
+        ::mount(nullptr, directory.c_str(), nullptr, MS_REMOUNT | MS_BIND | no_symfollow, nullptr) == 0;
+    if (!is_mounted || ::access(link.c_str(), F_OK) == 0) ::_exit(cannot_mount);
+  };
+  const auto result =
+      run({"trace", "nightly", "--for", "100ms", "--output", file("link.svg")}, {.before_exec = forbid_links});
+  if (result.exit == cannot_mount) GTEST_SKIP() << "this user cannot mount with nosymfollow";
+  EXPECT_EQ(result.exit, 1) << result.err;
+  EXPECT_EQ(content(file("victim")), "precious");
+}
+
+TEST_F(ToolTrace, FileOfAnotherUserCannotMakeTheDrawingWritable) {
+  for (const std::string name : {"ours.svg", "planted.svg"}) {
+    std::ofstream(file(name)) << "old";
+    ::chmod(file(name).c_str(), 0666);
+  }
+  if (::chown(file("planted.svg").c_str(), ::geteuid() + 1, ::getegid()) != 0) GTEST_SKIP() << "this needs root";
+  for (const auto& [name, mode] : {std::pair{"ours.svg", 0666}, {"planted.svg", 0644}}) {
+    const ToolSetup usual_mask{.before_exec = [] { ::umask(022); }};
+    EXPECT_EQ(run({"trace", "nightly", "--for", "100ms", "--output", file(name)}, usual_mask).exit, 0);
+    EXPECT_EQ(static_cast<int>(std::filesystem::status(file(name)).permissions()), mode) << name;
+  }
 }
 
 TEST_F(ToolTrace, SignalDoesNotTruncateTraceOutput) {

@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <filesystem>
 #include <system_error>
 #include <utility>
 
@@ -20,18 +19,14 @@ namespace redlease::cli {
 OutFile::OutFile(std::string path) : path_(std::move(path)) {
   // With SIGXFSZ ignored, a file size limit (ulimit -f) is a normal error of write().
   std::signal(SIGXFSZ, SIG_IGN);
-  std::error_code ignored;
-  // Replace the target of a symbolic link, not the link.
-  if (const auto real = std::filesystem::canonical(path_, ignored); !ignored) {
-    path_ = real;
-  } else if (const auto target = std::filesystem::read_symlink(path_, ignored); !ignored) {
-    path_ = std::filesystem::path(path_).parent_path() / target;
-  }
   struct stat there {};
-  const bool exists = ::stat(path_.c_str(), &there) == 0;
+  const bool exists = ::lstat(path_.c_str(), &there) == 0;
   if (exists && !S_ISREG(there.st_mode)) {
+    // Only the kernel may follow a symbolic link. It can refuse a link that another user has planted in a directory
+    // such as /tmp (fs.protected_symlinks), and with O_CREAT also such a pipe (fs.protected_fifos).
+    //
     // With O_NONBLOCK, opening a pipe that has no reader fails instead of hanging.
-    descriptor_ = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+    descriptor_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0666);
     if (descriptor_ >= 0) ::fcntl(descriptor_, F_SETFL, O_WRONLY);
   } else {
     temporary_path_ = path_ + ".XXXXXX";
@@ -41,7 +36,9 @@ OutFile::OutFile(std::string path) : path_(std::move(path)) {
     if (descriptor_ < 0) {
       temporary_path_.clear();
     } else {
-      ::fchmod(descriptor_, exists ? there.st_mode & 0777 : 0666 & ~mask);
+      // Another user must not make our file writable for everybody, by planting one with that mode.
+      const mode_t allowed = exists && there.st_uid == ::geteuid() ? 0777 : 0666 & ~mask;
+      ::fchmod(descriptor_, exists ? there.st_mode & allowed : allowed);
     }
   }
   if (descriptor_ < 0) fail(errno);
@@ -53,6 +50,10 @@ OutFile::~OutFile() {
 }
 
 void OutFile::finish(std::string_view content) {
+  // The target of a link is emptied only now, so that it keeps its content if the trace fails.
+  struct stat file {};
+  if (::fstat(descriptor_, &file) != 0) fail(errno);
+  if (S_ISREG(file.st_mode) && ::ftruncate(descriptor_, 0) != 0) fail(errno);
   if (const int error = write_all(descriptor_, content, path_)) fail(error);
   // Some file systems report a full disk only at fsync() or close(), so check both before replacing the file.
   if (!temporary_path_.empty() && ::fsync(descriptor_) != 0) fail(errno);

@@ -6,8 +6,8 @@
 namespace redlease::cli {
 
 /// Writes a file completely or not at all, by writing a temporary file next to it and renaming that at the end. An
-/// existing path that is not a regular file, such as a device or a pipe, is written directly. Errors are thrown as
-/// Failure with Exit::no_output.
+/// existing path that is not a regular file, such as a symbolic link, a device or a pipe, is written directly. Errors
+/// are thrown as Failure with Exit::no_output.
 class OutFile {
  public:
   /// Opens the file at once, so that an unwritable path is reported before any work.
