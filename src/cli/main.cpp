@@ -51,15 +51,21 @@ int run_tool(int argc, char** argv, const Inherited& inherited) {
   }
 }
 
-// After Ctrl-C, a shell aborts its script only if the process that it was waiting for has died of SIGINT; exit code 130
-// is not enough. So if the tool was interrupted while in the foreground of a terminal, this function lets the signal
-// kill it. In all other cases it returns `exit`.
-int die_if_interrupted(int exit) {
-  const int signal = exit - 128;
-  if (signal != SIGINT && signal != SIGQUIT) return exit;
+bool is_in_foreground_of_terminal() {
   const bool at_a_terminal =
       ::isatty(STDIN_FILENO) == 1 || ::isatty(STDOUT_FILENO) == 1 || ::isatty(STDERR_FILENO) == 1;
-  if (!at_a_terminal || !Terminal().ours()) return exit;
+  return at_a_terminal && Terminal().ours();
+}
+
+// If `exit` stands for a signal that this process has received, this function lets that signal kill it, where the
+// parent cares about the difference. Otherwise it returns `exit`.
+//
+// After Ctrl-C, a shell aborts its script only if the process that it was waiting for has died of SIGINT; exit code 130
+// is not enough. Similarly, systemd takes death by SIGTERM for a clean stop, but exit code 143 for a failure.
+int die_if_interrupted(int exit) {
+  const int signal = exit - 128;
+  const bool is_from_keyboard = (signal == SIGINT || signal == SIGQUIT) && is_in_foreground_of_terminal();
+  if (signal != SIGTERM && !is_from_keyboard) return exit;
   ::prctl(PR_SET_DUMPABLE, 0);  // keeps SIGQUIT from writing a core file
   if (StopOnSignal::last() == signal) ::raise(signal);
   Events::let_through(signal);

@@ -83,7 +83,7 @@ TEST_F(ToolAcquire, AcquireWaitsUntilKeyIsFree) {
 
 TEST_F(ToolAcquire, AnInterruptedWaitEndsAtOnceAndLeavesNothing) {
   raw_.set("nightly", "someone");
-  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, 143}}) {
+  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, -SIGTERM}}) {
     Tool tool({"acquire", "nightly", "--wait", "forever"}, {.url = server_.unix_url()});
     ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
     tool.signal(signal);
@@ -110,7 +110,7 @@ TEST_F(ToolAcquire, LongWaitReportsUnreachableServerEarly) {
   EXPECT_EQ(in_cron.err(), "") << "cron would mail it";
   tool.signal(SIGTERM);
   const auto result = tool.wait();
-  EXPECT_EQ(result.exit, 143);
+  EXPECT_EQ(result.exit, -SIGTERM);
   EXPECT_NE(result.err.find("waiting for nightly; cannot connect to unix:///nowhere/redis.sock"), std::string::npos)
       << result.err;
 }
@@ -143,7 +143,7 @@ TEST_F(ToolAcquire, AcquireWithBlockedOutputObeysSignalsAndReleases) {
   Tool tool({"acquire", "nightly", "--ttl", "10m"}, {.url = server_.unix_url(), .stuck_output = true});
   ASSERT_TRUE(becomes([&] { return raw_.exists("nightly"); }));
   tool.signal(SIGTERM);
-  EXPECT_EQ(tool.wait(Millis(10'000)).exit, 128 + SIGTERM);
+  EXPECT_EQ(tool.wait(Millis(10'000)).exit, -SIGTERM);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 

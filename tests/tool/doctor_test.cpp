@@ -150,7 +150,7 @@ TEST_F(Doctor, DoctorEscapesUntrustedText) {
 }
 
 TEST_F(Doctor, InterruptedDoctorExitsPromptlyAndCleansUp) {
-  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, 143}}) {
+  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, -SIGTERM}}) {
     Tool tool({"doctor", "--scratch-key", "tried"}, {.url = server_.unix_url()});
     ASSERT_TRUE(becomes([&] { return raw_.exists("tried:{tried}lease:meta"); }));
     tool.signal(signal);

@@ -133,13 +133,12 @@ TEST_F(ToolInput, CommandInheritsAllDescriptorsButThatOfThePassword) {
 
 TEST_F(ToolInput, ASignalEndsTheWaitForAPassword) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
-  for (const auto& [command, exit] : {std::pair{Words{"ls"}, 128 + SIGTERM}, {Words{"show", "nightly"}, -SIGTERM}}) {
-    Words arguments = command;
+  for (Words arguments : {Words{"ls"}, Words{"show", "nightly"}}) {
     arguments.insert(arguments.end(), {"--password-file", file("fifo")});
     Tool tool(arguments, {.url = url()});
     ASSERT_TRUE(becomes([&] { return has_open(tool.pid(), file("fifo")); }));
     tool.signal(SIGTERM);
-    EXPECT_EQ(tool.wait().exit, exit) << tool.err();
+    EXPECT_EQ(tool.wait().exit, -SIGTERM) << tool.err();
   }
 }
 
@@ -181,7 +180,7 @@ TEST_F(ToolInput, BlockedTraceOutputDoesNotBlockSignals) {
   int waiting = 0;
   ASSERT_TRUE(becomes([&] { return ::ioctl(reader, FIONREAD, &waiting) == 0 && waiting > 0; }));
   tool.signal(SIGTERM);
-  EXPECT_EQ(tool.wait(Millis(10'000)).exit, 128 + SIGTERM);
+  EXPECT_EQ(tool.wait(Millis(10'000)).exit, -SIGTERM);
   ::close(reader);
 }
 

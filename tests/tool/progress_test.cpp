@@ -80,7 +80,7 @@ TEST_F(ToolProgress, ProgressShowsFreeButNotGranted) {
   EXPECT_TRUE(becomes([&] { return terminal.seen().find("nightly: free, but not granted yet") != std::string::npos; }))
       << terminal.seen();
   terminal.signal(SIGTERM);
-  EXPECT_EQ(terminal.wait(), 128 + SIGTERM);
+  EXPECT_EQ(terminal.wait(), -SIGTERM);
 }
 
 TEST_F(ToolProgress, ProgressNamesHolderLikeOtherCommands) {

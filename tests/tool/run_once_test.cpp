@@ -104,8 +104,60 @@ TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
   REDLEASE_RUNNING(first, today(), "trap 'exit 0' TERM; echo $$ > $D/pid; while :; do sleep 1; done");
   first.signal(SIGTERM);
   const ToolResult result = first.wait();
-  EXPECT_EQ(result.exit, 128 + SIGTERM);
+  EXPECT_EQ(result.exit, -SIGTERM);
   EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 was interrupted", result.err);
+  EXPECT_EQ(script("exit 3", today()).exit, 81);
+}
+
+// A job that succeeds at once, but leaves a helper behind, which notes SIGTERM and then ends.
+class ToolRunOnceWithHelper : public ToolRunOnce {
+ protected:
+  static constexpr auto leave_helper = "(trap 'echo > $D/told; exit' TERM; while :; do sleep 0.02; done) &";
+  static Words job(const Words& options) { return line(today(options), {"sh", "-c", leave_helper}); }
+  static bool reports_helper(const Tool& tool) {
+    return becomes([&] { return tool.err().find("processes that it started") != std::string::npos; });
+  }
+  void expect_no_second_run() {
+    EXPECT_FALSE(raw_.exists("nightly"));
+    const ToolResult later = script("echo again", today({"--attempts", "2"}));
+    EXPECT_EQ(later.exit, 0);
+    EXPECT_EQ(later.out, "");
+  }
+};
+
+TEST_F(ToolRunOnceWithHelper, MaxHoldStopsTheHelperAndKeepsTheSuccess) {
+  const ToolResult result = tool(job({"--max-hold", "2s"}));
+  EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_PRED_FORMAT2(IsSubstring, "what the command left behind was sent SIGTERM", result.err);
+  EXPECT_TRUE(has("told"));
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnceWithHelper, MaxHoldTellsTheHelperDespiteSignalCommandOnly) {
+  // The grace period must end before the helper is stopped anyway, 2 s after the command. If the machine stalls, that
+  // is too short for the helper, so try again.
+  const Words options{"--max-hold", "1s", "--grace", "900ms", "--signal-command-only"};
+  EXPECT_TRUE(becomes([&] { return script(leave_helper, options).exit == 0 && has("told"); }, Millis(20'000)));
+}
+
+TEST_F(ToolRunOnceWithHelper, SignalThatEndsTheHelperKeepsTheSuccess) {
+  Tool first(job({}), with({}));
+  ASSERT_TRUE(reports_helper(first));
+  first.signal(SIGTERM);
+  EXPECT_EQ(first.wait().exit, 0);
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnceWithHelper, LaterLossIsReportedAndKeepsTheSuccess) {
+  Tool first(job({"--ttl", "6s"}), with({}));
+  ASSERT_TRUE(reports_helper(first));
+  raw_.del("nightly");
+  EXPECT_EQ(first.wait().exit, 79);
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterMaxHoldIsInterrupted) {
+  EXPECT_EQ(script("trap 'exit 0' TERM; while :; do sleep 1; done", today({"--max-hold", "500ms"})).exit, 79);
   EXPECT_EQ(script("exit 3", today()).exit, 81);
 }
 
@@ -124,7 +176,7 @@ TEST_F(ToolRunOnce, EachWaitSaysWhatItIsForAndEndsOnASignal) {
     Tool& waiter = *wait.first;
     EXPECT_TRUE(becomes([&] { return waiter.err().find(wait.second) != std::string::npos; })) << waiter.err();
     waiter.signal(SIGTERM);
-    EXPECT_EQ(waiter.wait().exit, 128 + SIGTERM);
+    EXPECT_EQ(waiter.wait().exit, -SIGTERM);
   }
   EXPECT_EQ(script("echo $REDLEASE_ATTEMPT", today({"--attempts", "2"})).out, "2\n");
 }

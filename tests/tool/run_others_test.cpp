@@ -59,7 +59,7 @@ TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
   ASSERT_GT(pid_in("pid"), 0);
   ASSERT_GT(another, 0);
   tool.signal(SIGTERM);
-  EXPECT_EQ(tool.wait().exit, 128 + SIGTERM);
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
   EXPECT_EQ(::kill(another, 0), 0);
   ::kill(another, SIGKILL);
 }
@@ -80,7 +80,7 @@ TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
   ASSERT_GT(later, 0);
   EXPECT_TRUE(becomes([&] { return parent_of(later) == tool.pid(); }));
   tool.signal(SIGTERM);
-  EXPECT_EQ(tool.wait().exit, 128 + SIGTERM);
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
   EXPECT_EQ(::kill(later, 0), 0);
   ::kill(later, SIGKILL);
 }

@@ -103,10 +103,20 @@ TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
     ::unlink(file("pid").c_str());
     REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}), "echo $$ > $D/pid; exec sleep 60");
     tool.signal(signal);
-    EXPECT_EQ(tool.wait().exit, 128 + signal);
+    EXPECT_EQ(tool.wait().exit, exit_after(signal));
     EXPECT_TRUE(gone(child));
     EXPECT_FALSE(raw_.exists("nightly"));
   }
+}
+
+// A service may take SIGHUP for a reload, and a JVM exits with 143 on SIGTERM.
+TEST_F(ToolRun, ToolDiesOfSigtermIfTheCommandAnswersItWith143) {
+  REDLEASE_RUNNING(tool, {}, std::string("trap 'echo > $D/hup' HUP; trap 'exit 143' TERM; ") + until_end);
+  tool.signal(SIGHUP);
+  ASSERT_TRUE(becomes([&] { return has("hup"); }));
+  tool.signal(SIGTERM);
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
+  EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolRun, CommandMayIgnoreForwardedSignals) {
@@ -220,7 +230,7 @@ TEST_F(ToolRun, SignalsThatWereBlockedWhenTheToolBeganEndItAndItsCommand) {
     Tool tool(line({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 60"}), with({.before_exec = block_all}));
     ASSERT_GT(pid_in("pid"), 0);
     tool.signal(signal);
-    EXPECT_EQ(tool.wait(Millis(10'000)).exit, 128 + signal);
+    EXPECT_EQ(tool.wait(Millis(10'000)).exit, exit_after(signal));
   }
   server_.pause();
   Tool waiting({"show", "nightly"}, with({.before_exec = block_all}));

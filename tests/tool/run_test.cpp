@@ -251,7 +251,7 @@ TEST_F(ToolRun, ErrorsBeforeCommandUseAcquireExitCodes) {
 
 TEST_F(ToolRun, AnInterruptedWaitRunsNothing) {
   raw_.set("nightly", "someone");
-  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, {SIGTERM, 143}, {SIGHUP, 129}}) {
+  for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, {SIGTERM, -SIGTERM}, {SIGHUP, 129}}) {
     Tool tool(line({"--wait", "forever"}, {"sh", "-c", "touch $D/ran"}), with({}));
     ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
     tool.signal(signal);

@@ -32,9 +32,12 @@ struct ToolResult {
   std::string out, err;
 };
 
-/// What the exit code is when a signal has interrupted the tool at a terminal. It dies of SIGINT and SIGQUIT itself, so
-/// that a shell ends its script too.
-inline int exit_after(int signal) { return signal == SIGINT || signal == SIGQUIT ? -signal : 128 + signal; }
+/// What the exit code is when a signal has interrupted the tool. It dies of SIGTERM itself, as systemd expects.
+inline int exit_after(int signal) { return signal == SIGTERM ? -signal : 128 + signal; }
+/// The same at a terminal. There it also dies of SIGINT and SIGQUIT, so that a shell ends its script too.
+inline int exit_at_terminal_after(int signal) {
+  return signal == SIGINT || signal == SIGQUIT ? -signal : exit_after(signal);
+}
 
 /// The real binary, running. Ends with the object, by SIGKILL if need be.
 class Tool {

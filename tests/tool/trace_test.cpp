@@ -113,7 +113,7 @@ TEST_F(ToolTrace, AServerThatIsSilentForAWhileIsAGap) {
   ASSERT_TRUE(becomes([&] { return trace.err().find("is reachable again") != std::string::npos; })) << trace.err();
   trace.signal(SIGTERM);
   const auto result = trace.wait(Millis(10'000));
-  EXPECT_EQ(result.exit, 128 + SIGTERM);
+  EXPECT_EQ(result.exit, -SIGTERM);
   EXPECT_EQ(Json::parse(result.out).at("keys").at(0).at("silent").size(), 1U) << result.out;
 }
 
@@ -221,7 +221,7 @@ TEST_F(ToolTrace, SignalDoesNotTruncateTraceOutput) {
   for (ssize_t n = 0; (n = ::read(reader, page.data(), page.size())) > 0;)
     drawing.append(page, 0, static_cast<std::size_t>(n));
   ::close(reader);
-  EXPECT_EQ(tool.wait().exit, 128 + SIGTERM) << tool.err();
+  EXPECT_EQ(tool.wait().exit, -SIGTERM) << tool.err();
   EXPECT_GT(drawing.size(), 4096U);
   EXPECT_TRUE(drawing.ends_with("</svg>\n")) << drawing;
 }

@@ -52,7 +52,7 @@ TEST_F(ToolWatch, WatchPrintsOneLinePerChange) {
   acquired("short", Millis(2'000)).abandon();
   ASSERT_TRUE(says(*tool, "short lost by ")) << tool->out();
   tool->signal(SIGTERM);
-  EXPECT_EQ(tool->wait(Millis(5'000)).exit, 128 + SIGTERM);
+  EXPECT_EQ(tool->wait(Millis(5'000)).exit, -SIGTERM);
   EXPECT_EQ(tool->out().find('\x1b'), std::string::npos);
 }
 
@@ -163,7 +163,7 @@ TEST_F(ToolWatchTerminal, WatchRedrawsInPlaceAndRestoresTerminal) {
     mine.release();
     ASSERT_TRUE(shows(terminal, "0 held, 0 waiting")) << terminal.seen();
     terminal.signal(signal);
-    EXPECT_EQ(terminal.wait(Millis(5'000)), exit_after(signal));
+    EXPECT_EQ(terminal.wait(Millis(5'000)), exit_at_terminal_after(signal));
     EXPECT_TRUE(terminal.in_line_mode());
     const std::string seen = terminal.seen();
     EXPECT_TRUE(seen.starts_with("\x1b[?1049h\x1b[?25l")) << seen;

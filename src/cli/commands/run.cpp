@@ -129,16 +129,16 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   }
   // At a terminal, Ctrl-C reaches only the user's command, so the tool learns of it from how that command ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
-  const bool must_stop = supervisor.stop_signal() != 0 || is_interrupted;
+  const bool must_stop = supervisor.was_told_to_stop() || is_interrupted;
   // If the server is unreachable, the release is retried until `give_up`, unless the user has told the tool to stop.
   // The deadline is fixed now, so that the time spent on recording a job's result counts towards it.
   const Deadline give_up = must_stop ? LeaseClock::now() : end_of_retries(guard);
   int exit = number(Exit::lost);
   if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
-  if (supervisor.cut_short()) {
+  if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
     print_error(fmt::format("the command ended with exit code {}", status));
-    return exit;
+    return number(Exit::lost);
   }
   if (release.first_try == ReleaseOutcome::not_held) {
     print_error(
@@ -157,6 +157,8 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
     (void)::kill(supervisor.had_terminal() ? 0 : ::getpid(), signal);
   }
+  // The Supervisor has consumed the SIGTERM that ended the command. Make it pending again, for die_if_interrupted().
+  if (exit == 128 + SIGTERM && supervisor.got_sigterm()) (void)::raise(SIGTERM);
   return exit;
 }
 

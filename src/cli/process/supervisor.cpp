@@ -111,12 +111,15 @@ int Supervisor::run() {
     watchdog_.set_deadline(kill_time());
     events_.wait(next_wakeup());
     watch_the_lease();  // comes first, since the lease may have been lost while this process was stopped
-    while (const int signal = events_.next_signal()) handle_signal(signal);
+    handle_signals();
     command_.reap();
     if (const int stop = command_.stopped_by()) on_command_stopped(stop);
     if (leader_ended_) {
       handle_leftovers();
     } else if (command_.status()) {
+      // A signal to a whole control group may have ended the command and reached us since the call above. It must not
+      // be mistaken for one that came after the command had finished.
+      handle_signals();
       leader_ended();
     }
   }
@@ -136,7 +139,7 @@ Deadline Supervisor::stop_time() const {
 
 // Returns when the command gets SIGTERM because of --max-hold. A command that is being stopped already gets no second
 // one.
-Deadline Supervisor::max_hold_stop_time() const { return cut_short_ ? Deadline::max() : policy_.cap; }
+Deadline Supervisor::max_hold_stop_time() const { return is_stopping_ ? Deadline::max() : policy_.cap; }
 
 // Returns when run() must wake up if no signal or renewal wakes it earlier.
 Deadline Supervisor::next_wakeup() const {
@@ -171,32 +174,41 @@ void Supervisor::watch_the_lease() {
     killed_at_ = Deadline::max();
   } else if (lost) {
     kill();
-    cut_short_ = true;
-    note(fmt::format("{} is lost, so the command was killed (SIGKILL): {}", printable(at_risk.key.str()),
+    begin_stopping();
+    stopped_for_lease_ = true;
+    note(fmt::format("{} is lost, so {} was killed (SIGKILL): {}", printable(at_risk.key.str()), what_runs(),
                      why_lost(at_risk)));
   } else if (now >= kill_time()) {
     kill();
-    cut_short_ = true;
-    note(fmt::format("{} must be released, so the command was killed (SIGKILL): --max-hold and --grace are over",
-                     names_of(guard_)));
+    begin_stopping();
+    note(fmt::format("{} must be released, so {} was killed (SIGKILL): --max-hold and --grace are over",
+                     names_of(guard_), what_runs()));
   } else if (now >= kill_leftovers_at_) {
     kill();
   } else if (now >= stop_time()) {
     terminate();
-    cut_short_ = true;
+    begin_stopping();
+    stopped_for_lease_ = true;
     all_terminated_ = true;
-    note(fmt::format("{} will be lost in {}, so the command was sent SIGTERM and will be killed then: {}",
-                     printable(at_risk.key.str()), show(until(kill_time())), why_lost(at_risk)));
+    note(fmt::format("{} will be lost in {}, so {} was sent SIGTERM and will be killed then: {}",
+                     printable(at_risk.key.str()), show(until(kill_time())), what_runs(), why_lost(at_risk)));
   } else if (now >= max_hold_stop_time()) {
     ask_to_stop(SIGTERM);
     command_.signal_all(SIGCONT);
-    cut_short_ = true;
-    all_terminated_ = !policy_.signal_command_only;
+    begin_stopping();
+    all_terminated_ = !signals_leader_only();
     note(
-        fmt::format("--max-hold is reached, so the command was sent SIGTERM and will be killed in {}: {} stays held "
+        fmt::format("--max-hold is reached, so {} was sent SIGTERM and will be killed in {}: {} stays held "
                     "until it has ended",
-                    show(policy_.grace), names_of(guard_)));
+                    what_runs(), show(policy_.grace), names_of(guard_)));
   }
+}
+
+// A command that has ended by itself keeps its result, even if we must stop the processes that it has left behind.
+// Otherwise a job that has succeeded would be run again.
+void Supervisor::begin_stopping() {
+  is_stopping_ = true;
+  if (!command_.status()) cut_short_ = true;
 }
 
 void Supervisor::kill() {
@@ -212,16 +224,22 @@ void Supervisor::terminate() {
 // Tells the command to end while the lease is safe. A service may want its workers to finish their tasks, and they
 // could not if they got the signal too.
 void Supervisor::ask_to_stop(int signal) {
-  if (policy_.signal_command_only) {
+  if (signals_leader_only()) {
     command_.signal_leader(signal);
   } else {
     command_.signal_all(signal);
   }
 }
 
+bool Supervisor::signals_leader_only() const { return policy_.signal_command_only && !command_.status(); }
+
 void Supervisor::stop_leftovers() {
   terminate();
   kill_leftovers_at_ = std::min(kill_leftovers_at_, deadline_in(policy_.grace));
+}
+
+void Supervisor::handle_signals() {
+  while (const int signal = events_.next_signal()) handle_signal(signal);
 }
 
 // Handles a signal sent to this process. Signals that end or stop a job are normally forwarded to all processes of the
@@ -250,7 +268,9 @@ void Supervisor::handle_signal(int signal) {
 
 void Supervisor::forward_stop_signal(int signal) {
   if (ignored(signal)) return;
-  if (stop_signal_ == 0) stop_signal_ = signal;
+  was_told_to_stop_ = true;
+  if (signal == SIGTERM) got_sigterm_ = true;
+  if (stop_signal_ == 0 && !leader_ended_) stop_signal_ = signal;
   const bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT;
   if (is_keyboard_signal && !leader_ended_) passed_on_ = true;
   if (!command_.status()) {
@@ -305,7 +325,7 @@ void Supervisor::leader_ended() {
   terminal_.take_back();
   // After --max-hold, the grace period is running already. If the other processes had to wait for their SIGTERM, they
   // could be killed without one.
-  if (policy_.signal_command_only && cut_short_) stop_leftovers();
+  if (policy_.signal_command_only && is_stopping_) stop_leftovers();
 }
 
 // Stops the processes that outlive the command if --signal-command-only is given, and otherwise tells the user once
@@ -324,6 +344,10 @@ void Supervisor::handle_leftovers() {
       "the command has ended, but {} stays held until the processes that it started have exited: {}. To stop them, "
       "run `kill {}`. To let a process run on without the lease, start it with: setsid PROGRAM >/dev/null 2>&1 &",
       names_of(guard_), process_list(command_.leftovers()), ::getpid()));
+}
+
+std::string_view Supervisor::what_runs() const {
+  return command_.status() ? "what the command left behind" : "the command";
 }
 
 std::string Supervisor::why_lost(const Guard::Grant& grant) const {

@@ -61,10 +61,17 @@ class Supervisor {
 
   /// Blocks until all processes of the command have ended, and returns its exit code.
   int run();
-  /// Whether the command was sent SIGTERM or SIGKILL because of an ending or lost lease, or because of --max-hold.
+  /// Whether the command's first process was still running when it was stopped because of an ending or lost lease, or
+  /// because of --max-hold. Its exit code is then no result.
   bool cut_short() const { return cut_short_; }
-  /// The first signal to this process that told the command to end, or 0.
+  /// Whether any process of the command was stopped because of an ending or lost lease.
+  bool stopped_for_lease() const { return stopped_for_lease_; }
+  /// The first signal to this process that was passed on to end the command's first process, or 0.
   int stop_signal() const { return stop_signal_; }
+  /// Whether this process got SIGINT, SIGTERM, SIGHUP or SIGQUIT, even if only after the first process had ended.
+  bool was_told_to_stop() const { return was_told_to_stop_; }
+  /// Whether SIGTERM was among those signals.
+  bool got_sigterm() const { return got_sigterm_; }
   /// Whether the command had the terminal when it ended, so that only the command got Ctrl-C.
   bool had_terminal() const { return had_terminal_ && !passed_on_; }
 
@@ -74,16 +81,20 @@ class Supervisor {
   Deadline max_hold_stop_time() const;
   Deadline next_wakeup() const;
   void watch_the_lease();
+  void begin_stopping();
   void kill();
   void terminate();
   void ask_to_stop(int signal);
+  bool signals_leader_only() const;
   void stop_leftovers();
+  void handle_signals();
   void handle_signal(int signal);
   void forward_stop_signal(int signal);
   void resume();
   void on_command_stopped(int stop);
   void leader_ended();
   void handle_leftovers();
+  std::string_view what_runs() const;
   std::string why_lost(const Guard::Grant&) const;
   void note(std::string_view) const;
 
@@ -95,8 +106,10 @@ class Supervisor {
   LastRenewal& renewals_;
   const StopPolicy policy_;
   const bool in_foreground_;
-  bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
+  bool cut_short_{false}, stopped_for_lease_{false}, was_told_to_stop_{false}, got_sigterm_{false};
+  bool leader_ended_{false}, had_terminal_{false};
   int stop_signal_{0};
+  bool is_stopping_{false};     // whether any process was signalled because of the lease or --max-hold
   bool all_terminated_{false};  // whether all processes were sent SIGTERM because of the lease or --max-hold
   bool passed_on_{false};       // whether this process got SIGINT or SIGQUIT and forwarded it
   bool was_paused_{false};      // whether this process woke up well after SIGTERM was due
