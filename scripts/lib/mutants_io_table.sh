@@ -625,7 +625,7 @@ mutant "a quorum's release is repeated after an unanswered renewal" backend/quor
 
 # --- Replica acknowledgements ---
 mutant 'a renewal counts once enough replicas have it' backend/redis/redis_backend.ipp \
-  's/if (config_.acks && renewal/if (false \&\& renewal/' \
+  's/if (config_.acks > 0 && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' backend/redis/ack_group.ipp 's/if (word == "MOVED".*/if (false) {/' \
   faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
@@ -641,11 +641,6 @@ mutant 'a late refusal withdraws nothing after a later renewal' backend/quorum/q
 mutant 'a late refusal withdraws the lease from the minority' backend/quorum/quorum_renew.ipp \
   's/ && grants_.may_be_renewed_after(.*)//' \
   quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
-mutant 'a server that does not sync while it saves may lose leases' backend/quorum/quorum_dialer.ipp \
-  's/ && reply.field("no-appendfsync-on-rewrite") != "yes"//' \
-  quorum_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
-mutant 'a server may have forgotten leases if its previous run did not write all to disk' backend/quorum/quorum_nodes.ipp 's/(who.forgets || own.forgets)/who.forgets/' \
-  quorum_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
 mutant 'a lease is restored where others have requested it' backend/quorum/quorum_renew.ipp '/connection->post(encode_repair/d' \
   quorum_test QuorumGuard.LeaseIsRestoredDespiteWaiter
 mutant 'a lease restored at a quarantined server counts at once' backend/quorum/quorum_renew.ipp \
@@ -736,8 +731,6 @@ mutant 'one host name may stand for all sentinels' route/sentinel/sentinel_query
 script "a quorum's fence does not come from the client's guess of the time" quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
   simulate ci
 mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/outage_ = true;//' simulate ci
-mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
-  simulate ci
 mutant 'a reply proves which request it answers' resp/request_id.hpp \
   's/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 2
 mutant 'a withdrawal does not carry the text of its script' backend/redis/commands.ipp '/withdraw/s/out.must_run = true/out.by_text = true/' \
@@ -817,8 +810,8 @@ simulated 'expiry: a waiter that claims its reservation gets the whole ttl' lua/
 simulated 'expiry: a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp \
   's/ || needs_reservation(waiter.request)//'
 simulated 'expiry: a renewal does not shorten the key' lua/renew.lua '/^if remaining_ms > /d'
-simulated 'expiry: all acks are needed' backend/redis/replica_acks.ipp 's/if (replicas >= /if (replicas + 1 >= /'
-simulated 'expiry: a renewal needs its acks' backend/redis/redis_backend.ipp 's/if (config_.acks && renewal/if (false \&\& renewal/'
+simulated 'expiry: all acks are needed' backend/redis/replica_acks.ipp 's/if (reply.integer >= /if (reply.integer + 1 >= /'
+simulated 'expiry: a renewal needs its acks' backend/redis/redis_backend.ipp 's/if (config_.acks > 0 && renewal/if (false \&\& renewal/'
 simulated 'expiry: a renewal needs a majority' backend/quorum/quorum_renew.ipp \
   's/if (!votes.ballot().has_majority())/if (votes.ballot().count(Ballot::Vote::yes) == 0)/'
 simulated 'shares: a grant does not shorten the key' lua/lib/grant_share.lua '/key_ttl_ms = covering_ttl_ms/d'

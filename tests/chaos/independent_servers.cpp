@@ -80,7 +80,7 @@ class OneServer final : public Deployment {
 
 class Quorum final : public Deployment {
  public:
-  explicit Quorum(Persistence persistence) : persistence_(persistence), servers_(size, lines_for(persistence)) {
+  explicit Quorum(Persistence persistence) : servers_(size, lines_for(persistence)) {
     for (std::size_t i = 0; i < size; ++i) proxies_.emplace_back(servers_[i].url());
   }
 
@@ -106,10 +106,7 @@ class Quorum final : public Deployment {
         joined(faults_that_keep_data(some, longest_),
                network_faults([this](Dice& dice) -> FaultProxy& { return proxies_[dice.one_of(size)]; }, longest_));
     faults = joined(std::move(faults), clock_faults(all_, longest_));
-    std::vector<Fault> restarts{restart_in_good_order(one, longest_), crash(one, longest_)};
-    // With `appendfsync always`, a server is trusted to have its data, and has no quarantine.
-    if (persistence_ != Persistence::always) restarts.push_back(restart_empty(one));
-    for (const Fault& restart : restarts) {
+    for (const Fault& restart : {restart_in_good_order(one, longest_), crash(one, longest_), restart_empty(one)}) {
       faults.push_back({restart.name, [this, restart](Dice& dice) {
                           restart.strike(dice);
                           // Servers tell their age in whole seconds. Until then no other may restart.
@@ -136,7 +133,6 @@ class Quorum final : public Deployment {
   static constexpr std::size_t size = 3;
   const Millis longest_{1'200};
   const Millis quarantine_{1'000};
-  const Persistence persistence_;
   QuorumServers servers_;
   std::deque<FaultProxy> proxies_;
   const Victims all_{[this](Dice&) { return servers(); }};

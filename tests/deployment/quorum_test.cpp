@@ -57,14 +57,14 @@ TEST(QuorumFence, FenceGrowsAfterDataLossDespiteLaggingClockEstimate) {
   EXPECT_GT(next_fence(stale), first);
 }
 
-TEST(QuorumRestart, LoadingServerIsJudgedAfterItHasLoaded) {
+TEST(QuorumRestart, LoadingServerGrantsOnceItHasLoaded) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always", "key-load-delay 500"});
   RawClient(servers[0].unix_url()).command({"EVAL", "for i = 1, 3000 do redis.call('SET', i, i) end", "0"});
   servers[2].kill();
   servers[0].kill();
   servers[0].restart_with_data(RedisServer::Await::answer);
   if (RawClient(servers[0].unix_url()).info("loading") != "1") GTEST_SKIP() << "the server has loaded already";
-  Client client(servers.url());
+  Client client(servers.url(), without_quarantine());
   EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", {.wait = 30s, .op_timeout = 3s})), "");
 }
 

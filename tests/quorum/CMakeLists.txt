@@ -5,7 +5,7 @@ redlease_test(quorum_test
     quorum_tls_test.cpp quorum_votes_test.cpp quorum_waiting_test.cpp
   REAL_TIME
     # What real servers do.
-    QuorumOfThree/* QuorumOverTls.* *.ServersThatForgetTheScripts* *.AServerThatSyncsEachChange*
+    QuorumOfThree/* QuorumOverTls.* *.ServersThatForgetTheScripts* QuorumQuarantine.DurableServer*
     # Processes, races, and symbolic links to sockets.
     *.AForkedChild* *AllGetTheirTurns QuorumGuardOfAnotherClient.* *OneOfThemIsCorrected *.AConnectionToTheFormerServer*)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")  # too slow for their limits of time

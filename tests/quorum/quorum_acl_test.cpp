@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "quorum_servers.hpp"
+#include "old_servers.hpp"
 #include "redlease/redlease.hpp"
 
 namespace redlease {
@@ -32,8 +32,7 @@ std::vector<std::string> documented_rule() {
 
 class QuorumAcl : public ::testing::Test {
  protected:
-  // Servers that forget nothing have no quarantine, which they tell by CONFIG GET.
-  QuorumServers servers{3, {"appendonly yes", "appendfsync always"}};
+  QuorumServers servers{old_servers(3)};
 
   RawClient raw(std::size_t server) { return RawClient(servers[server].unix_url()); }
   void make_user(std::vector<std::string> rule) {

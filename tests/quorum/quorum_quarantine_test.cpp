@@ -61,35 +61,30 @@ TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
   EXPECT_TRUE(mentions(failure, "nothing was sent")) << failure;
 }
 
-TEST(QuorumQuarantine, AServerThatSyncsEachChangeForgetsNothing) {
+// A client cannot see whether a server has really started with all its data, so the settings make no difference.
+TEST(QuorumQuarantine, DurableServerThatRestartsEmptyGrantsNoHeldLease) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
-  Client client(servers.url());  // its quarantine is far longer than these waits
-  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", {.wait = Millis(10'000)})), "");
-  servers[0].restart_with_data();
-  servers[1].restart_with_data();
-  EXPECT_EQ(failure_of(client.try_acquire<Lease>("next", {.wait = Millis(10'000)})), "");
-}
-
-TEST(QuorumQuarantine, AServerThatDoesNotSyncWhileItSavesMayForget) {
-  QuorumServers servers(3, {"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite yes"});
-  const std::string failure = failure_of(Client(servers.url()).try_acquire<Lease>("job"));
+  const Client holder(servers.url(), without_quarantine());
+  const Lease lease = holder.acquire<Lease>("job", {.op_timeout = Millis(10'000)});
+  for (std::size_t i = 0; i < servers.size(); ++i) servers[i].restart();
+  const std::string failure =
+      failure_of(Client(servers.url()).try_acquire<Lease>("job", {.op_timeout = Millis(10'000)}));
   EXPECT_TRUE(mentions(failure, "grants nothing for another")) << failure;
 }
 
-TEST(QuorumQuarantine, ARestartThatSwitchesSyncingOnMayHaveForgotten) {
+TEST(QuorumQuarantine, DurableServersNeedNoQuarantineIfTheyKeepTheirData) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
-  for (std::size_t i = 0; i < 3; ++i) RawClient(servers[i].unix_url()).config_set("appendfsync", "everysec");
-  Client client(servers.url(), {.quarantine = Millis(6'000)});
-  ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(20'000)})), "");
-  for (const std::size_t i : {0U, 1U}) servers[i].restart_with_data();
-  std::string failure;
-  EXPECT_TRUE(eventually(
-      [&] {
-        failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl}));
-        return mentions(failure, "grants nothing for another");
-      },
-      Millis(900)))
-      << failure;
+  const LeaseOptions patient{.wait = Millis(10'000), .op_timeout = Millis(10'000)};
+  const Client holder(servers.url(), without_quarantine());
+  const Lease lease = holder.acquire<Lease>("job", patient);
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    servers[i].kill();
+    servers[i].restart_with_data();
+  }
+  const Client other(servers.url(), without_quarantine());
+  EXPECT_EQ(failure_of(other.try_acquire<Lease>("next", patient)), "");
+  const auto second = other.try_acquire<Lease>("job", {.op_timeout = Millis(10'000)});
+  EXPECT_EQ(second.outcome(), AcquireOutcome::busy);
 }
 
 // The clock of the first server was set forward after its restart, so it says that it has been up for long.

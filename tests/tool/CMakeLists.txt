@@ -16,12 +16,11 @@ redlease_test(tool_run_test
 redlease_test(tool_look_test
   bench_test.cpp changes_test.cpp exit_code_test.cpp glob_test.cpp input_test.cpp job_status_test.cpp ls_test.cpp progress_test.cpp
   shown_test.cpp table_test.cpp text_test.cpp timeline_test.cpp trace_test.cpp watch_test.cpp)
-target_link_libraries(tool_look_test PRIVATE redlease_wall_clocks)
 redlease_test(tool_doctor_test
   doctor.cpp doctor_acl_test.cpp doctor_deployment_test.cpp doctor_group_test.cpp doctor_managed_test.cpp doctor_quorum_test.cpp
   doctor_test.cpp doctor_topology_test.cpp doctor_unknown_test.cpp suggestion_test.cpp tls_name_test.cpp)
 foreach(program tool_test tool_look_test tool_doctor_test)
-  target_link_libraries(${program} PRIVATE redlease_tool_parts)
+  target_link_libraries(${program} PRIVATE redlease_tool_parts redlease_wall_clocks)
 endforeach()
 set(test_properties PROCESSORS 2)
 redlease_test(tool_sentinel_test doctor.cpp sentinel_test.cpp ../sentinel/sentinel_group.cpp)

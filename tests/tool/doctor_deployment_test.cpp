@@ -221,6 +221,18 @@ TEST(DoctorDeployments, LoadingServerIsReportedAndPassesOnceLoaded) {
   expect_fixed(server.unix_url(), "topology.loading");
 }
 
+TEST(DoctorDeployments, ServerWithIoThreadsIsNotDurable) {
+  const RedisServer server({"appendonly yes", "appendfsync everysec", "io-threads 2"});
+  const std::string advice = "set \"io-threads 1\" in the configuration file";
+  const Examined every_second = examine(server.unix_url());
+  expect_found(every_second, "durability.persistence", "ok", advice);
+  RawClient raw(server.unix_url());
+  EXPECT_EQ(apply_advice(every_second, "durability.persistence", raw, server.unix_url()), 1);
+  const Examined always = examine(server.unix_url());
+  expect_found(always, "durability.persistence", "warn", "appendfsync always, but io-threads 2");
+  expect_found(always, "durability.persistence", "warn", advice);
+}
+
 TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
   RedisServer server({"appendonly yes", "appendfsync always", "key-load-delay 50"});
   RawClient(server.unix_url()).command({"EVAL", "for i = 1, 20000 do redis.call('SET', i, i) end", "0"});

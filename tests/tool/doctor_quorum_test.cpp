@@ -1,5 +1,5 @@
 // doctor on a quorum: what concerns its servers together.
-#include "quorum/quorum_servers.hpp"
+#include "quorum/old_servers.hpp"
 #include "redlease/endpoint.hpp"
 #include "tool/doctor.hpp"
 #include "tool/played.hpp"
@@ -7,7 +7,7 @@
 namespace redlease {
 namespace {
 
-const Words forgets_nothing{"appendonly yes", "appendfsync always"};
+const Words durable{"appendonly yes", "appendfsync always"};
 
 std::string quorum_of(const Words& urls) {
   std::string out = "quorum:";
@@ -16,7 +16,7 @@ std::string quorum_of(const Words& urls) {
 }
 
 TEST(DoctorQuorum, HealthyQuorumPasses) {
-  QuorumServers servers(3, forgets_nothing);
+  QuorumServers servers = old_servers(3);
   const Examined examined = examine(servers.url(), {"--accept", "quorum.hosts"});
   EXPECT_EQ(examined.exit, 0) << examined.json;
   for (const Json& check : examined.json.at("checks")) {
@@ -34,20 +34,20 @@ TEST(DoctorQuorum, HealthyQuorumPasses) {
 }
 
 TEST(DoctorQuorum, ServersOnOneHostAreWarnedOf) {
-  QuorumServers servers(3, forgets_nothing);
+  QuorumServers servers = old_servers(3);
   const std::string url = quorum_of({servers[0].unix_url(), servers[1].url(), servers[2].url()});
   expect_found(examine(url), "quorum.hosts", "warn", "3 of 3 are on this host");
 }
 
 TEST(DoctorQuorum, OneServerTwiceIsAFailure) {
-  QuorumServers servers(2, forgets_nothing);
+  QuorumServers servers = old_servers(2);
   const Examined examined = examine(quorum_of({servers[0].unix_url(), servers[1].unix_url(), servers[1].url()}));
   expect_found(examined, "quorum.independence", "fail", "are one server");
   expect_found(examined, "quorum.majority", "fail", "1 of 3 servers grant leases now");
 }
 
 TEST(DoctorQuorum, AReplicaIsAFailure) {
-  QuorumServers servers(2, forgets_nothing);
+  QuorumServers servers = old_servers(2);
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(servers[0].port())});
   const Examined examined = examine(quorum_of({replica.unix_url(), servers[0].unix_url(), servers[1].unix_url()}));
   expect_found(examined, "quorum.independence", "fail", "is a replica");
@@ -55,7 +55,7 @@ TEST(DoctorQuorum, AReplicaIsAFailure) {
 }
 
 TEST(DoctorQuorum, ClocksThatDifferAreMeasured) {
-  QuorumServers servers(2, forgets_nothing);
+  QuorumServers servers = old_servers(2);
   Played third(well + "run_id:x\r\nmaster_replid:x\r\n");
   third.offset = 5'500'000;
   const std::string url = quorum_of({servers[0].unix_url(), third.url(), servers[1].unix_url()});
@@ -66,7 +66,7 @@ TEST(DoctorQuorum, ClocksThatDifferAreMeasured) {
 }
 
 TEST(DoctorQuorum, ServersThatStartedLatelyGrantNothing) {
-  QuorumServers servers(3);
+  QuorumServers servers(3, durable);
   const Examined fresh = examine(servers.url());
   expect_found(fresh, "quorum.quarantine", "warn", "wait another ");
   expect_found(fresh, "quorum.majority", "fail", "0 of 3 servers grant leases now");
@@ -74,26 +74,47 @@ TEST(DoctorQuorum, ServersThatStartedLatelyGrantNothing) {
   expect_found(examine(servers.url(), {"--quarantine", "20s"}), "quorum.quarantine", "fail", "the ttl is 30 s");
 }
 
-class DoctorNonDurableQuorum : public ::testing::TestWithParam<Words> {};
+TEST(DoctorQuorum, DurableQuorumWithoutQuarantinePassesOnACondition) {
+  QuorumServers servers(3, durable);
+  const Examined examined = examine(servers.url(), {"--quarantine", "0"});
+  expect_found(examined, "quorum.persistence", "ok", "as long as each restarts with its data");
+  expect_found(examined, "quorum.majority", "ok", "all 3 servers grant leases");
+}
+
+TEST(DoctorQuorum, ServerWithIoThreadsNeedsAQuarantine) {
+  QuorumServers servers(2, durable);
+  const RedisServer threaded({"appendonly yes", "appendfsync always", "io-threads 2"});
+  const std::string url = quorum_of({servers[0].unix_url(), threaded.unix_url(), servers[1].unix_url()});
+  const Examined examined = examine(url, {"--quarantine", "0"});
+  expect_found(examined, "quorum.persistence", "fail",
+               "leases at " + parse_endpoint(threaded.unix_url()).display + ",");
+  expect_found(examined, "quorum.persistence", "fail", "set \"io-threads 1\" in the configuration file");
+  EXPECT_EQ(examine(url).status("quorum.persistence"), "ok");
+}
+
+// The parameter is the servers' settings, and how many settings must change.
+class DoctorNonDurableQuorum : public ::testing::TestWithParam<std::pair<Words, int>> {};
 
 TEST_P(DoctorNonDurableQuorum, NonDurableQuorumWithoutQuarantineFails) {
-  QuorumServers servers(3, GetParam());
+  const auto& [settings, changes] = GetParam();
+  QuorumServers servers(3, settings);
   const Words options{"--quarantine", "0"};
   const Examined before = examine(servers.url(), options);
-  expect_found(before, "quorum.persistence", "fail", "appendfsync always");
+  expect_found(before, "quorum.persistence", "fail", "use a --quarantine");
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient raw(servers[i].unix_url());
-    EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, servers[i].unix_url()), 3);
+    EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, servers[i].unix_url()), changes);
   }
   expect_fixed(servers.url(), "quorum.persistence", options);
 }
 
-INSTANTIATE_TEST_SUITE_P(Settings, DoctorNonDurableQuorum,
-                         ::testing::Values(Words{}, Words{"appendonly yes", "appendfsync always",
-                                                          "no-appendfsync-on-rewrite yes"}));
+INSTANTIATE_TEST_SUITE_P(
+    Settings, DoctorNonDurableQuorum,
+    ::testing::Values(std::pair(Words{}, 2),
+                      std::pair(Words{"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite yes"}, 1)));
 
 TEST(DoctorQuorum, AServerThatIsDownOrHungIsNamedAndTheOthersAreExamined) {
-  QuorumServers servers(5, forgets_nothing);
+  QuorumServers servers = old_servers(5);
   servers[1].kill();
   servers[3].pause();
   const Examined examined = examine(servers.url(), {"--accept", "quorum.hosts"});
@@ -108,7 +129,7 @@ TEST(DoctorQuorum, AServerThatIsDownOrHungIsNamedAndTheOthersAreExamined) {
 }
 
 TEST(DoctorQuorum, AServerThatRefusesInfoHasNoVote) {
-  QuorumServers servers(3, forgets_nothing);
+  QuorumServers servers = old_servers(3);
   RawClient raw(servers[1].unix_url());
   make_user(raw, "~*", lease_rules());
   const std::string url = quorum_of({servers[0].unix_url(), url_as_limited(servers[1]), servers[2].unix_url()});
@@ -120,7 +141,7 @@ TEST(DoctorQuorum, AServerThatRefusesInfoHasNoVote) {
 }
 
 TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
-  QuorumServers servers(3, forgets_nothing);
+  QuorumServers servers(3, durable);
   RawClient raw(servers[1].unix_url());
   Words rules = lease_rules();
   rules.emplace_back("+info");
@@ -134,7 +155,7 @@ TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
 }
 
 TEST(DoctorQuorum, ServersThatRefuseLeasesAreNotCountedAsGranting) {
-  QuorumServers servers(2, forgets_nothing);
+  QuorumServers servers(2);
   RawClient(servers[0].unix_url()).config_set("maxmemory", "1");
   RawClient raw(servers[1].unix_url());
   Words rules = lease_rules();
@@ -148,7 +169,7 @@ TEST(DoctorQuorum, ServersThatRefuseLeasesAreNotCountedAsGranting) {
 }
 
 TEST(DoctorQuorum, TextReportLocatesFault) {
-  QuorumServers servers(3, forgets_nothing);
+  QuorumServers servers = old_servers(3);
   RawClient(servers[2].unix_url()).config_set("maxmemory", "100mb");
   RawClient(servers[2].unix_url()).config_set("maxmemory-policy", "allkeys-lru");
   const auto result = run_tool({"doctor", "--server-only"}, {.url = servers.url()});

@@ -1,11 +1,10 @@
 // The tool on a quorum of servers.
-#include "quorum/quorum_servers.hpp"
-
 #include <gtest/gtest.h>
 
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "quorum/old_servers.hpp"
 #include "redlease/redlease.hpp"
 #include "tool/tool.hpp"
 
@@ -94,7 +93,7 @@ TEST_F(ToolQuorum, TtlAboveQuarantineIsRejectedNamingOption) {
 }
 
 TEST(ToolQuorumWithAShortQuarantine, ReleaseNotifiesWaiters) {
-  QuorumServers servers(3, {"appendonly yes", "appendfsync always"});  // these have no quarantine after a start
+  QuorumServers servers = old_servers(3);
   const ToolSetup setup{.url = servers.url(), .env = {{"REDLEASE_QUARANTINE", "20s"}}};
   std::string token = run_tool({"acquire", "nightly", "--ttl", "20s"}, setup).out;
   ASSERT_FALSE(token.empty());

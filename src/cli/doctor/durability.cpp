@@ -40,16 +40,24 @@ Verdict persistence(Probe& probe) {
   const auto fsync = probe.config("appendfsync");
   if (!fsync) return probe.unknown("an append-only file; appendfsync is unknown: ");
   const std::string found = fmt::format("an append-only file, appendfsync {}", *fsync);
+  const std::optional<Names> missing = probe.missing_for_durability();
+  if (!missing) return probe.unknown(found + "; ");
+  if (missing->empty()) return ok(found);
   const std::string risk = "a crash of the machine loses up to half a minute of leases: " + std::string(forgets);
-  if (*fsync != "no" && probe.pauses_sync()) {
+  if (*fsync != "no" && probe.config("no-appendfsync-on-rewrite") == "yes") {
     return warn(found + ", but not while the server saves (no-appendfsync-on-rewrite yes)", risk,
                 probe.advise_settings({"no-appendfsync-on-rewrite no"}));
   }
-  if (*fsync == "always") return ok(found);
+  if (*fsync == "always") {
+    return warn(fmt::format("{}, but io-threads {}", found, probe.config("io-threads").value_or("")),
+                "with I/O threads, the server may grant a lease before it is on disk, so after a crash of the machine "
+                "a lease can have two holders",
+                probe.advise_settings(*missing));
+  }
   if (*fsync == "everysec") {
     Verdict verdict = ok(found + ": a crash of the server or of its machine loses up to two seconds");
     verdict.risk = "after such a crash, the leases of the last two seconds may be granted a second time";
-    verdict.fix = probe.advise_settings({"appendfsync always"}) + "; this costs a disk write for each lease";
+    verdict.fix = probe.advise_settings(*missing) + "; this costs a disk write for each lease";
     return verdict;
   }
   if (*fsync != "no") return unknown(found);

@@ -73,6 +73,7 @@ std::optional<std::string> Probe::config(const std::string& name) {
                                                  "appendonly",
                                                  "cluster-node-timeout",
                                                  "cluster-require-full-coverage",
+                                                 "io-threads",
                                                  "maxclients",
                                                  "maxmemory",
                                                  "maxmemory-policy",
@@ -120,12 +121,45 @@ std::string Probe::advise_settings(const Names& settings) {
     return fmt::format("set \"{}\" in your provider's settings (parameter group) or the configuration file",
                        fmt::join(settings, "\" and \""));
   }
-  return fmt::format("`CONFIG SET {}`, then CONFIG REWRITE to keep it", fmt::join(settings, "` and `CONFIG SET "));
+  Names at_once;
+  Names steps;
+  for (const std::string& setting : settings) {
+    if (setting.starts_with("io-threads ")) {
+      steps.push_back(fmt::format("set \"{}\" in the configuration file, and restart the server", setting));
+    } else {
+      at_once.push_back(fmt::format("`CONFIG SET {}`", setting));
+    }
+  }
+  if (!at_once.empty()) {
+    steps.insert(steps.begin(), fmt::format("{}, then CONFIG REWRITE to keep it", fmt::join(at_once, " and ")));
+  }
+  return fmt::format("{}", fmt::join(steps, "; then "));
 }
 
 std::string Probe::advise_settings(const Names& settings, std::string_view managed) {
   if (config("appendonly")) return advise_settings(settings);
   return advise(fmt::format("set \"{}\"", fmt::join(settings, "\" and \"")), managed);
+}
+
+std::optional<Names> Probe::missing_for_durability() {
+  // With I/O threads, some servers send replies and messages before they have synced.
+  static const std::vector<std::pair<std::string, std::string>> durable{
+      {"appendfsync", "always"}, {"no-appendfsync-on-rewrite", "no"}, {"io-threads", "1"}};
+  const auto aof = fact("aof_enabled", "appendonly");
+  if (!aof) return std::nullopt;
+  Names missing;
+  if (*aof != "1" && *aof != "yes") missing.emplace_back("appendonly yes");
+  bool is_hidden = false;
+  for (const auto& [name, value] : durable) {
+    const auto actual = config(name);
+    if (!actual) {
+      is_hidden = true;
+    } else if (*actual != value) {
+      missing.push_back(fmt::format("{} {}", name, value));
+    }
+  }
+  if (is_hidden && missing.empty()) return std::nullopt;
+  return missing;
 }
 
 std::optional<TimeSample> Probe::time() {

@@ -125,13 +125,15 @@ class Probe {
   std::string advise(std::string_view own, std::string_view managed);
   /// Advice to change settings, each given as "name value". The advice suggests CONFIG SET only if CONFIG GET reports
   /// the first setting. Otherwise the server may belong to a managed service. Such services remove or deny CONFIG, and
-  /// have their own place for settings.
+  /// have their own place for settings. Nor does it suggest CONFIG SET for io-threads, which takes a restart.
   std::string advise_settings(const Names& settings);
   /// Advice to change settings that managed services do not let their customers change. If the server may be managed,
   /// the advice begins with `managed`, which says what a customer can do instead.
   std::string advise_settings(const Names& settings, std::string_view managed);
-  /// Whether the server stops syncing its append-only file while a child process saves.
-  bool pauses_sync() { return config("no-appendfsync-on-rewrite") == "yes"; }
+  /// Returns the settings that must change before the server is durable, which means that it has each write on disk
+  /// before it replies. Each is given as "name value", so a durable server has none. Returns nothing if the server
+  /// hides a setting and all the others are right.
+  std::optional<Names> missing_for_durability();
 
   std::optional<TimeSample> time();
   /// Reads the server's clock up to `samples` times, and returns the reading with the shortest round trip, which is the

@@ -20,16 +20,6 @@ std::string which_servers(const Names& names, const Quorum& quorum) {
   return names.size() == quorum.members.size() ? "every server" : listed(names);
 }
 
-// Whether the server writes every lease to disk before it replies. Returns nothing if it hides these settings.
-std::optional<bool> keeps_leases(Probe& probe) {
-  const auto log = probe.fact("aof_enabled", "appendonly");
-  if (!log) return std::nullopt;
-  if (*log != "1" && *log != "yes") return false;
-  const auto fsync = probe.config("appendfsync");
-  if (!fsync) return std::nullopt;
-  return *fsync == "always" && !probe.pauses_sync();
-}
-
 std::string risk_of_more_failures(std::size_t reachable, std::size_t needed) {
   if (reachable < needed) return "without a majority no lease is granted or renewed";
   if (reachable == needed) return "if one more fails, no lease is granted or renewed";
@@ -106,50 +96,51 @@ Verdict hosts(Quorum& quorum) {
       "run each server on a separate host, with its own disk and power supply");
 }
 
+// The quarantine makes up for whatever a server loses in a restart, so the servers need to be durable only without it.
 Verdict persistence(Quorum& quorum) {
-  Names forget, silent;
+  if (const Millis quarantine = quorum.context.quarantine(); quarantine != 0ms) {
+    return ok(fmt::format(
+        "the servers need not be durable, since each grants nothing for {} after a restart (the quarantine)",
+        show(quarantine)));
+  }
+  Names forget, silent, settings;
   // The advice is worded for one of the servers that may lose leases. A server that denies CONFIG is preferred, so that
   // the advice works for all of them.
   Probe* forgetful = nullptr;
   Verdict why = ok("");
   for (const Member& member : quorum.members) {
     if (!member.probe) continue;
-    if (const std::optional<bool> keeps = keeps_leases(*member.probe); !keeps) {
+    const std::optional<Names> missing = member.probe->missing_for_durability();
+    if (!missing) {
       silent.push_back(member.context->server());
       why = member.probe->unknown();
-    } else if (!*keeps) {
+    } else if (!missing->empty()) {
       forget.push_back(member.context->server());
+      for (const std::string& setting : *missing) {
+        if (std::ranges::find(settings, setting) == settings.end()) settings.push_back(setting);
+      }
       if (forgetful == nullptr || !member.probe->config("appendonly")) forgetful = member.probe.get();
     }
   }
-  const Millis quarantine = quorum.context.quarantine();
   if (forget.empty() && silent.empty()) {
-    return ok("every server writes a lease to disk before it replies (appendfsync always)");
+    return ok("every server is durable, so they need no quarantine as long as each restarts with its data");
   }
-  if (quarantine == 0ms) {
-    if (forgetful == nullptr) {
-      why.found =
-          fmt::format("unknown whether a restart loses leases at {}: {}", which_servers(silent, quorum), why.found);
-      // If Verdict::rule is set, the report omits the verdict's own fix. This fix must be printed, so clear the rule.
-      why.rule.clear();
-      return why;
-    }
-    std::string fix = "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients";
-    // Suggest syncing every write only if the server allows CONFIG GET. Otherwise it may be a managed service, which
-    // rarely offers that, and doctor would be unable to confirm the change.
-    if (forgetful->config("appendonly")) {
-      fix += "; or, on these servers, " +
-             forgetful->advise_settings({"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite no"});
-    }
-    return fail(
-        fmt::format("a restart may lose leases at {}, and the quarantine is 0", which_servers(forget, quorum)),
-        "a server that has lost a lease grants it again at once: with two such servers, or one and a failure, there "
-        "are two holders",
-        fix);
+  if (forgetful == nullptr) {
+    why.found =
+        fmt::format("unknown whether a restart loses leases at {}: {}", which_servers(silent, quorum), why.found);
+    // If Verdict::rule is set, the report omits the verdict's own fix. This fix must be printed, so clear the rule.
+    why.rule.clear();
+    return why;
   }
-  forget.insert(forget.end(), silent.begin(), silent.end());
-  return ok(fmt::format("a restart may lose leases at {}; such a server then grants nothing for {} (the quarantine)",
-                        which_servers(forget, quorum), show(quarantine)));
+  std::string fix = "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients";
+  // Suggest syncing every write only if the server allows CONFIG GET. Otherwise it may be a managed service, which
+  // rarely offers that, and doctor would be unable to confirm the change.
+  if (forgetful->config("appendonly")) fix += "; or, on these servers, " + forgetful->advise_settings(settings);
+  return fail(
+      fmt::format("a restart may lose leases at {}, and the quarantine is 0", which_servers(forget, quorum)),
+      "a server that has lost a lease grants it again at once: with two such servers, or one and a failure, there "
+      "are two holders",
+      fix);
 }
 
 Verdict quarantine(Quorum& quorum) {
@@ -164,9 +155,7 @@ Verdict quarantine(Quorum& quorum) {
   Millis longest{0};
   for (Member& member : quorum.members) {
     const auto uptime = member.probe ? member.probe->number("uptime_in_seconds") : std::nullopt;
-    if (!uptime || std::chrono::seconds(*uptime) >= quarantine || keeps_leases(*member.probe).value_or(false)) {
-      continue;
-    }
+    if (!uptime || std::chrono::seconds(*uptime) >= quarantine) continue;
     member.grants = false;
     waiting.push_back(fmt::format("{} (up for {})", member.context->server(), show(std::chrono::seconds(*uptime))));
     longest = std::max<Millis>(longest, quarantine - std::chrono::seconds(*uptime));

@@ -15,7 +15,7 @@ ExperimentKind choose_kind(const Scenario& scenario) {
 }
 
 Client make_client(World& world, const Process& process, ClientOptions options) {
-  options.quarantine = world.scenario.max_ttl;
+  options.quarantine = world.scenario.quarantine;
   if (world.scenario.passwords)
     options.credentials = [&](const Endpoint&) { return Credentials{.password = world.provider.password}; };
   return Client(world.url(process), options);

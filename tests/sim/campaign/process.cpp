@@ -10,7 +10,7 @@ namespace {
 ClientOptions random_client_options(World& world) {
   const Scenario& scenario = world.scenario;
   ClientOptions options{
-      .quarantine = scenario.max_ttl,
+      .quarantine = scenario.quarantine,
       .acks = scenario.acks,
       .observer =
           one_in(3) ? std::make_shared<Logger>([](Logger::Level, std::string_view) {}, Logger::Level::error) : nullptr,

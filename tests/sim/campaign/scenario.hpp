@@ -41,6 +41,7 @@ struct Scenario {
   std::size_t size{is(Topology::quorum) && one_in(4) ? 5U : 3U};
   unsigned replicas{one_in(2) ? 1U : 2U};
   unsigned acks{is_replicated() && !experiment && one_in(2) ? replicas : 0};
+  /// Whether a restarted server has its data, unless the scenario is lossy. A durable quorum has no quarantine.
   bool durable{!is(Topology::quorum) || experiment || one_in(2)};
   bool lossy{one_in(3)};                   ///< it may have faults that break exclusion
   bool all_kinds{one_in(3)};               ///< not only exclusive leases
@@ -48,7 +49,8 @@ struct Scenario {
   bool host_names{one_in(3)};
   bool passwords{one_in(3)};
   bool drift{one_in(2)};
-  Millis max_ttl{durable ? 5min : 15s};  ///< also a quorum's quarantine
+  Millis max_ttl{durable ? 5min : 15s};
+  Millis quarantine{durable ? 0s : max_ttl};
   /// The shortest that any Client has.
   Millis fence_retention{(one_in(4) && !is(Topology::quorum)) || experiment ? 1s : 10min};
   std::size_t clients{2 + dice().one_of(3)}, keys{1 + dice().one_of(6)};

@@ -46,7 +46,7 @@ void restart_server(Fault& fault) {
   node.restart(empty ? Node::Data::lost : Node::Data::kept, loading);
   sleep_for(loading);
   if (fault.scenario.is(Topology::single)) fault.recovery = 2s;  // waiters subscribe at its first reply
-  if (!durable) fault.recovery += fault.scenario.max_ttl;        // the quarantine
+  fault.recovery += fault.scenario.quarantine;
 }
 
 void flush_data(Fault& fault) {
@@ -180,7 +180,7 @@ void step_clock(Fault& fault) {
   host.step_wall_clock(forward ? step : -step);
   if (forward) {  // leases and a quarantine end early
     fault.checker.on_data_loss(node);
-    if (!fault.scenario.durable) fault.checker.exclusion.of_all().extend(fault.scenario.max_ttl);
+    if (!fault.scenario.durable) fault.checker.exclusion.of_all().extend(fault.scenario.quarantine);
   } else {  // leases last longer, and a late request is not refused
     fault.checker.cleanup.of_shard(fault.servers.shard_with(node)).extend(1min);
   }

@@ -9,7 +9,6 @@ namespace {
 
 Deployment::Options deployment_of(const Scenario& scenario) {
   Deployment::Options options{scenario.topology, scenario.size, scenario.replicas};
-  if (scenario.durable) options.config = {"appendonly yes", "appendfsync always"};
   if (scenario.passwords) options.config.emplace_back("requirepass secret");
   return options;
 }
@@ -24,7 +23,7 @@ void note_contact(World& world, std::string_view client, std::string_view comman
 }
 
 void run_phases(World& world) {
-  if (!world.scenario.durable) sleep_for(world.scenario.max_ttl + 2s);  // the quarantine
+  if (!world.scenario.durable) sleep_for(world.scenario.quarantine + 2s);
   for (Process& process : world.processes) start_process(world, process);
   sleep_for(600ms);
   while (!world.rivals.empty()) sleep_for(100ms);

@@ -86,7 +86,6 @@ std::string info(ServerState& server, Session&, Words words) {
   if (is_word(words.back(), "server")) return resp::bulk(text);
   add("connected_clients", server.sessions.size());
   add("loading", server.loading ? 1 : 0);
-  add("aof_enabled", server.settings["appendonly"] == "yes" && !server.loading ? 1 : 0);
   add("role", server.primary ? "slave" : "master");
   add("connected_slaves", server.replica_offsets.size());
   if (server.primary) {

@@ -106,11 +106,10 @@ struct ServerState {
   bool pauses_reads{false}, loading{false}, out_of_memory{false}, link_up{false};
   std::size_t min_replicas{0};
   // Redis has no "wrongtype-prefix". It imitates Kvrocks, which puts other words before that error.
-  std::map<std::string, std::string> settings{{"appendfsync", "everysec"},       {"appendonly", "no"},
-                                              {"maxclients", "10000"},           {"maxmemory", "0"},
-                                              {"min-replicas-to-write", "0"},    {"no-appendfsync-on-rewrite", "no"},
-                                              {"repl-diskless-sync-delay", "0"}, {"requirepass", ""},
-                                              {"wrongtype-prefix", ""}};
+  std::map<std::string, std::string> settings{
+      {"appendfsync", "everysec"}, {"appendonly", "no"},           {"maxclients", "10000"},
+      {"maxmemory", "0"},          {"min-replicas-to-write", "0"}, {"repl-diskless-sync-delay", "0"},
+      {"requirepass", ""},         {"wrongtype-prefix", ""}};
   std::map<std::string, User, std::less<>> users{{"default", User{true, true, true}}};
 
   std::uint64_t serial{0};

@@ -80,11 +80,7 @@ class AcquireAttempt {
 
   Error error() const {
     Error error = named("acquire", request_.key, round.errors.all(round.votes.ballot(), "granted it"));
-    if (quarantined_) {
-      error.detail +=
-          ". Wait, or run the servers with appendonly yes and appendfsync always, so that they forget nothing: set "
-          "both with CONFIG SET before the next restart (ClientOptions::quarantine)";
-    }
+    if (quarantined_) error.detail += ". Try again when the quarantine (ClientOptions::quarantine) is over";
     return error;
   }
 

@@ -1,7 +1,7 @@
 #pragma once
-// Opens the connections to one server of a quorum. On each new connection it first reads the server's identity, uptime
-// and persistence settings, from which QuorumNodes decides whether the server may vote. A restart breaks all
-// connections, so this is where restarts are noticed. The server's links call the dialer under their loop's lock.
+// Opens the connections to one server of a quorum. On each new connection it first reads the server's identity and
+// uptime, from which QuorumNodes decides whether the server may vote. A restart breaks all connections, so this is
+// where restarts are noticed. The server's links call the dialer under their loop's lock.
 #include <cstddef>
 
 #include "redlease/detail/backend/quorum/quorum_nodes.hpp"

@@ -28,11 +28,8 @@ struct NodeIdentity {
   std::string run_id;   // a random ID that changes with each start, or empty if the server reports none
   std::string primary;  // the address of the server's primary, or empty if the server is not a replica
   Millis uptime{};
-  bool loading{false};      // The server is still loading its data from disk.
-  bool append_only{false};  // The server writes an append-only file.
-  bool forgets{true};       // With its current settings, the server may lose leases when it restarts.
 
-  // Parses the reply to INFO. It leaves `forgets` true, since only CONFIG GET shows whether the server is durable.
+  // Parses the reply to INFO.
   static NodeIdentity read(std::string_view info);
 };
 
@@ -46,9 +43,8 @@ class QuorumNodes {
   const ServerConfig& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
   const std::string& server(std::size_t node) const noexcept { return endpoint(node).display; }
 
-  // Records which server a new connection has reached. If that server may have forgotten leases in a restart, this
-  // starts its quarantine, during which it grants nothing. Returns an error for a replica, which is not an independent
-  // server.
+  // Records which server a new connection has reached. If that server has started recently, this begins its quarantine,
+  // during which it grants nothing. Returns an error for a replica, which is not an independent server.
   //
   // The caller must close the connection when the returned stop token is stopped. That happens when the URL turns out
   // to lead to another server. If the connection stayed open, the former server's replies would count as votes of the
@@ -73,7 +69,6 @@ class QuorumNodes {
     explicit Node(ServerConfig at) : endpoint(std::move(at)) {}
     const ServerConfig endpoint;
     std::string run_id{};
-    bool forgets{false};             // whether the server may lose leases at its next restart
     std::atomic<Deadline> seen{};    // the latest time at which the server is known to have been running
     std::stop_source connections{};  // A stop request closes the connections to this server.
     std::atomic<Deadline> quarantined_until{Deadline::min()};
@@ -85,7 +80,7 @@ class QuorumNodes {
   void set_run_id(Node&, const std::string& run_id) REDLEASE_REQUIRES(mutex_);
 
   const Millis quarantine_;
-  // This is a deque because a Node cannot be moved. mutex_ guards each Node's run_id, forgets and connections.
+  // This is a deque because a Node cannot be moved. mutex_ guards each Node's run_id and connections.
   std::deque<Node> nodes_;
   Mutex mutex_;
   Deadline next_recheck_ REDLEASE_GUARDED_BY(mutex_){Deadline::min()};

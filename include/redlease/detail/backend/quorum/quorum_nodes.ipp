@@ -13,8 +13,6 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
   NodeIdentity who;
   who.run_id = info_field(info, "run_id");
   who.uptime = std::chrono::seconds(to_number(info_field(info, "uptime_in_seconds")));
-  who.loading = info_field(info, "loading") == "1";
-  who.append_only = info_field(info, "aof_enabled") == "1";
   if (info_field(info, "role") == "slave") {
     who.primary = fmt::format("{}:{}", info_field(info, "master_host"), info_field(info, "master_port"));
   }
@@ -48,16 +46,14 @@ Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity&
     uptime = std::min(uptime, std::chrono::floor<Millis>(now - own.seen.load()));
   }
 
-  // The settings before the restart matter too: a server that is durable now has only what the previous process saved.
-  const bool may_have_forgotten = is_new_process && (who.forgets || own.forgets);
-  if (may_have_forgotten && uptime < quarantine_) {
+  // A durable server is quarantined too, because its settings do not show whether it has started with all its data.
+  if (is_new_process && uptime < quarantine_) {
     // A running quarantine is never shortened. `who` may come from a delayed reply of an earlier server process, or an
     // earlier restart may have lost leases that are still held.
     own.quarantined_until = std::max(own.quarantined_until.load(), deadline_after(now, quarantine_ - uptime));
   }
   set_run_id(own, who.run_id);
   if (own.connections.stop_requested()) own.connections = {};
-  own.forgets = who.forgets;
   on_alive(node, now);
   if (!who.primary.empty()) {
     return Error{Errc::unsupported,

@@ -1,0 +1,26 @@
+#pragma once
+// For tests that need a quorum with a quarantine, but should not wait for it. Link redlease_wall_clocks.
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "quorum/quorum_servers.hpp"
+#include "support/wall_clock.hpp"
+
+namespace redlease::inline v0 {
+
+// Returns servers that say that they have been up for an hour. They start while their clocks are an hour behind.
+inline QuorumServers old_servers(std::size_t count, const std::vector<std::string>& config = {}) {
+  const ServersWithOwnClocks own;
+  QuorumServers servers(count, config);
+  for (std::size_t i = 0; i < count; ++i) {
+    WallClock clock(servers[i].dir());
+    clock.set_ahead(std::chrono::hours(-1));
+    servers[i].restart();
+    clock.set_ahead({});
+  }
+  return servers;
+}
+
+}  // namespace redlease::inline v0
