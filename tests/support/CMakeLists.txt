@@ -42,3 +42,6 @@ add_library(redlease_wall_clocks INTERFACE)
 add_dependencies(redlease_wall_clocks redlease_wall_clock_shim)
 target_compile_definitions(redlease_wall_clocks INTERFACE
   REDLEASE_WALL_CLOCK_SHIM="$<TARGET_FILE:redlease_wall_clock_shim>")
+
+# For the tests that stage power cuts.
+redlease_server_shim(redlease_disk_shim disk_shim.cpp)

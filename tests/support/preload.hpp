@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -15,6 +16,12 @@ inline std::string for_preload(const std::string& library) {
   std::error_code exists;
   std::filesystem::create_symlink(library, link, exists);
   return link;
+}
+
+/// A value for RedisServerOptions::program, which starts the tests' server with this library loaded into it.
+inline std::string server_with_preload(const std::string& library) {
+  const char* const named = std::getenv("REDLEASE_TEST_SERVER");
+  return "env LD_PRELOAD=" + for_preload(library) + " " + (named != nullptr ? named : "redis-server");
 }
 
 }  // namespace redlease::inline v0

@@ -5,7 +5,6 @@
 
 #include <array>
 #include <cstddef>
-#include <cstdlib>
 #include <stdexcept>
 #include <utility>
 
@@ -22,9 +21,7 @@ namespace {
 constexpr std::string_view marks = "mark";
 
 std::unique_ptr<RedisServer> start() {
-  const char* const named = std::getenv("REDLEASE_TEST_SERVER");
-  const std::string program =
-      "env LD_PRELOAD=" + for_preload(REDLEASE_STILL_CLOCK_SHIM) + " " + (named != nullptr ? named : "redis-server");
+  const std::string program = server_with_preload(REDLEASE_STILL_CLOCK_SHIM);
   try {
     return std::make_unique<RedisServer>(RedisServerOptions{
         .config = {"enable-debug-command yes", "acl-pubsub-default allchannels"}, .program = program});
