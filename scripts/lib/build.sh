@@ -9,6 +9,8 @@ if command -v ninja >/dev/null; then export CMAKE_GENERATOR="${CMAKE_GENERATOR:-
 if command -v ccache >/dev/null; then export CMAKE_CXX_COMPILER_LAUNCHER="${CMAKE_CXX_COMPILER_LAUNCHER:-ccache}"; fi
 # What ccache needs to know a source again that is compiled with a precompiled header.
 export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros}"
+# Otherwise ccache reuses a precompiled header after a change to a comment, and g++ then ignores that file's #pragma once.
+export CCACHE_COMMENTS=1
 
 # A test whose server is missing fails instead of being skipped.
 export REDLEASE_REQUIRE_SERVER=1
