@@ -29,22 +29,27 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
   std::size_t size() const noexcept { return words_.size(); }       ///< the number of words
 
   /// The script's text, for a client that takes script, keys and arguments separately, as cluster clients do. It is the
-  /// same for every command, so you may load it once and use `EVALSHA`.
+  /// same for every command, so you may load it once and use `EVALSHA`. Your client must not repeat the call after a
+  /// timeout or a broken connection, as some do by default; see if_held().
   const std::string& script() const noexcept { return words_[1]; }
-  /// The script's keys, beginning with that of a lease. The span lives as long as this object.
+  /// The script's keys: those of the leases, unless they are in `memory:`, and then those of the commands. The span
+  /// lives as long as this object.
   std::span<const std::string> keys() const noexcept { return std::span(words_).subspan(first_key, key_count_); }
   /// The script's arguments. The span lives as long as this object.
   std::span<const std::string> arguments() const noexcept { return std::span(words_).subspan(first_key + key_count_); }
+  /// Returns a copy of the commands that were passed to if_held(), so that a unit test's fake store can run them.
+  REDLEASE_EXPORT std::vector<std::vector<std::string>> commands() const;
 
  private:
   friend class detail::GuardedCommandBuilder;
   static constexpr std::size_t first_key = 3;  // the keys follow "EVAL", the script and their own number
 
-  GuardedCommand(std::vector<std::string> words, std::size_t key_count) noexcept
-      : words_(std::move(words)), key_count_(key_count) {}
+  GuardedCommand(std::vector<std::string> words, std::size_t key_count, std::size_t first_command) noexcept
+      : words_(std::move(words)), key_count_(key_count), first_command_(first_command) {}
 
   std::vector<std::string> words_;
   std::size_t key_count_;
+  std::size_t first_command_;  // how many of the arguments come before the commands
 };
 
 /// Builds one command that runs `commands` at the server only if all leases of the guard are still held there. It sends
@@ -54,17 +59,26 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 ///     data.command(write.begin(), write.end());  // redis-plus-plus
 ///
 /// The reply is the array of the commands' replies. If a lease is not held there, the reply is an error that begins
-/// with `LEASELOST`, and nothing was written. If the commands do run, nobody else has held the names since their grant;
-/// "Guarded writes" in docs/guarantees.md gives the exceptions. As in `MULTI`, a command that fails does not undo those
-/// before it. Unlike there, its error is the whole reply, and the commands after it do not run. The replies pass
-/// through Lua, which rounds integers above 2^53.
+/// with `LEASELOST`, and that attempt has written nothing. If the commands do run, nobody else has held the names since
+/// their grant; "Guarded writes" in docs/guarantees.md gives the exceptions.
+///
+/// Your client must send the command only once. If it repeats the command after a lost reply, the commands may run
+/// twice, or `LEASELOST` may hide that the first attempt has run them.
+///
+/// A command that fails does not undo those before it, and its error is the whole reply. `MULTI` differs in two ways:
+/// it runs the commands after a failed one, and it runs none at all if one is unknown, forbidden or has the wrong
+/// number of words. The replies pass through Lua, which rounds integers above 2^53.
 ///
 /// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. A command's key is taken to be its
-/// second word, except for common commands whose keys are known, such as `DEL`, `MSET`, `RENAME` and `LMOVE`.
+/// second word, unless Redis or Valkey has it elsewhere, as in `DEL`, `MSET`, `RENAME` and `ZUNIONSTORE`.
 ///
-/// Throws LeaseLost unless the guard is held(). Throws std::invalid_argument for a quorum, a semaphore or a reader, for
-/// a command with no words or more than 7,990, for a command at one of the lease's own keys, and for keys in different
-/// slots of a cluster. It may be called whenever the guard's const members may.
+/// With the URL `memory:`, this function itself checks that the leases are still held, and the result runs its commands
+/// at any server without a further check. That is meant for unit tests.
+///
+/// Throws LeaseLost unless the guard is held(), and if `memory:` no longer has one of its leases. Throws
+/// std::invalid_argument for a quorum, a semaphore or a reader, for a command with no words or more than 7,990, for a
+/// common write command with too few words or half a pair, for a command at one of the lease's own keys, and for keys
+/// in different slots of a cluster. It may be called whenever the guard's const members may.
 REDLEASE_EXPORT GuardedCommand if_held(const Guard&, const std::vector<std::vector<std::string>>& commands);
 /// Builds one command that runs `commands` at the server only if this Lease is still held there. Its reply and its
 /// exceptions are those of the overload for a guard.

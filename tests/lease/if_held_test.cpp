@@ -1,5 +1,10 @@
 // if_held() at real servers: which commands run, what the reply is, and what is refused before anything is sent.
+#include <algorithm>
+#include <cstdlib>
 #include <future>
+#include <iterator>
+#include <set>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -7,6 +12,7 @@
 #include "cluster/test_cluster.hpp"
 #include "lease_support.hpp"
 #include "quorum/quorum_servers.hpp"
+#include "redlease/detail/lease/command_arity.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/monitor.hpp"
 
@@ -19,6 +25,11 @@ using Words = std::vector<std::string>;
 const LeaseOptions patient{.wait = 20s, .op_timeout = 10s};
 
 RawReply send(RawClient& to, const GuardedCommand& command) { return to.command({command.begin(), command.end()}); }
+
+Words words_of(const std::string& text) {
+  std::istringstream words(text);
+  return {std::istream_iterator<std::string>(words), {}};
+}
 
 template <class Holder>
 ::testing::AssertionResult is_refused(const Holder& holder, const std::vector<Words>& commands, const char* advice) {
@@ -161,6 +172,10 @@ TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
   EXPECT_FALSE(contains(reply.text, "LEASELOST")) << reply.text;
   data.command({"ACL", "SETUSER", "app", "+get"});
   EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
+
+  // The server takes each key of an EVAL for one that may be written. Redis 6 cannot tell reading from writing.
+  if (data.command({"ACL", "SETUSER", "app", "resetkeys", "~count", "%R~app:*"}).text != "OK") return;
+  EXPECT_TRUE(send(restricted, increment(lease)).text.starts_with("NOPERM"));
 }
 
 TEST_F(IfHeld, FailedCommandEndsTheScriptAndUndoesNothing) {
@@ -196,6 +211,58 @@ TEST_F(IfHeld, MistakesAreRefusedWithAdvice) {
   EXPECT_TRUE(is_refused(quorum.acquire("lock", patient), {{"INCR", "count"}}, "fenced_set"));
 }
 
+TEST_F(IfHeld, WriteThatLacksWordsIsRefusedBeforeAnythingIsSent) {
+  const auto lease = client.acquire("lock", patient);
+  const auto between_writes = [](const Words& command) {
+    return std::vector<Words>{{"HSET", "from", "balance", "95"}, command, {"HSET", "to", "balance", "5"}};
+  };
+  for (const char* const text : {"SADD k", "rpush k", "DEL", "SET k", "HSET k", "HSET k f 1 g", "MSET a 1 b",
+                                 "MSETEX 2 a 1 b", "ZADD k NX CH", "ZADD k 1 a 2", "ZADD k nx 1 a -2", "XADD k * f 1 g",
+                                 "XADD k MAXLEN ~ 100 *", "XADD k MINID 5 LIMIT 9 7-1 f"}) {
+    EXPECT_TRUE(is_refused(lease, between_writes(words_of(text)), "would run only the commands before it")) << text;
+  }
+  for (const char* const text :
+       {"SADD s a", "HSET h f 1 g 2", "MSET a 1 b 2", "ZADD z NX CH 1 a -inf b", "ZADD z inf c", "XADD x 1-1 f *",
+        "XADD x MAXLEN ~ 100 * f 1", "XADD x maxlen 5 * f 1 g 2"}) {
+    EXPECT_EQ(send(data, if_held(lease, between_writes(words_of(text)))).elements.size(), 3U) << text;
+  }
+  EXPECT_NO_THROW((void)if_held(lease, {words_of("XADD x NEWOPTION * f 1"), words_of("MSETEX 1 a 1 EX 5")}));
+}
+
+TEST_F(IfHeld, RepeatedWriteIsRefusedForThisAttemptOnly) {
+  auto lease = client.acquire("lock", patient);
+  const auto write = increment(lease);
+  send(data, write);
+  lease.release();
+  EXPECT_TRUE(send(data, write).text.ends_with("this attempt has written nothing"));
+  EXPECT_EQ(data.get("count"), "1");
+}
+
+TEST_F(IfHeld, CommandsAreGivenBack) {
+  const std::vector<Words> commands{{"SET", "2", ""}, {"TIME"}, {"RPUSH", "log", "1", std::string("a\0b", 3)}};
+  for (const Client& each : {client, Client("memory:")}) {
+    const auto lease = each.acquire(multi_lease("a", "b"), patient);
+    EXPECT_EQ(if_held(lease, commands).commands(), commands);
+    EXPECT_TRUE(if_held(lease, {}).commands().empty());
+  }
+}
+
+TEST_F(IfHeld, LeaseInMemoryIsCheckedThereAndItsCommandsRunAtAnyServer) {
+  const Client memory("memory:", {.key_prefix = "app:"});
+  const auto both = memory.acquire(multi_lease("a", "b"));
+  const auto lease = memory.acquire<Lease>("c", {.fenced = false});
+  EXPECT_EQ(to_string(send(data, increment(both))), "[1]");
+  EXPECT_EQ(to_string(send(data, increment(lease))), "[2]");
+  EXPECT_EQ(increment(both).keys().front(), "count");
+  EXPECT_TRUE(is_refused(both, {{"DEL", "app:a"}}, "another name"));
+
+  ASSERT_TRUE(memory.break_lease("b").value() && memory.break_lease("c").value());
+  const auto successor = memory.acquire("c");
+  ASSERT_TRUE(lease.held());
+  EXPECT_THROW((void)increment(both), LeaseLost);
+  EXPECT_THROW((void)increment(lease), LeaseLost);
+}
+
 TEST_F(IfHeld, KnownLossThrows) {
   ManualClock clock;
   const Client memory("memory:", {.clock = &clock});
@@ -205,6 +272,95 @@ TEST_F(IfHeld, KnownLossThrows) {
   clock.advance(1min);
   EXPECT_THROW((void)increment(guard), LeaseLost);
   EXPECT_THROW((void)increment(lease), LeaseLost);
+}
+
+// Compares the tables of command_keys.hpp and command_arity.hpp with what the server says of its commands.
+class CommandTable : public IfHeld {
+ protected:
+  // One entry of the reply to COMMAND.
+  struct Entry {
+    explicit Entry(const RawReply& reply)
+        : name(reply.elements.at(0).text),
+          min_words(static_cast<std::size_t>(std::abs(reply.elements.at(1).integer))),
+          has_fixed_size(reply.elements.at(1).integer > 0) {
+      for (const RawReply& flag : reply.elements.at(2).elements) flags.insert(flag.text);
+    }
+    std::string name;
+    std::size_t min_words;
+    bool has_fixed_size;
+    std::set<std::string> flags;
+  };
+
+  std::vector<Entry> entries() {
+    const RawReply all = data.command({"COMMAND"});
+    return {all.elements.begin(), all.elements.end()};
+  }
+  void expect_same_keys(const Words& command) {
+    Words question{"COMMAND", "GETKEYS"};
+    question.insert(question.end(), command.begin(), command.end());
+    Words expected;
+    for (const RawReply& key : data.command(question).elements) expected.push_back(key.text);
+    const auto keys = detail::keys_in(command);
+    EXPECT_EQ(Words(keys.begin(), keys.end()), expected) << command.front();
+  }
+};
+
+TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
+  int known = 0;
+  for (const Entry& entry : entries()) {
+    const std::size_t ours = detail::min_words(detail::Keyword(entry.name));
+    if (ours == 1) continue;
+    EXPECT_EQ(ours, entry.min_words) << entry.name;
+    ++known;
+  }
+  EXPECT_GT(known, 60);
+}
+
+TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
+  // The keys of these commands depend on their other words.
+  const std::vector<Words> examples{words_of("msetex 2 a 1 b 2 EX 5"),
+                                    words_of("lmpop 2 a b LEFT"),
+                                    words_of("zmpop 2 a b MIN"),
+                                    words_of("blmpop 0 2 a b LEFT"),
+                                    words_of("bzmpop 0 2 a b MIN"),
+                                    words_of("sintercard 2 a b LIMIT 1"),
+                                    words_of("zdiff 2 a b WITHSCORES"),
+                                    words_of("zinter 2 a b WITHSCORES"),
+                                    words_of("zunion 2 a b WITHSCORES"),
+                                    words_of("zintercard 2 a b LIMIT 1"),
+                                    words_of("zdiffstore to 2 a b"),
+                                    words_of("zinterstore to 2 a b WEIGHTS 1 2"),
+                                    words_of("zunionstore to 2 a b WEIGHTS 1 2"),
+                                    words_of("sort a LIMIT 0 1"),
+                                    words_of("sort_ro a LIMIT 0 1"),
+                                    words_of("georadius a 1 1 1 km"),
+                                    words_of("georadiusbymember a m 1 km"),
+                                    words_of("georadius_ro a 1 1 1 km"),
+                                    words_of("georadiusbymember_ro a m 1 km"),
+                                    words_of("xgroup CREATE a g 0"),
+                                    words_of("xinfo STREAM a"),
+                                    words_of("object ENCODING a"),
+                                    words_of("memory USAGE a")};
+  // if_held finds none of the keys of these commands, or not all. They make no sense in a script, or are for operators.
+  const std::set<std::string> left_out{"xread", "xreadgroup", "migrate", "lolwut", "trimslots", "stralgo"};
+
+  int compared = 0;
+  for (const Entry& entry : entries()) {
+    const auto example = std::ranges::find(examples, entry.name, [](const Words& words) { return words.front(); });
+    if (example != examples.end()) {
+      expect_same_keys(*example);
+      continue;
+    }
+    const bool uses_data = entry.flags.contains("write") || entry.flags.contains("readonly");
+    if (!uses_data || entry.flags.contains("noscript") || left_out.contains(entry.name)) continue;
+    EXPECT_FALSE(entry.flags.contains("movablekeys")) << entry.name << " needs an example";
+    Words command{entry.name};
+    while (command.size() < entry.min_words + (entry.has_fixed_size ? 0 : 2))
+      command.push_back("word" + std::to_string(command.size()));
+    expect_same_keys(command);
+    ++compared;
+  }
+  EXPECT_GT(compared, 100);
 }
 
 TEST(IfHeldInCluster, KeysMustShareTheSlotOfTheLease) {

@@ -88,6 +88,12 @@ class Backend {
   virtual std::string_view why_records_unsupported() const noexcept { return {}; }
   // Returns why no single server can tell whether a lease is held, as if_held() requires, or else an empty text.
   virtual std::string_view why_if_held_unsupported() const noexcept { return {}; }
+  // Returns whether the leases are kept in this process. Only then may loss_in_process() be called, which any thread
+  // may do without the loop's lock. It returns why the token does not hold the lease, or nothing if it does.
+  virtual bool is_in_process() const noexcept { return false; }
+  virtual std::optional<LossCause> loss_in_process(std::string_view /*key*/, std::string_view /*token*/) const {
+    return std::nullopt;
+  }
   // Returns whether the keys of one script must be in the same slot of a cluster.
   virtual bool has_slots() const noexcept { return false; }
 

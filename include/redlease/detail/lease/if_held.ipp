@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -14,7 +16,9 @@
 
 #include "redlease/detail/backend/redis/lua_text.hpp"
 #include "redlease/detail/base/key_names.hpp"
+#include "redlease/detail/base/loss.hpp"
 #include "redlease/detail/base/share.hpp"
+#include "redlease/detail/lease/command_arity.hpp"
 #include "redlease/detail/lease/command_keys.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -28,28 +32,50 @@ class GuardedCommandBuilder {
   explicit GuardedCommandBuilder(std::vector<const LeaseState*> leases)
       : leases_(std::move(leases)), backend_(leases_.front()->core().backend()) {
     if (const std::string_view why = backend_.why_if_held_unsupported(); !why.empty()) refuse(why);
-    arguments_.push_back(std::to_string(leases_.size()));
-    for (const LeaseState* const lease : leases_) add_lease(*lease);
+    for (const LeaseState* const lease : leases_) check_kind(*lease);
   }
 
   GuardedCommand build(const std::vector<std::vector<std::string>>& commands) && {
+    add_leases();
+    const std::size_t first_command = arguments_.size();
     for (const std::vector<std::string>& command : commands) add_command(command);
     std::vector<std::string> words{"EVAL", std::string(lua::if_held_script), std::to_string(keys_.size())};
     std::ranges::move(keys_, std::back_inserter(words));
     std::ranges::move(arguments_, std::back_inserter(words));
-    return {std::move(words), keys_.size()};
+    return {std::move(words), keys_.size(), first_command};
   }
 
  private:
   // Lua's unpack() puts a command's words on a stack of 8,000 places, of which it needs a few itself.
   static constexpr std::size_t max_words = 7'990;
 
-  void add_lease(const LeaseState& lease) {
+  void check_kind(const LeaseState& lease) const {
     if (share_of(lease.token.str()).kind != Share::Kind::exclusive) {
       refuse(
           "readers and the holders of a semaphore share their name, so their leases cannot keep others from writing. "
           "Acquire an exclusive lease");
     }
+  }
+
+  void add_leases() {
+    if (backend_.is_in_process()) {
+      // No server knows the leases of `memory:`. So they are checked here, and the script is given none to check.
+      for (const LeaseState* const lease : leases_) ensure_held_in_process(*lease);
+      arguments_.emplace_back("0");
+      return;
+    }
+    arguments_.push_back(std::to_string(leases_.size()));
+    for (const LeaseState* const lease : leases_) add_lease(*lease);
+  }
+
+  void ensure_held_in_process(const LeaseState& lease) const {
+    const std::optional<LossCause> cause = backend_.loss_in_process(lease.context.full_key(), lease.token.str());
+    if (!cause) return;
+    const std::string reason = loss_reason(*cause, lease.context.ttl, /*last_failure=*/"");
+    throw LeaseLost(no_longer_held(lease.context.key.str(), backend_.server(), reason));
+  }
+
+  void add_lease(const LeaseState& lease) {
     add_key(lease.context.full_key());
     add_key(helper_name(lease.context.full_key(), meta_suffix));
     arguments_.push_back(lease.token.str());
@@ -57,7 +83,7 @@ class GuardedCommandBuilder {
     arguments_.push_back(lease.fence == FencingToken{0} ? "none" : std::to_string(to_integer(lease.fence)));
   }
 
-  void add_command(const std::vector<std::string>& command) {
+  void check_size(const std::vector<std::string>& command) const {
     if (command.empty() || command.front().empty())
       refuse(R"(a command is empty. Write each as its name and its arguments, as in {{"SET", "key", "value"}})");
     if (command.size() > max_words) {
@@ -66,6 +92,19 @@ class GuardedCommandBuilder {
                       "commands of the same if_held",
                       in_quotes(command.front()), command.size(), max_words));
     }
+    const std::size_t needed = min_words(Keyword(command.front()));
+    if (command.size() >= needed && !lacks_pair(command)) return;
+    const std::string mistake = command.size() < needed
+                                    ? fmt::format("needs at least {} words, and has {}", needed, command.size())
+                                    : "lacks a value, or has no pair at all";
+    refuse(
+        fmt::format("the command {} {}. The server would run only the commands before it. If it was built from an "
+                    "empty container, leave it out",
+                    in_quotes(command.front()), mistake));
+  }
+
+  void add_command(const std::vector<std::string>& command) {
+    check_size(command);
     for (const std::string_view key : keys_in(command)) {
       if (belongs_to_lease(key)) {
         refuse(
@@ -106,6 +145,18 @@ class GuardedCommandBuilder {
 
 }  // namespace detail
 using namespace detail;
+
+// The arguments end with the commands, each as its number of words followed by those words.
+std::vector<std::vector<std::string>> GuardedCommand::commands() const {
+  std::vector<std::vector<std::string>> all;
+  std::span<const std::string> rest = arguments().subspan(first_command_);
+  while (!rest.empty()) {
+    const std::span<const std::string> words = rest.subspan(1, count_in(rest, 0));
+    all.emplace_back(words.begin(), words.end());
+    rest = rest.subspan(1 + words.size());
+  }
+  return all;
+}
 
 GuardedCommand if_held(const Guard& guard, const std::vector<std::vector<std::string>>& commands) {
   guard.ensure_held();

@@ -17,7 +17,8 @@ end
 for i = 1, lease_count do
   local key = KEYS[2 * i - 1]
   if not is_held(key, KEYS[2 * i], ARGV[2 * i], ARGV[2 * i + 1]) then
-    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held at this server, so nothing was written')
+    -- The application's client may have sent this command before, and that attempt may have run.
+    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held here, so this attempt has written nothing')
   end
 end
 

@@ -34,12 +34,14 @@ class MemoryBackend final : public Backend {
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override { co_return Unit{}; }
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
+  bool is_in_process() const noexcept override { return true; }
+  std::optional<LossCause> loss_in_process(std::string_view key, std::string_view token) const override;
 
  private:
   // What a caller has expected to find at a key.
   enum class Expected : std::uint8_t { lease, fenced_value };
 
-  WaitReply enqueue(MemoryWaiter&, QueueMode);
+  WaitReply enqueue(Waiter&, QueueMode);
   Error wrong_type(std::string_view key, Expected) const;
 
   const std::shared_ptr<MemoryTable> shared_table_;

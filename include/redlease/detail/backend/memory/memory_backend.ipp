@@ -86,11 +86,12 @@ bool MemoryBackend::attach(Waiter& waiter) {
 Task<WaitReply> MemoryBackend::acquire(Waiter& waiter, QueueMode how, Millis, const Cancellation& cancellation) {
   if (loop().expired(cancellation)) co_return WaitReply{not_sent(server(), cancellation.stop.stop_requested())};
   if (!waiter.mailbox) attach(waiter);
-  co_return enqueue(static_cast<MemoryMailbox&>(*waiter.mailbox).self, how);
+  co_return enqueue(waiter, how);
 }
 
-WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
+WaitReply MemoryBackend::enqueue(Waiter& waiter, QueueMode how) {
   using State = MemoryWaiter::State;
+  MemoryWaiter& self = static_cast<MemoryMailbox&>(*waiter.mailbox).self;
   const AcquireRequest& request = self.request;
   const Deadline sent = table_.clock.now();
   const MutexLock lock(table_.mutex);
@@ -119,6 +120,8 @@ WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
   }
 
   Busy busy = entry.busy_for(request.token, now);
+  const bool may_be_rival = busy.kind == Share::Kind::exclusive && !busy.released;
+  waiter.holder_age = may_be_rival ? now - entry.holders.front().since : LeaseClock::duration::max();
   const QueuePosition position{.remaining = busy.remaining,
                                .ahead = MemoryTable::ahead_of(self, entry),
                                .sent = sent,
@@ -143,6 +146,11 @@ Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Cancellati
   co_return Renewal{.outcome = RenewOutcome::renewed,
                     .fence = request.adopt ? std::optional(holder.fence) : std::nullopt,
                     .counted_from = sent};
+}
+
+std::optional<LossCause> MemoryBackend::loss_in_process(std::string_view key, std::string_view token) const {
+  const MutexLock lock(table_.mutex);
+  return MemoryTable::loss(table_.find(key), token, table_.clock.now());
 }
 
 Task<Released> MemoryBackend::release(const ReleaseRequest& request, const Cancellation&) {

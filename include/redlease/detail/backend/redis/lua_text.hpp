@@ -1248,7 +1248,8 @@ end
 for i = 1, lease_count do
   local key = KEYS[2 * i - 1]
   if not is_held(key, KEYS[2 * i], ARGV[2 * i], ARGV[2 * i + 1]) then
-    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held at this server, so nothing was written')
+    -- The application's client may have sent this command before, and that attempt may have run.
+    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held here, so this attempt has written nothing')
   end
 end
 
@@ -1261,7 +1262,7 @@ while at <= #ARGV do
 end
 return replies
 )lua";
-inline constexpr std::string_view if_held_sha = "58ed6dcb9ebceb21590b7b56d286bda3f3747a89";
+inline constexpr std::string_view if_held_sha = "7e8ce333dc538ccbcf8553927a08b0a6facd7f9e";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
