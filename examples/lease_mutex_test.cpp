@@ -5,8 +5,10 @@
 #include <future>
 #include <mutex>
 #include <redlease/redlease.hpp>
+#include <string>
 #include <system_error>
 #include <thread>
+#include <vector>
 
 #include "data_connection.hpp"
 #include "example.hpp"
@@ -25,7 +27,47 @@ bool throws(const auto& function) {
 }
 
 bool another_thread_can_lock(LeaseMutex& mutex) {
-  return std::async(std::launch::async, [&] { return std::unique_lock(mutex, std::try_to_lock).owns_lock(); }).get();
+  return std::async(std::launch::async, [&] { return std::unique_lock(mutex, 0ms).owns_lock(); }).get();
+}
+
+// std::scoped_lock and std::lock need this member for two mutexes.
+template <class Mutex>
+concept HasTryLock = requires(Mutex mutex) {
+  mutex.try_lock();
+};
+static_assert(HasTryLock<std::mutex&> && !HasTryLock<LeaseMutex&>);
+
+template <class Duration>
+void check_longest_wait(const redlease::Client& redis) {
+  redlease::LeaseGuard holder = redis.acquire("lock:long");
+  LeaseMutex mutex{"lock:long"};
+  expect(!mutex.try_lock_for(Duration::min()), "the most negative wait is one try");
+  auto waiter = std::async(std::launch::async, [&] { return std::unique_lock(mutex, Duration::max()).owns_lock(); });
+  while (redis.inspect("lock:long").value().waiters == 0 && waiter.wait_for(10ms) == std::future_status::timeout) {
+  }
+  holder.release();
+  expect(waiter.get(), "the longest wait does not overflow");
+}
+
+// Each thread stands for a process, and has mutexes of its own.
+void check_transfers(DataConnection& data) {
+  const auto transfer = [](const std::string& from, const std::string& to) {
+    DataConnection own{server_url()};
+    for (int i = 0; i < 50; ++i) {
+      LeaseMutex accounts{{"lock:" + from, "lock:" + to}};
+      const std::scoped_lock lock{accounts};
+      const int count = std::stoi(own.send({"GET", "transfers"}).value_or("0"));
+      own.send(accounts.if_held({{"SET", "transfers", std::to_string(count + 1)}}));
+    }
+  };
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < 2; ++i) {
+    threads.emplace_back(transfer, "a", "b");
+    threads.emplace_back(transfer, "b", "a");
+    threads.emplace_back(transfer, "a", "a");
+  }
+  threads.clear();
+  expect(data.send({"GET", "transfers"}) == "300", "transfers in both directions neither deadlock nor overlap");
 }
 
 }  // namespace
@@ -37,14 +79,14 @@ int main() {
   LeaseMutex rival{"lock:x"};
 
   std::unique_lock lock{mutex};
-  const auto first_fence = mutex.fencing_token();
-  expect(!rival.try_lock() && !rival.try_lock_for(20ms), "a held lease is busy");
+  const auto first_fence = mutex.fencing_token("lock:x");
+  expect(!rival.try_lock_for(0ms) && !rival.try_lock_for(20ms), "a held lease is busy");
   data.send(mutex.if_held({{"SET", "x", "in time"}}));
 
   data.send({"DEL", "lock:x"});
   expect(!another_thread_can_lock(mutex), "threads still exclude each other after a loss");
-  std::unique_lock rival_lock{rival, std::try_to_lock};
-  expect(rival_lock && rival.fencing_token() > first_fence, "the next holder has a higher fence");
+  std::unique_lock rival_lock{rival, 0ms};
+  expect(rival_lock && rival.fencing_token("lock:x") > first_fence, "the next holder has a higher fence");
   expect(throws([&] { data.send(mutex.if_held({{"SET", "x", "late"}})); }), "a late write is refused");
   expect(data.send({"GET", "x"}) == "in time", "only the holder's write is stored");
   while (!throws([&] { mutex.ensure_held(); })) std::this_thread::sleep_for(10ms);
@@ -57,7 +99,12 @@ int main() {
   expect(waiter.get(), "a waiter gets the lease");
 
   data.send({"RPUSH", "lock:x", "not a lease"});
-  expect(throws([&] { mutex.lock(); }) && throws([&] { mutex.try_lock(); }), "a failure is not reported as busy");
+  expect(throws([&] { mutex.lock(); }) && throws([&] { mutex.try_lock_for(0ms); }),
+         "a failure is not reported as busy");
   data.send({"DEL", "lock:x"});
   expect(another_thread_can_lock(mutex), "a failure leaves the mutex unlocked");
+
+  check_longest_wait<std::chrono::milliseconds>(redis);
+  check_longest_wait<std::chrono::hours>(redis);
+  check_transfers(data);
 }

@@ -1,6 +1,7 @@
 // This is the only file of the program that includes redlease, and so the only one that needs C++20.
 #include "lease_mutex.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <mutex>
 #include <optional>
@@ -18,31 +19,33 @@ const redlease::Client& shared_client() {
 }  // namespace
 
 struct LeaseMutex::State {
-  std::string name;
+  redlease::Target<redlease::MultiLeaseGuard> names;
   std::chrono::milliseconds ttl;
   redlease::Client redis{shared_client()};
   // Without this mutex, a second thread could lock after a loss, and the first would take the new lease for its own.
   std::timed_mutex local{};
-  std::optional<redlease::LeaseGuard> lease{};
+  std::optional<redlease::MultiLeaseGuard> lease{};
 };
 
-LeaseMutex::LeaseMutex(std::string name, std::chrono::milliseconds ttl) : state_(new State{std::move(name), ttl}) {}
+LeaseMutex::LeaseMutex(const std::string& name, std::chrono::milliseconds ttl) : LeaseMutex(std::vector{name}, ttl) {}
+LeaseMutex::LeaseMutex(const std::vector<std::string>& names, std::chrono::milliseconds ttl)
+    : state_(new State{redlease::multi_lease(names), ttl}) {}
 LeaseMutex::~LeaseMutex() = default;
 
 void LeaseMutex::lock() {
   std::unique_lock local{state_->local};
-  state_->lease = state_->redis.acquire(state_->name, {.ttl = state_->ttl, .wait = redlease::forever});
+  state_->lease = state_->redis.acquire(state_->names, {.ttl = state_->ttl, .wait = redlease::forever});
   local.release();  // The local mutex stays locked until unlock().
 }
 
-bool LeaseMutex::try_lock() { return try_lock_for(std::chrono::milliseconds(0)); }
-
-bool LeaseMutex::try_lock_for(std::chrono::milliseconds wait) {
-  const auto deadline = std::chrono::steady_clock::now() + wait;
+bool LeaseMutex::try_lock_for(std::chrono::duration<double, std::milli> wait) {
+  // The deadline would overflow for a wait such as milliseconds::max().
+  wait = std::clamp<decltype(wait)>(wait, std::chrono::years(0), std::chrono::years(100));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::ceil<std::chrono::milliseconds>(wait);
   std::unique_lock local{state_->local, deadline};
   if (!local) return false;
   const auto remaining = deadline - std::chrono::steady_clock::now();
-  auto result = state_->redis.try_acquire(state_->name, {.ttl = state_->ttl, .wait = remaining});
+  auto result = state_->redis.try_acquire(state_->names, {.ttl = state_->ttl, .wait = remaining});
   if (result.busy()) return false;
   state_->lease = std::move(*result);  // throws if the acquire has failed
   local.release();
@@ -61,4 +64,6 @@ std::vector<std::string> LeaseMutex::if_held(const std::vector<std::vector<std::
   return {command.begin(), command.end()};
 }
 
-std::uint64_t LeaseMutex::fencing_token() const { return redlease::to_integer(state_->lease.value().fencing_token()); }
+std::uint64_t LeaseMutex::fencing_token(const std::string& name) const {
+  return redlease::to_integer(state_->lease.value().fencing_token(name));
+}

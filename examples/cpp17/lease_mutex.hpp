@@ -9,19 +9,23 @@
 // Threads may share one LeaseMutex, as they share a std::mutex. It is not recursive.
 class LeaseMutex {
  public:
-  explicit LeaseMutex(std::string name, std::chrono::milliseconds ttl = std::chrono::seconds(30));
+  explicit LeaseMutex(const std::string& name, std::chrono::milliseconds ttl = std::chrono::seconds(30));
+  // Locks all these names together, without a risk of deadlock. They may come in any order, and may repeat.
+  explicit LeaseMutex(const std::vector<std::string>& names, std::chrono::milliseconds ttl = std::chrono::seconds(30));
   ~LeaseMutex();
 
   // False means that somebody else has the lease. Any other failure to acquire it throws std::system_error.
   void lock();
-  bool try_lock();
-  bool try_lock_for(std::chrono::milliseconds wait);
+  bool try_lock_for(std::chrono::duration<double, std::milli> wait);
   void unlock() noexcept;
+  // With try_lock(), std::scoped_lock would accept two of these mutexes. It would wait for one and try the other, but
+  // a lease that has waiters is never free. Give one LeaseMutex both names instead. To try once, wait for 0 ms.
+  bool try_lock() = delete;
 
   // Only the thread that has locked may call these. The first two throw std::system_error if the lease was lost.
   void ensure_held() const;
   [[nodiscard]] std::vector<std::string> if_held(const std::vector<std::vector<std::string>>& commands) const;
-  std::uint64_t fencing_token() const;
+  std::uint64_t fencing_token(const std::string& name) const;
 
  private:
   struct State;
