@@ -206,6 +206,51 @@ TEST(SeveralNamesFaults, OneOfTwoTriesForOverlappingNamesWins) {
   }
 }
 
+TEST(SeveralNamesFaults, OneOfTwoTriesWinsAlsoIfTheyBeginApartOrHaveNoFence) {
+  BackendUnderTest cluster("cluster");
+  const auto my_names = multi_lease("0", "a", "b", "c"), their_names = multi_lease("1", "a", "b", "c");
+  cluster.client.acquire(my_names).release();
+  cluster.other.acquire(their_names).release();
+  for (sim::Node& node : cluster.servers.nodes()) {
+    node.host().latency = 3ms;
+    node.host().jitter = 2ms;
+  }
+  for (int round = 0; round < 200; ++round) {
+    const LeaseOptions options{.fenced = round % 4 != 0};
+    BasicAcquireResult<MultiLeaseGuard> mine, theirs;
+    sleep_for(100ms);
+    std::jthread rival([&] { theirs = cluster.other.try_acquire(their_names, options); });
+    sleep_for(round * 10us);
+    mine = cluster.client.try_acquire(my_names, options);
+    rival.join();
+    ASSERT_NE(static_cast<bool>(mine), static_cast<bool>(theirs)) << round;
+  }
+}
+
+TEST(SeveralNamesFaults, RefusedTryOfThreeNamesTakesThreeRoundTrips) {
+  for (const char* const kind : {"server", "quorum"}) {
+    BackendUnderTest backend(kind);
+    for (sim::Node& node : backend.servers.nodes()) node.host().latency = 10ms;
+    const auto names = multi_lease("a", "b", "c");
+    backend.client.acquire(names).release();
+    const LeaseGuard holder{backend.other, "b"};
+    sleep_for(1s);
+    const auto begin = sim::now();
+    EXPECT_EQ(testing_support::outcome_of(backend.client.try_acquire(names)), AcquireOutcome::busy);
+    EXPECT_LT(sim::now() - begin, 4 * 20ms) << kind;
+  }
+}
+
+TEST(SeveralNamesFaults, TryThatWaitsForARivalNeedsNeitherPubSubNorTheQueue) {
+  BackendUnderTest backend("server");
+  backend.client.acquire("connect").release();
+  backend.servers.primary().redis().command({"ACL", "SETUSER", "default", "-subscribe", "-zadd", "-zrem"});
+  const LeaseGuard young{backend.other, "b"};
+  EXPECT_EQ(testing_support::outcome_of(backend.client.try_acquire(multi_lease("a", "b", "c"))), AcquireOutcome::busy);
+  EXPECT_EQ(backend.metrics->snapshot().wait_time.count, 1U);
+  EXPECT_EQ(backend.metrics->snapshot().polling, 0U);
+}
+
 TEST(SeveralNamesFaults, FreeNamesTakeTwoRoundTrips) {
   BackendUnderTest backend("server");
   FaultProxy proxy(backend.url);

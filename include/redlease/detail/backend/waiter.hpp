@@ -60,6 +60,10 @@ struct Waiter {
   // connection may be dead. This member keeps the value that InDoubtRequests::connection had at the latest request. If
   // the two are still equal, the waiter has already had its one try on that connection.
   std::uint64_t followed{0};
+  // If the latest request has found the lease busy, its holder has had it for at least this long. A guard of several
+  // names tells from this whether the holder may be a rival that is about to release it. So a holder that cannot be
+  // such a rival, like a reader or another library, counts as very old.
+  LeaseClock::duration holder_age{};
   bool has_requested{false};  // a server may have executed a request of this waiter
   // Whether a request has got no reply, and no later reply has shown whether the server executed it.
   bool in_doubt{false};

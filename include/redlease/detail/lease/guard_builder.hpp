@@ -68,6 +68,7 @@ class GuardBuilder {
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
     std::size_t pipeline_size;  // how many names the next pipeline may try
     Deadline pipeline_began{};
+    LeaseClock::duration holder_age{};  // that of the first name which the latest round did not get
   };
 
   // One name of the current round.

@@ -71,8 +71,7 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       target_(target),
       options_(options),
       front_(front),
-      // A call without a wait may still wait briefly for a rival (see wait_after_pipeline). That must raise no alert.
-      need_(wait > Millis(0) ? need : Need::standby) {
+      need_(wait > Millis(0) ? need : Need::rival) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
   // Create the background services now. Otherwise keep_granted_name() would create them under the call loop's lock,
   // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that
@@ -184,6 +183,7 @@ std::optional<AcquireFailure> GuardBuilder::end_round() {
   for (Name& name : round_) {
     if (name.wait.is_granted()) continue;
     AcquireFailure failure = name.wait.take_failure();
+    if (!first && several_) several_->holder_age = name.wait.holder_age();
     // The outcome `unavailable` promises that nothing is left on the server, so a later `unknown` replaces it.
     const bool replaces =
         first && first->outcome == AcquireOutcome::unavailable && failure.outcome == AcquireOutcome::unknown;
@@ -217,12 +217,14 @@ Millis GuardBuilder::wait_left() const noexcept {
 //
 // A busy name may only have been taken out of order by a rival's pipeline. If the rival has failed at one of our names,
 // and both gave up now, neither would get its names. So even a call with no time left lets the rival release it, which
-// takes about as long as a pipeline.
+// takes about as long as a pipeline. A grant that is older than that is not worth a wait. It may still be that of a
+// slow rival, but our own grants then look young to that rival, so it waits for us.
 Millis GuardBuilder::wait_after_pipeline(const AcquireFailure& failure) const noexcept {
   if (several_->caller.stop_requested() || failure.reason.error.is_final()) return Millis(0);
   const Deadline now = core_->clock.now();
   const Millis for_rival = 2 * std::chrono::ceil<Millis>(now - several_->pipeline_began);
-  const bool waits_for_rival = failure.outcome == AcquireOutcome::busy && now + for_rival < end_of_tries();
+  const bool may_be_rival = failure.outcome == AcquireOutcome::busy && several_->holder_age <= for_rival;
+  const bool waits_for_rival = may_be_rival && now + for_rival < end_of_tries();
   return waits_for_rival ? std::max(wait_left(), for_rival) : wait_left();
 }
 

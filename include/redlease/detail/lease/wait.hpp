@@ -10,9 +10,14 @@
 
 namespace redlease::inline v0::detail {
 
-// Whether a caller needs the lease for its work, or only stands by while another process does that work. The observers
-// are told, so that a healthy standby raises no alert.
-enum class Need : std::uint8_t { work, standby };
+// Why a caller waits. The observers are told if it need not get the lease, so that a healthy caller raises no alert.
+enum class Need : std::uint8_t {
+  work,     // the caller needs the lease for its work
+  standby,  // the caller only stands by while another process does that work
+  // The caller has asked for no wait, and only gives a rival a moment to release the name: see GuardBuilder. It polls,
+  // because a program that never waits need not be allowed to subscribe, or to use the queue.
+  rival,
+};
 
 // A WaitPlan decides when to send a request, subscribe, sleep or give up. Wait carries out those steps, and tells the
 // plan their results. A single try is a wait with a limit of zero.
@@ -38,6 +43,8 @@ class Wait {
   void block();
 
   bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
+  // If the lease was busy, returns Waiter::holder_age.
+  LeaseClock::duration holder_age() const noexcept { return holder_age_; }
   // Returns the granted lease, which the caller must release from now on. It calls no observer, so it may run under the
   // loop's lock.
   LeaseState take_lease();
@@ -85,6 +92,7 @@ class Wait {
   OwnerToken token_;
   InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
+  LeaseClock::duration holder_age_{};
   Deadline step_begun_{begun_};
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
   Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock

@@ -55,10 +55,8 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
       queued_before_(operations_submitted(*context_.core)),
       token_(generate_token(share)) {
   if (!may_wait()) return;
-  context_.core->report({.kind = Event::Kind::wait_started,
-                         .key = context_.key.str(),
-                         .since = begun_,
-                         .standby = need_ == Need::standby});
+  context_.core->report(
+      {.kind = Event::Kind::wait_started, .key = context_.key.str(), .since = begun_, .standby = need_ != Need::work});
 }
 
 Wait::~Wait() {
@@ -86,7 +84,7 @@ void Wait::report_end(std::optional<AcquireOutcome> outcome, const Error* error)
                          .error = error,
                          .outcome = outcome,
                          .since = begun_,
-                         .standby = need_ == Need::standby});
+                         .standby = need_ != Need::work});
 }
 
 void Wait::block() {
@@ -189,14 +187,15 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
                               .op_timeout = context_.op_timeout,
                               .fenced = options_.fenced};
   Waiter waiter(backend_.loop(), wanted, token_, in_doubt_requests_);
-  const bool subscribed = may_wait() && backend_.attach(waiter);
-  if (may_wait() && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
+  const bool lines_up = may_wait() && need_ != Need::rival;
+  const bool subscribed = lines_up && backend_.attach(waiter);
+  if (lines_up && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
   WaitPlan plan({.start = begun_,
                  .give_up = give_up_,
                  .ttl = context_.ttl,
                  .margin = context_.core->margin(context_.ttl),
                  .drift = context_.core->drift,
-                 .queue = backend_.has_queue(),
+                 .queue = lines_up && backend_.has_queue(),
                  .subscribed = subscribed,
                  .seed = backend_.loop().random()});
 
@@ -212,7 +211,8 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
     } else if (next.step == WaitPlan::Step::ask) {
       const LeaseClock::duration timeout = next_timeout(waiter, grace);
       const Cancellation cancellation{backend_.loop().now() + timeout, stop_};
-      const Task<WaitReply> request = backend_.acquire(waiter, next.how, plan.lifetime(), cancellation);
+      const QueueMode how = lines_up ? next.how : QueueMode::once;
+      const Task<WaitReply> request = backend_.acquire(waiter, how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();
       if (const auto* const granted = std::get_if<Granted>(&reply.outcome)) {
         latest_.emplace<Granted>(*granted);
@@ -295,6 +295,7 @@ LeaseClock::duration Wait::next_timeout(const Waiter& waiter, LeaseClock::durati
 Task<bool> Wait::on_not_granted(const Waiter& waiter, WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout,
                                 Deadline deadline) {
   contended_ = true;
+  holder_age_ = waiter.holder_age;
   const bool is_late = backend_.loop().cached_now() >= deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
   const auto* const error = std::get_if<Error>(&reply.outcome);

@@ -1,6 +1,7 @@
 #pragma once
 // Translates local times to a server's clock, so that a request can tell the server when it is too late to execute it.
 // Each Connection has a ServerClock, which is used under the lock of its event loop.
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -38,6 +39,14 @@ class ServerClock {
   // then for clock drift.
   LeaseClock::duration error(Deadline at) const noexcept {
     return sample_ ? sample_->round_trip + (at - sample_->sent) / 100 : LeaseClock::duration::max();
+  }
+
+  // Returns how much time has certainly passed since the server's clock showed `micros`, at the local time `at`.
+  LeaseClock::duration time_since(std::int64_t micros, Deadline at) const noexcept {
+    const std::int64_t now = upper_bound(at).value_or(0);
+    if (now <= micros) return {};
+    const LeaseClock::duration most = std::chrono::microseconds(now - micros);
+    return most - std::min(most, error(at));
   }
 
  private:

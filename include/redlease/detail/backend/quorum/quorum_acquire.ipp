@@ -100,6 +100,7 @@ class AcquireAttempt {
   }
 
   FencedRound round;
+  LeaseClock::duration holder_age{LeaseClock::duration::max()};  // the lowest Waiter::holder_age at any server
 
  private:
   void record_vote(FanOut::Result& result) {
@@ -110,6 +111,7 @@ class AcquireAttempt {
     if (matches(reply, "granted", fence, now_us, fence_time_us) && to_fence(fence) != FencingToken{}) {
       on_granted(result, to_fence(fence), to_server_time(now_us), to_server_time(fence_time_us));
     } else if (std::optional<BusyState> state = busy_state_in(reply)) {
+      holder_age = std::min(holder_age, result.node->time_since(result, state->granted_by_us));
       busy_[result.index] = std::move(state->busy);
       round.votes.on_busy(result.index, std::hash<std::string_view>{}(state->value), result.received_at);
     } else if (matches(reply, "no_fence_left")) {
@@ -175,7 +177,7 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
   waiter.request.token = waiter.token.str();
 
   const Deadline begun = loop().now();
-  Acquisition outcome = co_await win_majority(waiter.request, waiter.in_doubt_requests, cancellation);
+  Acquisition outcome = co_await win_majority(waiter, cancellation);
   if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.record(loop().now() - begun);
   waiter.in_doubt = std::holds_alternative<InDoubt>(outcome);
   co_return WaitReply{std::move(outcome)};
@@ -183,9 +185,9 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
 
 // Makes attempts until one gets the lease, finds it busy or fails. Clients that compete for a free lease can split the
 // votes, so that nobody has a majority. Each then releases the servers that it got, and retries after a random backoff.
-Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InDoubtRequests& in_doubt_requests,
-                                              const Cancellation& cancellation) {
+Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation& cancellation) {
   using Outcome = AcquireRound::Outcome;
+  const AcquireRequest& request = waiter.request;
   if (auto error = reason_not_to_send(cancellation, request.ttl))
     co_return named("acquire", request.key, *std::move(error));
   std::optional<Error> overload = co_await servers_.admit(cancellation);
@@ -229,7 +231,7 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
 
     if (outcome == Outcome::unknown && (is_last_attempt || !contended)) {
       // The caller will withdraw the token. We record which servers that withdrawal has to reach.
-      in_doubt_requests.refused_after = attempt.round.requests.refused_after();
+      waiter.in_doubt_requests.refused_after = attempt.round.requests.refused_after();
       grants_.put(request.token,
                   {.until = now + request.ttl + Millis(60'000),
                    .ordered_since = connected,
@@ -262,6 +264,7 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InD
                   .unanswered = unanswered},
                  attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
+    waiter.holder_age = attempt.holder_age;
     co_return attempt.busy();
   }
 }

@@ -92,7 +92,7 @@ class QuorumBackend final : public Backend {
   // Sends one request to all servers, and counts the votes.
   Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Cancellation&);
 
-  Task<Acquisition> win_majority(const AcquireRequest&, InDoubtRequests&, const Cancellation&);
+  Task<Acquisition> win_majority(Waiter&, const Cancellation&);
   Task<bool> release_for_retry(const AcquireRequest&, const FencedRound&, const Cancellation&);
   Task<Renewal> adopt(const RenewRequest&, const Cancellation&);
   // Releases a lease at these servers in the background. `expires_by` is when the keys expire at the latest, which

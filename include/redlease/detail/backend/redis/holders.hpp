@@ -40,6 +40,9 @@ struct BusyState {
   Busy busy;
   bool is_foreign{false};    // another library holds the name, so its release will wake no waiter
   std::string_view value{};  // the beginning of the key's value, if it is a string
+  // The latest time at which the holder may have got the lease, in microseconds on the server's clock. It is 0 unless
+  // the holder is an exclusive lease of redlease that has not been released.
+  std::int64_t granted_by_us{0};
 };
 
 // Reads the part of a busy reply that describes the holders, which the scripts call STATE. `token` is the owner token

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <functional>
+#include <limits>
 #include <span>
 #include <string>
 #include <utility>
@@ -39,6 +40,8 @@ std::optional<Millis> remaining_of(std::int64_t remaining_ms) noexcept {
 BusyState held_by(std::int64_t remaining_ms, std::string_view value, std::string_view meta) {
   const StoredOwner owner = read_owner(value, meta);
   BusyState state{.busy = {}, .is_foreign = owner.is_foreign, .value = value};
+  if (!owner.is_foreign && !owner.is_revoked)
+    state.granted_by_us = owner.granted_us.value_or(std::numeric_limits<std::int64_t>::max());
   state.busy.remaining = remaining_of(remaining_ms);
   state.busy.holder = owner.holder_name;
   state.busy.released = owner.is_revoked;

@@ -42,6 +42,12 @@ struct Node {
     if (Connection* const connection = commands.find(response.connection))
       connection->state().clock.on_sample(response.sent_at, response.received_at, micros);
   }
+  // Returns how much time had certainly passed since this server time, when the response's request was sent.
+  LeaseClock::duration time_since(const Response& response, std::int64_t micros) const noexcept {
+    Connection* const connection = commands.find(response.connection);
+    if (connection == nullptr) return {};
+    return connection->state().clock.time_since(micros, response.sent_at);
+  }
 
   const std::unique_ptr<Dialer> dialer;
   Link commands;

@@ -54,6 +54,7 @@ class RedisBackend final : public Backend {
     // send_acquire() reports its result in the following members.
     AcquireReply reply{};
     Node* node{nullptr};
+    LeaseClock::duration holder_age{};  // see Waiter::holder_age
     bool was_sent{false};        // the request was passed to a connection, whether or not it then reached the server
     bool unacknowledged{false};  // the server granted the lease, but replicas did not confirm it
   };

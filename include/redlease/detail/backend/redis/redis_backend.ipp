@@ -116,6 +116,8 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     } else {
       resolve_in_doubt_requests(in_doubt_requests, execution);
     }
+    if (std::holds_alternative<Busy>(reply.outcome))
+      attempt.holder_age = attempt.node->time_since(execution, reply.granted_by_us);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
     // The request carries our deadline, converted to the server's clock. If the server refuses it as late while we
     // still have time, the server's clock was set forward. The reply has told us the new time, so another request will

@@ -194,6 +194,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   Attempt attempt = prepare_attempt(waiter, how, lifetime);
   co_await send_acquire(attempt, waiter.request, waiter.in_doubt_requests, cancellation);
   waiter.among_shares = attempt.script == ScriptKind::shares;
+  waiter.holder_age = attempt.holder_age;
   Acquisition& outcome = attempt.reply.outcome;
   if (attempt.was_sent) waiter.has_requested = true;
   Error* const error = error_in(outcome);

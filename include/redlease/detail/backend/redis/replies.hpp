@@ -20,7 +20,8 @@ struct AcquireReply {
   bool subscribers_unknown{false};  // the server does not say whether the waiter is subscribed
   // The server forbids this user to join the queue, or the queue's key has a wrong type.
   bool queue_refused{false};
-  bool too_late{false};  // the server refused the request as too late; sending it again may succeed
+  bool too_late{false};           // the server refused the request as too late; sending it again may succeed
+  std::int64_t granted_by_us{0};  // if the lease is busy, BusyState::granted_by_us
 };
 
 // `token` is the request's owner token, whose suffix says how many permits it has asked for.

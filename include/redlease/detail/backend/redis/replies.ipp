@@ -175,7 +175,8 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
   // acquire.lua replies with only the description of the holder. The other scripts put the word "busy" in front of it.
   const Reply* state = nullptr;
   if (!matches(response.reply, "busy", state)) state = &response.reply;
-  if (std::optional<BusyState> found = read_busy_state(*state, token)) return {std::move(found->busy)};
+  if (std::optional<BusyState> found = read_busy_state(*state, token))
+    return {.outcome = std::move(found->busy), .granted_by_us = found->granted_by_us};
 
   if (std::int64_t now_us = 0; matches(response.reply, "late", now_us)) {
     const std::string detail =
