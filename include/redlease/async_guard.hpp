@@ -52,6 +52,8 @@ struct AsyncOptions {
   bool renew{true};
   /// The longest time that the guard holds the lease, however often it is renewed; positive.
   std::optional<Millis> max_hold{};
+  /// The guard is renewed only while its work has called Guard::report_progress() within this time; positive.
+  std::optional<Millis> progress_timeout{};
   /// How long after the grant the lease stays busy for others, even if it is released earlier; positive, at most 24 h.
   std::optional<Millis> min_hold{};
   /// How long before the deadline the guard's stop_token() stops; 0 to ttl/2, and less than max_hold.
@@ -60,6 +62,8 @@ struct AsyncOptions {
   std::optional<FencingToken> fence_floor{};
   /// Whether the lease has a fencing token. LeaseOptions::fenced explains what false saves and gives up.
   bool fenced{true};
+  /// Whether it is healthy to hold this lease, or to wait for it, for any time, so that neither raises an alert.
+  bool long_lived{false};
   /// A text of up to 256 bytes that is shown to whoever inspects the lease. It takes any kind of string, and keeps a
   /// copy.
   detail::InlineLabel label{};

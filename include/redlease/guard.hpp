@@ -25,7 +25,8 @@ struct GuardState;
 /// Work that needs no fence can take a `const Guard&`, of any kind and from a blocking or an asynchronous call.
 ///
 /// **Renewal.** One thread renews all guards of a Client. It renews each lease a third of its ttl after the last
-/// renewal. If that fails, it keeps trying until the lease's deadline. A guard keeps its Client alive.
+/// renewal. If that fails, it keeps trying until the lease's deadline. A guard keeps its Client alive. It is renewed
+/// even if its work hangs, unless it has a LeaseOptions::max_hold or a LeaseOptions::progress_timeout.
 ///
 /// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
@@ -69,6 +70,11 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
   void ensure_held() const&;
+
+  /// Tells the guard that its work is not hanging: see LeaseOptions::progress_timeout. Without that option it does
+  /// nothing. Call it from the work itself, also while that is idle, and never from a timer, which would go on beside
+  /// work that hangs. It takes no lock, sends nothing, and revives no lost lease.
+  void report_progress() const noexcept;
 
   /// Returns a stop token that tells the work to stop. The token is stopped whenever the guard does not hold its
   /// leases: after a loss, after the release, and in a forked child. With LeaseOptions::stop_before, it stops that long

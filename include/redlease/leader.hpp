@@ -20,7 +20,8 @@ namespace redlease::inline v0 {
 /// on `stop`. The guard's fence is the number of this leader's term.
 ///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
-/// Here its default of zero means no limit.
+/// Here its default of zero means no limit. LeaseOptions::long_lived is always set. Set LeaseOptions::progress_timeout
+/// too, so that a leader whose work hangs is replaced.
 ///
 /// If `work` throws LeaseLost, that counts as a loss. Any other exception is passed on, after the release. Throws as
 /// LeaseGuard's constructor does if a limited wait ends, or if waiting cannot help, as with a wrong password. An outage

@@ -36,8 +36,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// guard is lost from the start.
   ///
   /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, and
-  /// for `fenced = false` or a fence_floor that the grant does not meet. After any exception the Lease is destroyed,
-  /// which releases it unless it was adopted and never renewed.
+  /// for `fenced = false` or `long_lived` if the Lease does not have them, or a fence_floor that the grant does not
+  /// meet. After any exception the Lease is destroyed, which releases it unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and

@@ -59,14 +59,16 @@ struct LeaseMetrics {
   std::uint64_t renew_failed{};  ///< renewals whose outcome was `unknown` or `unavailable`
   Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 
-  std::uint64_t lost_by_deadline{};                  ///< leases whose deadline passed without a renewal
-  std::uint64_t lost_gone{};                         ///< leases whose key had disappeared from the server
-  std::uint64_t lost_taken{};                        ///< leases whose key had another holder's token
-  std::uint64_t lost_by_max_hold{};                  ///< leases that LeaseOptions::max_hold has ended
-  std::chrono::sys_seconds last_lost_by_deadline{};  ///< when a lease last passed its deadline, or the epoch
-  std::chrono::sys_seconds last_lost_gone{};         ///< when a lease was last found gone, or the epoch
-  std::chrono::sys_seconds last_lost_taken{};        ///< when a lease was last found taken, or the epoch
-  std::chrono::sys_seconds last_lost_by_max_hold{};  ///< when max_hold last ended a lease, or the epoch
+  std::uint64_t lost_by_deadline{};                     ///< leases whose deadline passed without a renewal
+  std::uint64_t lost_gone{};                            ///< leases whose key had disappeared from the server
+  std::uint64_t lost_taken{};                           ///< leases whose key had another holder's token
+  std::uint64_t lost_by_max_hold{};                     ///< leases that LeaseOptions::max_hold has ended
+  std::uint64_t lost_by_no_progress{};                  ///< leases that LeaseOptions::progress_timeout has ended
+  std::chrono::sys_seconds last_lost_by_deadline{};     ///< when a lease last passed its deadline, or the epoch
+  std::chrono::sys_seconds last_lost_gone{};            ///< when a lease was last found gone, or the epoch
+  std::chrono::sys_seconds last_lost_taken{};           ///< when a lease was last found taken, or the epoch
+  std::chrono::sys_seconds last_lost_by_max_hold{};     ///< when max_hold last ended a lease, or the epoch
+  std::chrono::sys_seconds last_lost_by_no_progress{};  ///< when progress_timeout last ended a lease, or the epoch
 
   std::uint64_t released{};        ///< releases that the server confirmed
   std::uint64_t release_failed{};  ///< releases whose outcome was `not_held`, `unknown` or `unavailable`
@@ -85,6 +87,7 @@ struct LeaseMetrics {
 
   Calls calls{};  ///< how the calls to acquire have ended
   /// For how long the oldest lease that this process still holds has been held, or 0. It is measured by the real clock.
+  /// Leases with LeaseOptions::long_lived are left out.
   std::chrono::seconds oldest_held{};
   /// For how long the oldest wait that is in progress has lasted, or 0. Those that only stand by are left out.
   std::chrono::seconds oldest_wait{};

@@ -73,10 +73,12 @@ struct Event {
   std::optional<AcquireOutcome> outcome{};
   /// When the lease was granted, by ClientOptions::clock. For `wait_started` and `wait_ended`, when the wait began.
   std::optional<Deadline> since{};
-  /// For `wait_started` and `wait_ended`: whether the caller is healthy even if it never gets the lease. That is so for
-  /// run_as_leader() and run_once(), which only stand by while another process does the work, and for a single try for
-  /// several names, which briefly waits for a rival.
+  /// For `wait_started` and `wait_ended`: whether the caller is healthy even if it never gets the lease. That is so
+  /// with LeaseOptions::long_lived, for run_once(), which only stands by while another process does the job, and for a
+  /// single try for several names, which briefly waits for a rival.
   bool standby{};
+  /// For the events of a lease that this process holds or has held: its LeaseOptions::long_lived.
+  bool long_lived{};
 };
 
 /// The enumerator's name, for logs; "?" for any other value.

@@ -71,6 +71,14 @@ struct REDLEASE_EXPORT LeaseOptions {
   std::optional<bool> renew{};
   /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.
   std::optional<Millis> max_hold{};
+  /// A guard is renewed only while its work has called Guard::report_progress() within this time; positive. Work that
+  /// hangs then loses the lease at its deadline, at most one ttl later, with LossCause::no_progress. If the work
+  /// reports again well before that, the renewals go on.
+  ///
+  /// The time runs from when the program gets the guard, and not while the library itself waits. No deadline is
+  /// shortened, so a guard that has taken over a longer Lease keeps it for that long. Invalid for a Lease, and with
+  /// `renew = false`.
+  std::optional<Millis> progress_timeout{};
   /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most
   /// 24 h. Use it for a short job that several machines start at the same time, so that a machine whose clock is a
   /// little late still finds the lease busy. release() and destructors do not wait for this time to pass, and held() is
@@ -105,6 +113,10 @@ struct REDLEASE_EXPORT LeaseOptions {
   ///
   /// False is invalid for a Lease. run_once and run_as_leader call release(), whose reply tells them of a late loss.
   bool await_release{true};
+  /// Whether it is healthy to hold this lease, or to wait for it, for any time, as for a leader and its standbys. This
+  /// changes only what the observers are told: the waits count as a standby's (Event::standby), and Metrics leaves the
+  /// lease out of LeaseMetrics::oldest_held. So neither raises an alert. run_as_leader sets it.
+  bool long_lived{false};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a

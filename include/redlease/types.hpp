@@ -94,10 +94,11 @@ enum class BreakMode : std::uint8_t {
 
 /// How a lease was lost.
 enum class LossCause : std::uint8_t {
-  deadline,  ///< the local deadline has passed
-  gone,      ///< before the deadline, the server reported that the key does not exist
-  taken,     ///< before the deadline, the server reported that the key has another holder's token
-  max_hold,  ///< LeaseOptions::max_hold ended it
+  deadline,     ///< the local deadline has passed
+  gone,         ///< before the deadline, the server reported that the key does not exist
+  taken,        ///< before the deadline, the server reported that the key has another holder's token
+  max_hold,     ///< LeaseOptions::max_hold ended it
+  no_progress,  ///< it was not renewed, because its work reported nothing within LeaseOptions::progress_timeout
 };
 
 /// What is known after an acquire.

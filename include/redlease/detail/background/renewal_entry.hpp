@@ -12,6 +12,7 @@
 
 #include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/background/loss_callback.hpp"
+#include "redlease/detail/background/progress_timer.hpp"
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
 
@@ -43,6 +44,8 @@ struct RenewedLease {
   Deadline acquired;
   Millis min_hold;
   MetaCoverage meta;
+  std::optional<Millis> progress_timeout{};
+  bool long_lived{false};
 };
 
 // The guard owns its entry, and must call Renewer::unregister() before destroying it. While the entry is registered,
@@ -59,11 +62,18 @@ struct RenewalEntry {
         acquired(lease.acquired),
         min_hold(lease.min_hold),
         deadline(first_plan.deadline()),
+        progress(lease.progress_timeout),
+        long_lived(lease.long_lived),
         plan(first_plan),
         meta(lease.meta),
         loss_callback(std::move(callback)) {}
 
   bool has_min_hold() const noexcept { return min_hold > Millis(0); }
+  // Returns why the lease is lost if its deadline passes now. Any thread may call this.
+  LossCause cause_at_deadline() const noexcept {
+    if (deadline.load() == plan.cap()) return LossCause::max_hold;
+    return is_withheld ? LossCause::no_progress : LossCause::deadline;
+  }
 
   const std::string_view key;
   const std::string_view token;
@@ -74,6 +84,10 @@ struct RenewalEntry {
 
   // A copy of plan.deadline() that the guard can read without a lock.
   std::atomic<Deadline> deadline;
+  ProgressTimer progress;
+  // True if the latest renewal that was due has not been sent, because `progress` had expired.
+  std::atomic<bool> is_withheld{false};
+  const bool long_lived;
   // The Renewer sets this when it finds that the lease is lost.
   AtomicLoss loss;
   // Once this is true, loss_callback has a stop source that never changes, and the guard may use it without a lock.

@@ -208,6 +208,7 @@ void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
   if (entry.fence != FencingToken{0}) event.fence = entry.fence;
   event.holder = config_.holder;
   event.since = entry.acquired;
+  event.long_lived = entry.long_lived;
   if (entry.label != nullptr) event.label = *entry.label;
   outbox_.events.add(event);
 }

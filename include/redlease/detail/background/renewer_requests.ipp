@@ -121,8 +121,17 @@ bool Renewer::window_has_capacity() noexcept {
 
 Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
 
-// Starts a renewal of the lease, or queues the lease in due_ if too many renewals are in flight.
+// Starts a renewal of the lease, or queues the lease in due_ if too many renewals are in flight. If the work has
+// stopped reporting progress, nothing is sent, so that the lease runs out as in an outage.
 void Renewer::send(RenewalEntry& entry, Deadline now) {
+  const bool is_withheld = entry.progress.has_expired(now);
+  entry.is_withheld = is_withheld;
+  if (is_withheld) {
+    ++work_done_;
+    entry.plan.withheld(now);
+    schedule(entry);
+    return;
+  }
   Slot& slot = slots_[entry.slot];
   slot.alarm = entry.plan.signal().at;
   if (window_has_capacity()) {

@@ -90,7 +90,7 @@ void Renewer::signal_holder(RenewalEntry& entry) {
     // lease.
     entry.renewals.cancel();
     entry.plan.lost();
-    lose(entry, entry.plan.loss().value_or(LossCause::deadline));
+    lose(entry, entry.cause_at_deadline());
     return;
   }
   ask_to_stop(entry);

@@ -19,10 +19,12 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
     case LossCause::gone: reason = "the server no longer has it"; break;
     case LossCause::taken: reason = "another holds it"; break;
     case LossCause::max_hold: return "it was held for as long as max_hold allows";
+    case LossCause::no_progress: reason = "its work did not call report_progress() within progress_timeout"; break;
   }
   reason += fmt::format(" (ttl {} ms)", ttl.count());
   if (last_failure.empty()) return reason;
-  if (cause == LossCause::deadline) return fmt::format("{}. The last renewal failed: {}", reason, last_failure);
+  if (cause == LossCause::deadline || cause == LossCause::no_progress)
+    return fmt::format("{}. The last renewal failed: {}", reason, last_failure);
   // The server has reported the loss, so it is reachable again. The earlier failure may still explain where the key
   // went.
   return fmt::format("{}. The server may have lost its data in an outage, because an earlier renewal failed: {}",

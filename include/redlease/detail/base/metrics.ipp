@@ -179,10 +179,12 @@ class LeaseTally {
         .lost_gone = lost(LossCause::gone),
         .lost_taken = lost(LossCause::taken),
         .lost_by_max_hold = lost(LossCause::max_hold),
+        .lost_by_no_progress = lost(LossCause::no_progress),
         .last_lost_by_deadline = last_lost(LossCause::deadline),
         .last_lost_gone = last_lost(LossCause::gone),
         .last_lost_taken = last_lost(LossCause::taken),
         .last_lost_by_max_hold = last_lost(LossCause::max_hold),
+        .last_lost_by_no_progress = last_lost(LossCause::no_progress),
         .released = released_.read(),
         .release_failed = release_failed_.read(),
         .unknown_outcomes = unknown_outcomes_.read(),
@@ -235,12 +237,12 @@ class LeaseTally {
 
   void begin_hold(const Event& event) noexcept {
     held_.up();
-    if (event.since) hold_starts_.add(*event.since);
+    if (event.since && !event.long_lived) hold_starts_.add(*event.since);
   }
 
   void end_hold(const Event& event) noexcept {
     held_.down();
-    if (event.since) hold_starts_.remove(*event.since);
+    if (event.since && !event.long_lived) hold_starts_.remove(*event.since);
     hold_time_.add(event.held);
   }
 
@@ -267,8 +269,8 @@ class LeaseTally {
   Histogram hold_time_;
   Counter renewed_, renew_failed_;
   Histogram renew_slack_;
-  std::array<Counter, 4> lost_;  // indexed by LossCause
-  std::array<std::atomic<std::chrono::sys_seconds>, 4> last_lost_{};
+  std::array<Counter, 5> lost_;  // indexed by LossCause
+  std::array<std::atomic<std::chrono::sys_seconds>, 5> last_lost_{};
   Counter released_, release_failed_;
   Counter unknown_outcomes_;
   Counter withdrawn_, withdraw_failed_;

@@ -142,11 +142,13 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::lost_gone, "cause", "gone");
   out.by_group(&LeaseMetrics::lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::lost_by_max_hold, "cause", "max_hold");
+  out.by_group(&LeaseMetrics::lost_by_no_progress, "cause", "no_progress");
   out.family("last_loss_timestamp_seconds", "gauge", "When a lease was last lost, or 0 if none was.");
   out.by_group(&LeaseMetrics::last_lost_by_deadline, "cause", "deadline");
   out.by_group(&LeaseMetrics::last_lost_gone, "cause", "gone");
   out.by_group(&LeaseMetrics::last_lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::last_lost_by_max_hold, "cause", "max_hold");
+  out.by_group(&LeaseMetrics::last_lost_by_no_progress, "cause", "no_progress");
 
   out.family("releases_total", "counter", "Releases, by their outcome.");
   out.by_group(&LeaseMetrics::released, "outcome", "ok");

@@ -18,6 +18,9 @@ std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
     return "op_timeout must be between 1 ms and a third of ttl";
   }
   if (o.max_hold && *o.max_hold <= 0ms) return "max_hold must be positive (leave it out for no limit)";
+  if (o.progress_timeout && *o.progress_timeout <= 0ms)
+    return "progress_timeout must be positive (leave it out for none)";
+  if (o.progress_timeout && o.renew == false) return "progress_timeout ends renewals, so it excludes renew = false";
   if (o.min_hold && (*o.min_hold <= 0ms || *o.min_hold > 24h)) {
     return "min_hold must be positive and at most 24 h (leave it out for none)";
   }

@@ -130,6 +130,7 @@ std::string_view to_string(LossCause cause) noexcept {
     case LossCause::gone: return "gone";
     case LossCause::taken: return "taken";
     case LossCause::max_hold: return "max_hold";
+    case LossCause::no_progress: return "no_progress";
   }
   return "?";
 }

@@ -77,6 +77,7 @@ class PostedResult {
     }
     for (GuardState* name = GuardState::of(*result_); name != nullptr; name = name->next.get())
       name->lease.context.core = handle;
+    start_progress_timer(*result_);
   }
 
   std::mutex mutex_;
@@ -186,10 +187,12 @@ LeaseOptions::operator AsyncOptions() const& {
           .op_timeout = op_timeout,
           .renew = renew.value_or(true),
           .max_hold = max_hold,
+          .progress_timeout = progress_timeout,
           .min_hold = min_hold,
           .stop_before = stop_before,
           .fence_floor = fence_floor,
           .fenced = fenced,
+          .long_lived = long_lived,
           .label = label};
 }
 
@@ -205,10 +208,12 @@ AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& opt
                         .op_timeout = options.op_timeout,
                         .renew = options.renew,
                         .max_hold = options.max_hold,
+                        .progress_timeout = options.progress_timeout,
                         .min_hold = options.min_hold,
                         .stop_before = options.stop_before,
                         .fence_floor = options.fence_floor,
                         .fenced = options.fenced,
+                        .long_lived = options.long_lived,
                         .label = std::string(std::string_view(options.label))}};
   if (const auto what = validate(request.options))
     throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));

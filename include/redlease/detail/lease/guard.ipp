@@ -68,6 +68,12 @@ void Guard::ensure_held() const& {
   }
 }
 
+void Guard::report_progress() const noexcept {
+  if (!first_ || !first_->entry.progress.has_timeout()) return;
+  const Deadline now = first_->lease.now();
+  for (GuardState* name = first_.get(); name != nullptr; name = name->next.get()) name->entry.progress.report(now);
+}
+
 std::stop_token Guard::stop_token() const& noexcept {
   if (owns() && !first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
   std::stop_source stopped;

@@ -22,9 +22,6 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 // them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
-// Does what Client::try_acquire does, for a caller that only stands by while another process does the work.
-AcquireResult acquire_as_standby(const Client&, const LeaseKey&, const LeaseOptions&, const std::stop_token&);
-
 // Acquires the names of a target, and gives a Guard with all of them or a failure. It works in rounds. For each round,
 // the caller runs run_round() on the call loop, and then calls advance() without the loop's lock.
 //

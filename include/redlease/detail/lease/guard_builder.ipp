@@ -44,15 +44,6 @@ void check_request(Core& core, const TargetView& target, const LeaseOptions& opt
   throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(target.keys->str()), why));
 }
 
-AcquireResult acquire_as_standby(const Client& client, const LeaseKey& key, const LeaseOptions& options,
-                                 const std::stop_token& stop) {
-  const TargetView target{&key};
-  check_request(*Core::of(client), target, options);
-  GuardBuilder builder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking,
-                       Need::standby);
-  return Access::of_kind<LeaseGuard>(builder.block());
-}
-
 GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
     : caller(std::move(stop)),
       give_up(until),
@@ -84,7 +75,10 @@ BasicAcquireResult<Guard> GuardBuilder::block() {
   const LeaseClock::duration no_grace{};
   for (;;) {
     core_->run([&](Backend&) { return run_round(no_grace); });
-    if (auto result = advance()) return *std::move(result);
+    if (auto result = advance()) {
+      if (options_.progress_timeout && *result) start_progress_timer(**result);
+      return *std::move(result);
+    }
   }
 }
 

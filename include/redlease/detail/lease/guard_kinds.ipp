@@ -29,6 +29,9 @@ void check_options_fit(const LeaseState& lease, const LeaseOptions& options) {
     refuse_take_over(lease, "min_hold needs the server's record of the grant, and it was acquired with fenced = false");
   if (!options.fenced && lease.fenced)
     refuse_take_over(lease, "they have fenced = false, and the Lease does not. Give both the same value");
+  // The observers have counted a held lease already, and must be told the same when it ends.
+  if (options.long_lived && !lease.long_lived && lease.phase != LeaseState::Phase::adopted)
+    refuse_take_over(lease, "they have long_lived = true, and the Lease does not. Pass long_lived to the acquire too");
 }
 
 // Moves a Lease into a new guard, which renews it with these options from now on.
@@ -51,6 +54,7 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     state->context.op_timeout = ShortMillis(options.op_timeout_or_default());
   state->context.ttl = ShortMillis(options.ttl);
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
+  if (options.long_lived) state->long_lived = true;
   // A label that the lease was acquired with is kept, because the server shows that one.
   const bool has_label = state->extras && !state->extras->label.empty();
   if (!has_label && !options.label.empty() && state->core().observer) state->need_extras().label = options.label;
@@ -75,6 +79,7 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
       new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(loss_callback)));
   name->queues_release = !options.await_release;
   name->entry.plan.take_over(name->lease.now());
+  name->entry.progress.start(name->lease.now());
   name->start_renewals();
   return GuardState::make_guard(std::move(name));
 }

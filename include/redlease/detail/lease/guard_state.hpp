@@ -47,7 +47,6 @@ struct GuardState {
 
  private:
   bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
-  LossCause cause_at_deadline() const noexcept;
 };
 
 // Requests a stop on the stop tokens that the guard has handed out. Call it before the release, so that the work is
@@ -73,6 +72,9 @@ class MissedOnLost {
   std::shared_ptr<LossCallback> loss_callback_;
   LossCause cause_{};
 };
+
+// Lets LeaseOptions::progress_timeout run from now. Call it when the program's work can begin.
+void start_progress_timer(const Guard&) noexcept;
 
 // Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
 // begun, so that another process can do it.

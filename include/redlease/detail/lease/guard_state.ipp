@@ -56,12 +56,10 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
              .fence = lease.public_fence().value_or(FencingToken{0}),
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold,
-             .meta = lease.meta},
+             .meta = lease.meta,
+             .progress_timeout = options.progress_timeout,
+             .long_lived = lease.long_lived},
             first_plan(lease, options), std::move(loss_callback)) {}
-
-LossCause GuardState::cause_at_deadline() const noexcept {
-  return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;
-}
 
 bool GuardState::held() const noexcept {
   if (released || in_forked_child()) return false;
@@ -78,7 +76,7 @@ std::optional<LossCause> GuardState::loss() const noexcept {
   // and look again, so that a lease that was reported as lost never becomes held again.
   renewer().wait_for_current_reply();
   if (const auto signalled = entry.loss.load()) return signalled;
-  return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(cause_at_deadline());
+  return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(entry.cause_at_deadline());
 }
 
 Error GuardState::not_held_error() const {
@@ -93,7 +91,7 @@ void GuardState::unregister() noexcept {
   renewer().unregister(entry);
   const auto signalled = entry.loss.load();
   lease.deadline = entry.deadline;
-  lease.cause = signalled.value_or(cause_at_deadline());
+  lease.cause = signalled.value_or(entry.cause_at_deadline());
   lease.loss_reported = signalled.has_value();
   if (signalled == LossCause::gone || signalled == LossCause::taken) lease.phase = LeaseState::Phase::lost;
   if (entry.failure) lease.need_extras().last_failure = *entry.failure;
@@ -155,6 +153,12 @@ MissedOnLost::MissedOnLost(const Guard& guard) noexcept {
     loss_callback_ = name->entry.loss_callback;
     cause_ = *cause;
     return;
+  }
+}
+
+void start_progress_timer(const Guard& guard) noexcept {
+  for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get()) {
+    if (name->entry.progress.has_timeout()) name->entry.progress.start(name->lease.now());
   }
 }
 

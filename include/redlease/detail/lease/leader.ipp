@@ -12,7 +12,6 @@
 #include <system_error>
 #include <utility>
 
-#include "redlease/detail/lease/guard_builder.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/leader.hpp"
 
@@ -61,10 +60,11 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
                    const std::function<void(const LeaseGuard&)>& work) {
   if (!work) throw std::invalid_argument("redlease: run_as_leader needs work, and this function is empty");
   if (options.wait == Millis(0)) options.wait = forever;
+  options.long_lived = true;
   for (;;) {
     const Deadline next = deadline_in(min_candidacy_interval);
     {
-      auto term = acquire_as_standby(client, key, options, stop);
+      auto term = client.try_acquire(key, options, stop);
       if (term) {
         const bool was_interrupted = lead(*term, stop, work);
         if (!was_interrupted) return;

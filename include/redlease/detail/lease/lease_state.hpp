@@ -121,9 +121,10 @@ struct LeaseState {
   std::uint32_t slot{0};  // the slot number, if the lease is a single permit of a semaphore
   Phase phase{Phase::adopted};
   bool loss_reported : 1 {false};
-  bool contended : 1 {false};  // we waited for the lease, so others may be waiting too
-  bool partial : 1 {false};    // some servers of a quorum lack the lease, so a guard renews it early
-  bool fenced : 1 {true};      // false if the program has asked for a lease without a fencing token
+  bool contended : 1 {false};   // we waited for the lease, so others may be waiting too
+  bool partial : 1 {false};     // some servers of a quorum lack the lease, so a guard renews it early
+  bool fenced : 1 {true};       // false if the program has asked for a lease without a fencing token
+  bool long_lived : 1 {false};  // LeaseOptions::long_lived
   // True if the lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so
   // that the server need not look them up.
   bool knows_grant : 1 {false};

@@ -52,7 +52,7 @@ void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
 }
 
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
-    : context(std::move(of)), token(std::move(owner)), fenced(options.fenced) {
+    : context(std::move(of)), token(std::move(owner)), fenced(options.fenced), long_lived(options.long_lived) {
   if (fenced) meta.expiry = Deadline::min();
   if (!options.label.empty() && core().observer) need_extras().label = options.label;
 }
@@ -68,6 +68,7 @@ void LeaseState::report(Event event) const noexcept {
   event.fence = public_fence();
   event.holder = core().holder.get();
   if (deadline != Deadline::min()) event.since = acquired;
+  event.long_lived = long_lived;
   if (extras) event.label = extras->label;
   core().report(event);
 }

@@ -12,8 +12,8 @@ namespace redlease::inline v0::detail {
 
 // Why a caller waits. The observers are told if it need not get the lease, so that a healthy caller raises no alert.
 enum class Need : std::uint8_t {
-  work,     // the caller needs the lease for its work
-  standby,  // the caller only stands by while another process does that work
+  work,  // the caller needs the lease for its work, unless it is LeaseOptions::long_lived
+  job,   // run_once stands by while another process does the job, although the job itself is not long-lived
   // The caller has asked for no wait, and only gives a rival a moment to release the name: see GuardBuilder. It polls,
   // because a program that never waits need not be allowed to subscribe, or to use the queue.
   rival,
@@ -61,6 +61,7 @@ class Wait {
   Deadline now() const noexcept { return context_.core->clock.now(); }
   Deadline prepare_sleep(Waiter&, Deadline) const noexcept;
   Deadline deadline_of(const Granted&) const noexcept;
+  bool is_standby() const noexcept { return need_ != Need::work || options_.long_lived; }
   bool may_wait() const noexcept { return give_up_ > begun_; }
 
   Task<bool> wait_with_token(const LeaseClock::duration& grace);

@@ -56,7 +56,7 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
       token_(generate_token(share)) {
   if (!may_wait()) return;
   context_.core->report(
-      {.kind = Event::Kind::wait_started, .key = context_.key.str(), .since = begun_, .standby = need_ != Need::work});
+      {.kind = Event::Kind::wait_started, .key = context_.key.str(), .since = begun_, .standby = is_standby()});
 }
 
 Wait::~Wait() {
@@ -84,7 +84,7 @@ void Wait::report_end(std::optional<AcquireOutcome> outcome, const Error* error)
                          .error = error,
                          .outcome = outcome,
                          .since = begun_,
-                         .standby = need_ != Need::work});
+                         .standby = is_standby()});
 }
 
 void Wait::block() {

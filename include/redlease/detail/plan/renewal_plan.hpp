@@ -42,7 +42,7 @@ struct RenewalConfig {
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
-    renew,        // Send a renewal, and call sent().
+    renew,        // Send a renewal and call sent(), or else call withheld().
     give_up,      // The renewal in flight has timed out. Call gave_up().
     ask_to_stop,  // Ask the holder's work to stop, and call asked(). The lease is still held and renewed.
     lose,         // The lease's deadline has passed. Call lost().
@@ -74,6 +74,8 @@ class RenewalPlan {
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
   std::uint32_t sent(Deadline now) noexcept;
   void gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
+  // Records that a renewal was due and was not sent, because the work has reported no progress.
+  void withheld(Deadline now) noexcept;
   void asked() noexcept { asked_ = true; }
   void lost() noexcept;
   // Ends the plan without a loss, because the lease was released or need not be kept any more.

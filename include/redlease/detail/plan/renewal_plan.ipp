@@ -50,6 +50,9 @@ std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
   return ++number_;
 }
 
+// A report of progress wakes nobody, so the renewal is soon due again, in case one has come by then.
+void RenewalPlan::withheld(Deadline now) noexcept { renew_at(now + LeaseClock::duration(ttl()) / 20); }
+
 void RenewalPlan::lost() noexcept {
   if (ended_) return;
   ended_ = true;
