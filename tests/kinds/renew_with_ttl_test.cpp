@@ -76,6 +76,20 @@ TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
   EXPECT_EQ(metrics->snapshot().withdrawn, 1U);
 }
 
+// Each server in turn loses the key, so that only restored keys are left when the holder stops renewing.
+TEST(RenewWithTtlAtQuorum, KeyThatAShortRenewalRestoresLastsUntilTheLongDeadline) {
+  BackendUnderTest quorum("quorum");
+  auto lease = quorum.client.acquire<Lease>("job", {.ttl = 10min});
+  for (sim::Node& node : quorum.servers.nodes()) {
+    sleep_for(100ms);
+    node.redis().command({"DEL", "job"});
+    ASSERT_EQ(lease.renew(3s), RenewOutcome::renewed);
+  }
+  sleep_for(9min);
+  ASSERT_TRUE(lease.held());
+  EXPECT_EQ(testing_support::outcome_of(quorum.other.try_acquire("job")), AcquireOutcome::busy);
+}
+
 TEST(RenewWithTtlAtQuorum, TtlBeyondTheQuarantineIsRefused) {
   const BackendUnderTest quorum("quorum");
   sleep_for(2min);

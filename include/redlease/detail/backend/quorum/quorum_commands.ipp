@@ -26,10 +26,9 @@ void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view to
 void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
                          Repair repair, Deadline now) {
   const HelperNames names(request.key);
-  // A renewal recreates the key at a server that lacks it. That key must last until the lease's min_hold ends, which
-  // can be longer than the ttl. Renewals of a lease with a min_hold have `adopt` set.
-  const Millis ttl =
-      request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
+  // A renewal recreates the key at a server that lacks it. That key must last as long as the others, which may have
+  // more than this ttl left: because of a min_hold, or because the holder relies on a longer ttl that it had before.
+  const Millis ttl = std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now)));
   const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
   // The server recreates a missing key only until `not_after`, by its own clock. While we do not know that clock, we
   // send 0, so the server extends an existing key but does not recreate a missing one. If the key is missing, the
