@@ -121,14 +121,16 @@ TEST_F(ToolInput, APipeThatHasBeenReadIsNotHandedToTheCommand) {
 
 TEST_F(ToolInput, CommandInheritsAllDescriptorsButThatOfThePassword) {
   std::ofstream(file("password")) << password_ << "\n";
-  const auto open_files = [password = file("password"), other = given_at(spare, "other")] {
-    other();
-    const int opened = ::open(password.c_str(), O_RDONLY);
-    ::dup2(opened, 99);
-  };
-  const auto result =
-      run({"run", "other", "--", "cat", "/dev/fd/9", "/dev/fd/99"}, "/dev/fd/99", {.before_exec = open_files});
-  EXPECT_EQ(result.out, "other") << result.err;
+  for (const char* const path : {"/dev/fd/99", "/dev//fd/./99"}) {
+    const auto open_files = [password = file("password"), other = given_at(spare, "other")] {
+      other();
+      const int opened = ::open(password.c_str(), O_RDONLY);
+      ::dup2(opened, 99);
+    };
+    const auto result =
+        run({"run", "other", "--", "cat", "/dev/fd/9", "/dev/fd/99"}, path, {.before_exec = open_files});
+    EXPECT_EQ(result.out, "other") << path << ": " << result.err;
+  }
 }
 
 TEST_F(ToolInput, ASignalEndsTheWaitForAPassword) {

@@ -94,6 +94,13 @@ TEST(ToolUsage, AnEmptyUrlVariableDoesNotMeanLocalhost) {
   EXPECT_EQ(run_tool({"--help"}, empty).exit, 0);
 }
 
+TEST(ToolUsage, NameOrLabelWithAnAddressIsNotTakenForALogin) {
+  const auto result =
+      run_tool({"run", "user:bob@example.com", "--label", "redis://db:6379 for ops@example.com", "--", "true"},
+               {.url = "memory:"});
+  EXPECT_EQ(result.exit, 0) << result.err;
+}
+
 TEST(ToolUsage, ErrorsRepeatNoPassword) {
   const std::string with_password = "redis://:hunter2@127.0.0.1:1", unescaped = "redis://:hunter2/b@127.0.0.1:1";
   const std::string as_for_redis_cli = "redis://hunter2@127.0.0.1:1";
@@ -122,6 +129,9 @@ TEST(ToolUsage, ErrorsRepeatNoPassword) {
            {{"show", "nightly", "redis://app:hunter2"}, "unexpected argument '…' for"},
            {{"REDLEASE_PASSWORD=hunter2", "ls"}, "unexpected argument '…' for"},
            {{"run", "nightly", "./x", "--password", "hunter2", "y"}, " -- ./x --password '…' y\n"},
+           {{"run", "nightly", "redis-cli", "-a", "hunter2", "ping"}, " -- redis-cli -a '…' ping\n"},
+           {{"run", "nightly", "env", "REDISCLI_AUTH=hunter2", "ls", "-a", "b"}, " -- env '…' ls -a b\n"},
+           {{"show", "REDLEASE_URL=" + with_password}, "key: this is a server's URL"},
            {{"ls", with_password}, "pattern: this is a server's URL"},
            {{"ls", "redis://hunter2@h"}, "pattern: this is a server's URL"},
            {{"run", unescaped, "--", "true"}, "key: this is a server's URL"},

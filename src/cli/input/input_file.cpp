@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <filesystem>
 #include <optional>
 #include <string_view>
 #include <system_error>
@@ -27,9 +28,11 @@ namespace {
 constexpr std::size_t longest_line = 1 << 16, largest_file = 1 << 20;
 
 // If the path names an open descriptor of this process, as /dev/stdin and /dev/fd/63 do, returns its number.
-std::optional<int> descriptor_in(std::string_view path) {
+std::optional<int> descriptor_in(const std::string& given) {
+  const std::string path = std::filesystem::path(given).lexically_normal();
   if (path == "/dev/stdin") return STDIN_FILENO;
-  for (const std::string_view directory : {"/dev/fd/", "/proc/self/fd/"}) {
+  const std::array<std::string, 3> directories{"/dev/fd/", "/proc/self/fd/", fmt::format("/proc/{}/fd/", ::getpid())};
+  for (const std::string& directory : directories) {
     if (!path.starts_with(directory)) continue;
     int number = 0;
     const char* const end = path.data() + path.size();

@@ -125,16 +125,21 @@ std::string without_possible_password(const std::string& url) {
   }));
 }
 
-bool is_url_with_password(const std::string& word) {
-  if (!has_server_scheme(word)) return false;
+bool is_url_with_password(const std::string& text) {
+  // The URL may follow a name, as in "REDLEASE_URL=redis://…", and ends where a label's other words begin.
+  const std::size_t equals = text.rfind('=', text.find("://"));
+  const std::size_t begin = equals == text.npos ? 0 : equals + 1;
+  const std::string url = text.substr(begin, text.find(' ', begin) - begin);
+  if (!has_server_scheme(url)) return false;
   // The colon of the scheme must not be taken for the one between a user and a password.
-  return without_possible_password(word) != word || detail::may_hold_password(word.substr(word.find("://") + 1));
+  return without_possible_password(url) != url || detail::may_hold_password(url.substr(url.find("://") + 1));
 }
 
 std::string without_secret(const std::string& word) {
   const bool has_login_or_query = word.find_first_of("@?", word.find("://")) != word.npos;
+  const bool is_variable = word.starts_with("REDISCLI_AUTH=");
   const bool is_mistyped_url = has_server_scheme(word) && validate_url(word);
-  return has_login_or_query || is_mistyped_url || detail::may_hold_password(word) ? "…" : word;
+  return has_login_or_query || is_mistyped_url || is_variable || detail::may_hold_password(word) ? "…" : word;
 }
 
 }  // namespace redlease::cli

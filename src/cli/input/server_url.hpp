@@ -42,8 +42,9 @@ std::string without_password(const std::string& url);
 /// redis://word@host is the password, so it may be one here too.
 std::string without_possible_password(const std::string& url);
 
-/// Whether a word of the command line begins like the URL of a server, and seems to contain a password.
-bool is_url_with_password(const std::string& word);
+/// Whether a word of the command line begins with the URL of a server that seems to contain a password. "NAME=" may
+/// stand before the URL.
+bool is_url_with_password(const std::string& text);
 
 /// Makes a word of the command line safe to quote. Returns "…" if it looks as if it may contain a password, as a
 /// mistyped URL does. Returns any other word unchanged.

@@ -103,9 +103,11 @@ std::string unmarked_command(const CLI::App& app, const Context& context) {
   words.emplace_back("--");
   words.insert(words.end(), context.command.begin(), context.command.end());
   bool is_password = false;
+  bool is_redis_cli = false;
   for (std::string& word : words) {
     word = is_password ? "…" : without_secret(word);
-    is_password = word == "--password" || word == "--pass";
+    is_redis_cli = is_redis_cli || word.ends_with("redis-cli") || word.ends_with("valkey-cli");
+    is_password = word == "--password" || word == "--pass" || (is_redis_cli && word == "-a");
   }
   return with_help("put -- before the command: " + context.command_line(words, {}, Context::Login::unconfirmed), "run");
 }
