@@ -1,8 +1,9 @@
 // A service with several replicas, of which only the leader works. If the leader gets SIGTERM, another replica takes
-// over at once. If the leader dies, another takes over after the ttl.
+// over at once. If the leader dies or hangs, another takes over when its lease has run out.
 #include <signal.h>
 
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
@@ -19,10 +20,19 @@ void lead(const redlease::LeaseGuard& lease) {
   // held() reads the clock, so it notices at once if the lease has expired while this process was paused. The stop
   // token also reports a shutdown, and warns `stop_before` ahead of the end of a lease that could not be renewed.
   while (lease.held() && !lease.stop_token().stop_requested()) {
+    lease.report_progress();
     // One short step of your work goes here. Pass the fencing token to whatever it writes to.
     std::this_thread::sleep_for(100ms);
   }
   std::cout << "hands over" << std::endl;
+}
+
+// The lease of a hung leader is free again, but its thread is not, so this replica would never stand again. Ending the
+// process lets its supervisor start a new one. std::exit could hang too, since it runs destructors.
+void end_process_if_hung(redlease::LossCause cause) {
+  if (cause != redlease::LossCause::no_progress) return;
+  std::fputs("the leader's work hangs\n", stderr);
+  std::_Exit(EXIT_FAILURE);
 }
 
 // Returns a token that is stopped by SIGTERM or SIGINT. Call this before other threads start. They then inherit the
@@ -46,7 +56,9 @@ int main() try {
   const std::stop_token shutdown = stop_on_signal();
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
-  redlease::run_as_leader(redis, "leader:billing", {.ttl = 5s, .stop_before = 1s}, shutdown, lead);
+  const redlease::LeaseOptions options{
+      .ttl = 5s, .progress_timeout = 10s, .stop_before = 1s, .on_lost = end_process_if_hung};
+  redlease::run_as_leader(redis, "leader:billing", options, shutdown, lead);
 } catch (const std::exception& error) {  // The URL is invalid, or the server has refused the password.
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;

@@ -63,6 +63,7 @@ plan 'a renewal never moves the deadline back' 's/deadline_ = std::max(deadline_
   ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDeadline
 plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^  reaches_cap_ = false;/d' \
   ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl
+plan 'a withheld renewal is soon due again' '/::withheld/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
 plan 'max_hold is reported as the cause if it ended the lease' \
   's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold
 plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \

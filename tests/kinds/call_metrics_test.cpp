@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "async/event_loop.hpp"
 #include "fixture.hpp"
 
 namespace redlease::kinds_test {
@@ -93,6 +94,44 @@ TEST_P(CallMetrics, OldestWaitLeavesOutACandidateForLeader) {
   EXPECT_EQ(oldest_wait(), 0);
 }
 
+TEST_P(CallMetrics, LongLivedWaitsCountAsAStandbys) {
+  const LeaseGuard holder = other.acquire("k");
+  testing_support::AsyncCaller caller(client);
+  std::optional<AsyncResult> pending;
+  caller.leases->try_acquire("k", {.wait = 1min, .long_lived = true}, testing_support::into(pending));
+  auto waiter = start([&] { (void)client.try_acquire<Lease>("k", {.wait = 1min, .long_lived = true}); });
+  sleep_for(50s);
+  EXPECT_EQ(metrics->snapshot().waiting, 2U);
+  EXPECT_EQ(oldest_wait(), 0);
+  waiter.join();
+  (void)caller.loop.await(pending);
+  EXPECT_EQ(calls(), "0 acquired, 2 busy, 0 timed out, 0 unknown, 0 unavailable, 0 cancelled");
+}
+
+// All these leases begin within the same second, so that the end of one could remove another from the gauge.
+TEST_P(CallMetrics, LongLivedLeasesStayOutOfTheOldestHold) {
+  const LeaseOptions long_lived{.long_lived = true};
+  std::optional<LeaseGuard> ordinary = client.acquire("ordinary");
+  std::optional<LeaseGuard> released = client.acquire("released", long_lived);
+  const LeaseGuard broken = client.acquire("broken", long_lived);
+  const LeaseGuard taken_over{client, client.acquire<Lease>("taken over", long_lived)};
+  auto giver = other.acquire<Lease>("adopted");
+  giver.abandon();
+  const LeaseGuard adopted{client, client.adopt("adopted", giver.token()), long_lived};
+  const std::jthread leader([&](const std::stop_token& stop) {
+    run_as_leader(client, "leader", {}, stop, [](const LeaseGuard& lease) {
+      while (!lease.stop_token().stop_requested()) sleep_for(1s);
+    });
+  });
+  released.reset();
+  break_lease("broken");
+  sleep_for(100s);
+  EXPECT_NEAR(oldest_held(), 100, 1);
+  ordinary.reset();
+  EXPECT_EQ(oldest_held(), 0);
+  EXPECT_EQ(metrics->snapshot().held, 3U);
+}
+
 TEST_P(CallMetrics, TryThatIsStoppedBeforeItBeginsIsCancelled) {
   const std::stop_source stop;
   stop.request_stop();
@@ -177,6 +216,13 @@ TEST_F(CallsAtServer, JobThatRunsElsewhereIsNoWaitThatTimedOut) {
   EXPECT_EQ(run_once(client, "job", {.period = 1h}, {.wait = 5s}, [] {}).outcome, OnceOutcome::busy);
   EXPECT_EQ(metrics->snapshot().calls.busy, 1U);
   EXPECT_EQ(metrics->snapshot().calls.wait_timed_out, 0U);
+}
+
+TEST_F(CallsAtServer, JobThatHangsIsInTheOldestHold) {
+  (void)run_once(client, "job", {.period = 1h}, [&] {
+    sleep_for(10min);
+    EXPECT_GE(metrics->snapshot().oldest_held, 599s);
+  });
 }
 
 TEST_F(CallsAtServer, CallsThatAFullOrHungServerFailsAreCounted) {

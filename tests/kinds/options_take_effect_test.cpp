@@ -35,6 +35,10 @@ TEST_F(TakeOverOptions, FenceCannotBeChanged) {
   EXPECT_TRUE(says(refusal({}, {.fenced = false}), "fenced = false"));
 }
 
+TEST_F(TakeOverOptions, HeldLeaseCannotBecomeLongLived) {
+  EXPECT_TRUE(says(refusal({}, {.long_lived = true}), "Pass long_lived to the acquire"));
+}
+
 TEST_F(TakeOverOptions, LeaseKeepsItsOpTimeout) {
   LeaseGuard guard{client, client.acquire<Lease>("job", {.op_timeout = 100ms}), {.max_hold = 1h}};
   sim::block(servers.primary().host(), sim::Host::current());

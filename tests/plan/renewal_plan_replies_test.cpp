@@ -154,6 +154,19 @@ TEST(RenewalPlan, ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl) {
   EXPECT_LT(last, t.cap - t.ttl / 2);
 }
 
+TEST(RenewalPlan, AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline) {
+  const RenewalConfig t = config();
+  RenewalPlan plan(t, full(t, start), 1);
+  while (plan.next().step == Step::renew) {
+    const Deadline now = plan.next().at;
+    plan.withheld(now);
+    ASSERT_GT(plan.next().at, now);
+    ASSERT_LE(plan.next().at, now + t.ttl / 20);
+  }
+  EXPECT_EQ(plan.next().step, Step::lose);
+  EXPECT_EQ(plan.next().at, full(t, start));
+}
+
 TEST(RenewalPlan, ALeaseWithItsOwnTtlNeedsNoRenewalWhenItIsTakenOver) {
   const RenewalConfig t = config();
   RenewalPlan plan(t, full(t, start), 1);

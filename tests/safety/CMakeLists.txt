@@ -1,5 +1,5 @@
 redlease_test(safety_test
-  contest.cpp history.cpp safety_history_test.cpp safety_processes_test.cpp)
+  contest.cpp history.cpp hung_leader_test.cpp safety_history_test.cpp safety_processes_test.cpp)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")  # it cannot follow a fork of a process that has threads
   target_sources(safety_test PRIVATE safety_network_test.cpp)
 endif()

@@ -30,11 +30,9 @@ struct GuardRequest {
     if (!async) return work(view_of(Guard(client, target(), options, stop)));
     AsyncCaller caller(client);
     std::optional<BasicAcquireResult<Async<Guard>>> pending;
-    caller.leases->try_acquire(
-        target(),
-        {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
-         options.min_hold, options.stop_before, options.fence_floor, options.fenced, options.label},
-        stop, into(pending));
+    LeaseOptions without_callback = options;
+    without_callback.on_lost = nullptr;
+    caller.leases->try_acquire(target(), without_callback, stop, into(pending));
     work(view_of(*caller.loop.await(pending)));
   }
 
