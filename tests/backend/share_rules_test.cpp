@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "queue/queue_at_server.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/script_choice.hpp"
 #include "redlease/detail/base/share.hpp"
 
@@ -25,7 +26,7 @@ class ShareRules : public QueueTest {
         "local function hooked(run) return function(command, ...)"
         " if command == 'TIME' then return {{'{}', '0'}} end"
         " if command == '{}' then return run('NO_SUCH_COMMAND') end return run(command, ...) end end"
-        " local redis = {{call = hooked(redis.call), pcall = hooked(redis.pcall)}} ",
+        " local redis = {{call = hooked(redis.call), pcall = hooked(redis.pcall), sha1hex = redis.sha1hex}} ",
         seconds, denied);
     Tokens words{"EVAL", shim + std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
@@ -164,7 +165,8 @@ TEST_F(ShareRules, WaitersBeyondOneCallAreToldToAsk) {
   for (int i = 0; i < 600; ++i) plant(entry_of(token(100 + i, "+r")), micros());
   leave(writer);
   for (int i = 0; i < 512; ++i) (void)listener.receive();
-  EXPECT_EQ(listener.receive().elements.at(2).text, token(612, "+r"));
+  EXPECT_EQ(listener.receive().elements.at(2).text, "ask");
+  EXPECT_EQ(queued_tokens().at(0), token(612, "+r"));
   wait(token(612, "+r"));
   EXPECT_TRUE(members().empty());
 }
@@ -321,7 +323,7 @@ TEST_F(ShareRules, ReadersWaitBehindAWriterAndEnterTogether) {
   leave(writer);
   ASSERT_TRUE(holds(second) && holds(third));
   for (const std::string& each : {writer, second, third})
-    EXPECT_EQ(word(listener.receive().elements.at(2).text, 0), each);
+    EXPECT_TRUE(GrantMessage::read(listener.receive().elements.at(2).text, key, each)) << each;
 }
 
 TEST_F(ShareRules, WaitersBehindALeavingHeadEnterAtOnce) {
@@ -439,7 +441,7 @@ TEST_F(ShareRules, WaiterIsToldToAskWhenTheLowestLimitLeavesManyHolders) {
   for (int i = 0; i < 20; ++i) grant(token(100 + i, i == 0 ? "+1/20" : "+1/100"));
   wait(token(1, "+2/100"));
   leave(token(100, "+1/20"));
-  EXPECT_EQ(listener.receive().elements.at(2).text, token(1, "+2/100"));
+  EXPECT_EQ(listener.receive().elements.at(2).text, "ask");
 }
 
 TEST_F(ShareRules, NothingElsePassesForAShare) {
