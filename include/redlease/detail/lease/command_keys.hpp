@@ -60,8 +60,8 @@ inline KeyPositions key_positions(const Keyword& name, std::size_t last_word) no
   if (name.is("MSETEX")) return {.last = 0, .step = 2, .count_at = 1};
   if (name.is_one_of({"BLMPOP", "BZMPOP"})) return {.last = 0, .count_at = 2};
   if (name.is_one_of({"ZDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE"})) return {.count_at = 2};
-  if (name.is_one_of({"ECHO", "FLUSHALL", "FLUSHDB", "KEYS", "MIGRATE", "PING", "PUBLISH", "SCAN", "SELECT", "SPUBLISH",
-                      "SWAPDB", "XREAD", "XREADGROUP"}))
+  if (name.is_one_of({"CLUSTERSCAN", "ECHO", "FLUSHALL", "FLUSHDB", "KEYS", "MIGRATE", "PING", "PUBLISH", "SCAN",
+                      "SELECT", "SPUBLISH", "SWAPDB", "XREAD", "XREADGROUP"}))
     return {.last = 0};
   return {};
 }
