@@ -14,6 +14,7 @@ class DataConnection {
  public:
   explicit DataConnection(const std::string& url) {
     const redlease::Endpoint at = redlease::parse_endpoint(url);
+    if (at.kind == redlease::Endpoint::Kind::tls) throw std::invalid_argument("this example's client has no TLS");
     // Without a timeout, a dead connection would block the program for ever, while its leases are still renewed.
     constexpr timeval limit{5, 0};
     context_.reset(at.path.empty() ? redisConnectWithTimeout(at.host.c_str(), at.port, limit)
@@ -21,6 +22,7 @@ class DataConnection {
     if (!context_ || context_->err != 0) throw std::runtime_error("cannot connect to " + at.display);
     redisSetTimeout(context_.get(), limit);
     if (at.path.empty()) redisEnableKeepAlive(context_.get());  // so that no firewall forgets an idle connection
+    if (at.password) send({"AUTH", at.user.empty() ? "default" : at.user, *at.password});
     if (at.db != 0) send({"SELECT", std::to_string(at.db)});
   }
 
