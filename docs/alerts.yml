@@ -3,7 +3,8 @@ groups:
   - name: redlease
     rules:
       # The series of a group appear with its first lease. If that lease is lost before the next scrape, the counter starts at 1,
-      # and increase() sees nothing. So the two rules for losses use the time of the last loss, and fire for ten minutes.
+      # and increase() sees nothing. So the three rules for losses use the time of the last loss, and fire for ten minutes,
+      # even if the process has ended since.
       - alert: LeaseLostByDeadline
         expr: time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="deadline"}[10m])) < 600
         labels: {severity: critical}
@@ -14,6 +15,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The server no longer had a lease of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }}: evicted, flushed, failed over, or broken by hand"
+      - alert: LeaseLostByHang
+        expr: time() - max by (job, instance, group, cause) (max_over_time(redlease_last_loss_timestamp_seconds{cause=~"max_hold|no_progress"}[10m])) < 600
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lost a lease by {{ $labels.cause }}{{ with $labels.group }} (group {{ . }}){{ end }}: its work hangs, or is too slow"
+      - alert: LeaseHeldTooLong
+        # Leases with long_lived are not in this gauge. metrics.md shows how to give a group of long jobs another limit.
+        expr: max by (job, instance, group) (redlease_oldest_held_seconds) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has held a lease for {{ $value | humanizeDuration }}{{ with $labels.group }} (group {{ . }}){{ end }}. Its work may hang: see `redlease ls --sort age`. If it is a leader, set long_lived"
       - alert: LeaseAcquiresFail
         # A call that waits without a limit never ends. So the second half looks for attempts that only ever fail.
         expr: >-
@@ -32,13 +44,13 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "Waits of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} end without the lease. A holder may hang: see `redlease ls --sort waiters`"
+          summary: "Waits of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} end without the lease. A holder may hang: see `redlease ls --sort waiters`. If the callers are standbys, set long_lived"
       - alert: LeaseWaitersStuck
-        # The waits of run_as_leader and run_once are not in this gauge. Raise the limit if your holders may take longer.
+        # Waits with long_lived and those of run_once are not in this gauge. Raise the limit if your holders may take longer.
         expr: max by (job, group) (redlease_oldest_wait_seconds) > 300
         labels: {severity: warning}
         annotations:
-          summary: "A caller in {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`"
+          summary: "A caller in {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`. If the caller is a standby, set long_lived"
       - alert: RenewalsComeLate
         # Half a second of the default ttl's 30 s: the next hiccup loses leases.
         expr: histogram_quantile(0.01, sum by (job, group, le) (rate(redlease_renewal_slack_seconds_bucket[10m]))) < 0.5

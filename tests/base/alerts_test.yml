@@ -179,7 +179,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: shop, group: order}
             exp_annotations:
-              summary: "Waits of shop (group order) end without the lease. A holder may hang: see `redlease ls --sort waiters`"
+              summary: "Waits of shop (group order) end without the lease. A holder may hang: see `redlease ls --sort waiters`. If the callers are standbys, set long_lived"
       - eval_time: 15m
         alertname: LeaseWaitersStuck
         exp_alerts: []
@@ -188,13 +188,107 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: patient}
             exp_annotations:
-              summary: "A caller in patient has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`"
+              summary: "A caller in patient has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`. If the caller is a standby, set long_lived"
+
+  - name: A holder that hangs is named even if few waits time out, as for one account among 500, or if its callers skip the lease.
+    interval: 1m
+    input_series:
+      - series: redlease_acquire_calls_total{job="bank", instance="a", group="account", outcome="acquired"}
+        values: 0+500x10 5499+499x19
+      - series: redlease_acquire_calls_total{job="bank", instance="a", group="account", outcome="wait_timed_out"}
+        values: 0x10 1+1x19
+      - series: redlease_oldest_held_seconds{job="bank", instance="a", group="account"}
+        values: 0x10 60+60x9 0x9
+      - series: redlease_oldest_held_seconds{job="bank", instance="b", group="account"}
+        values: 1x30
+      - series: redlease_acquire_calls_total{job="sweeper", instance="a", outcome="busy"}
+        values: 0x10 60+60x9 600x9
+      - series: redlease_oldest_held_seconds{job="sweeper", instance="b"}
+        values: 0x10 60+60x9 stale
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: LeaseHeldTooLong
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: LeaseHeldTooLong
+        exp_alerts:
+          - exp_labels: {severity: warning, job: bank, instance: a, group: account}
+            exp_annotations:
+              summary: "a has held a lease for 6m 0s (group account). Its work may hang: see `redlease ls --sort age`. If it is a leader, set long_lived"
+          - exp_labels: {severity: warning, job: sweeper, instance: b}
+            exp_annotations:
+              summary: "b has held a lease for 6m 0s. Its work may hang: see `redlease ls --sort age`. If it is a leader, set long_lived"
+      - eval_time: 21m
+        alertname: LeaseHeldTooLong
+        exp_alerts: []
+
+  - name: A hang that has cost its lease alerts for ten minutes, even if only one scrape saw the loss before the process ended.
+    interval: 1m
+    input_series:
+      - series: redlease_last_loss_timestamp_seconds{job="leader", instance="ended", cause="no_progress"}
+        values: 0x19 1190 stale
+      - series: redlease_last_loss_timestamp_seconds{job="leader", instance="restarted", cause="no_progress"}
+        values: 0x19 1190 0x20
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="a", group="backup", cause="max_hold"}
+        values: _x20 1190x20
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="a", group="outage", cause="deadline"}
+        values: 0x19 1190x20
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: LeaseLostByHang
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: LeaseLostByHang
+        exp_alerts: &hangs
+          - exp_labels: {severity: critical, job: leader, instance: ended, cause: no_progress}
+            exp_annotations:
+              summary: "ended lost a lease by no_progress: its work hangs, or is too slow"
+          - exp_labels: {severity: critical, job: leader, instance: restarted, cause: no_progress}
+            exp_annotations:
+              summary: "restarted lost a lease by no_progress: its work hangs, or is too slow"
+          - exp_labels: {severity: critical, job: shop, instance: a, group: backup, cause: max_hold}
+            exp_annotations:
+              summary: "a lost a lease by max_hold (group backup): its work hangs, or is too slow"
+      - eval_time: 29m
+        alertname: LeaseLostByHang
+        exp_alerts: *hangs
+      - eval_time: 30m
+        alertname: LeaseLostByHang
+        exp_alerts: []
+
+  - name: A leader and its standbys with long_lived raise no alert, not even in a rolling restart.
+    interval: 1m
+    input_series:
+      # The leader is replaced after 15 minutes, and its standby restarts under the same name two minutes later.
+      - series: redlease_leases_held{job="leader", instance="old"}
+        values: 1x15 stale
+      - series: redlease_oldest_held_seconds{job="leader", instance="old"}
+        values: 0x15 stale
+      - series: redlease_last_loss_timestamp_seconds{job="leader", instance="old", cause="no_progress"}
+        values: 0x15 stale
+      - series: redlease_acquire_calls_total{job="leader", instance="standby", outcome="busy"}
+        values: 0+12x15 180 180 0+12x12
+      - series: redlease_acquire_calls_total{job="leader", instance="standby", outcome="wait_timed_out"}
+        values: 0x30
+      - series: redlease_oldest_wait_seconds{job="leader", instance="standby"}
+        values: 0x30
+      - series: redlease_acquire_calls_total{job="leader", instance="new", outcome="acquired"}
+        values: _x16 0 0 1x12
+      - series: redlease_leases_held{job="leader", instance="new"}
+        values: _x16 0 0 1x12
+      - series: redlease_oldest_held_seconds{job="leader", instance="new"}
+        values: _x16 0x14
+    promql_expr_test:
+      # The first ten minutes are left out. promtool's clock starts at 0, so it takes a timestamp of 0 for a recent loss.
+      - expr: last_over_time(ALERTS[19m])
+        eval_time: 30m
+        exp_samples: []
 
   - name: A leader with candidates, a job that runs elsewhere, a short outage and a rare timeout are healthy.
     interval: 1m
     input_series:
       - series: redlease_oldest_held_seconds{job="leader", instance="a"}
-        values: 0+60x30
+        values: 0x30
       - series: redlease_waits_in_progress{job="leader", instance="a"}
         values: 2x30
       - series: redlease_oldest_wait_seconds{job="leader", instance="a"}

@@ -1,11 +1,14 @@
 // A service that has each of the troubles which docs/alerts.yml looks for, for with_prometheus.py. For each line on its
 // standard input, it works for one round and then prints its metrics, followed by an empty line.
 #include <chrono>
+#include <deque>
 #include <iostream>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
@@ -17,6 +20,22 @@ using namespace redlease;
 namespace {
 
 const LeaseOptions patient{.ttl = 10min, .op_timeout = 1min};
+const LeaseOptions briefly{.ttl = 10min, .wait = 100ms, .op_timeout = 1min};
+
+// Prometheus would have to watch a lease or a wait for five minutes. This observer claims that they began earlier.
+class Backdater : public Observer {
+ public:
+  explicit Backdater(std::shared_ptr<Observer> target) : target_(std::move(target)) {}
+
+  void on_event(const Event& event) noexcept override {
+    Event earlier = event;
+    if (earlier.since) *earlier.since -= 301s;
+    target_->on_event(earlier);
+  }
+
+ private:
+  const std::shared_ptr<Observer> target_;
+};
 
 void lose_by_break(const Client& client) {
   const LeaseGuard guard = client.acquire("order:42", patient);
@@ -41,10 +60,66 @@ void get_no_reply(const Client& client, FaultProxy& proxy) {
   proxy.heal();
 }
 
-// Prometheus would have to watch a real wait for five minutes, so this one claims to have begun earlier.
-void wait_for_long(Observer& observer) {
-  observer.on_event({.kind = Event::Kind::wait_started, .key = "import:1", .since = LeaseClock::now() - 301s});
+// The first account hangs. Its callers are too few for the alert on waits that time out.
+void serve_accounts(const Client& client) {
+  for (int i = 0; i < 500; ++i) (void)client.try_acquire("account:" + std::to_string(i), briefly);
 }
+
+std::jthread start_waiter(const Client& client, const char* name, LeaseOptions options) {
+  options.wait = forever;
+  return std::jthread([=](const std::stop_token& stop) { (void)client.try_acquire(name, options, stop); });
+}
+
+void lead_well(const LeaseGuard& lease) {
+  while (!lease.stop_token().stop_requested()) {
+    lease.report_progress();
+    std::this_thread::sleep_for(10ms);
+  }
+}
+
+// Unlike a real hang, this ends with the term. So there is another try if the test's pause has ended a term first.
+void hang(const LeaseGuard& lease) {
+  while (!lease.stop_token().stop_requested()) std::this_thread::sleep_for(10ms);
+}
+
+std::jthread start_replica(const Client& client, const char* name, const LeaseOptions& options,
+                           void (*work)(const LeaseGuard&)) {
+  return std::jthread([=](const std::stop_token& stop) { run_as_leader(client, name, options, stop, work); });
+}
+
+// The group "invoice", which no alert may name, although its leases and waits seem to be more than five minutes old.
+class HealthyGroup {
+ public:
+  explicit HealthyGroup(const Client& backdated) : client_(backdated) {
+    for (int i = 0; i < 3; ++i) add_replica();
+  }
+
+  void run_round() {
+    (void)client_.try_acquire("invoice:1", patient);
+    (void)client_.try_acquire("invoice:1", long_lived(briefly));
+    (void)run_once(client_, "invoice:1", {.period = 1h}, briefly, [] {});
+    // This is one step of a rolling restart.
+    replicas_.pop_front();
+    add_replica();
+  }
+
+ private:
+  static LeaseOptions long_lived(LeaseOptions options) {
+    options.long_lived = true;
+    return options;
+  }
+
+  void add_replica() {
+    const LeaseOptions options{.ttl = 10min, .op_timeout = 1min, .progress_timeout = 1min};
+    replicas_.push_back(start_replica(client_, "invoice:2", options, lead_well));
+  }
+
+  const Client client_;
+  // A leader and a standby that are written by hand, and others that use run_as_leader.
+  const LeaseGuard leader_{client_.acquire("invoice:1", long_lived(patient))};
+  const std::jthread standby_{start_waiter(client_, "invoice:1", long_lived(patient))};
+  std::deque<std::jthread> replicas_;
+};
 
 }  // namespace
 
@@ -55,24 +130,27 @@ int main() {
       {"maxmemory 100mb", "maxmemory-policy volatile-lru", "user default on nopass ~* +@all -@pubsub"});
   FaultProxy proxy(server.url());
   const Client client(server.url(), {.observer = metrics});
+  const Client backdated(server.url(), {.observer = std::make_shared<Backdater>(metrics)});
   const Client behind_proxy(proxy.url(), {.observer = metrics});
   const Client without_server("redis://127.0.0.1:1", {.observer = metrics});
 
   // This happens only once, before the first scrape. So Prometheus never sees that counter at 0.
   lose_by_break(client);
-  wait_for_long(*metrics);
-  const LeaseGuard hanging = client.acquire("cart:1", patient);
-  // The group "invoice" is healthy, and no alert may name it. It has a holder, a standby and a job that is skipped.
-  const LeaseGuard invoice = client.acquire("invoice:1", patient);
-  const std::jthread standby([&](const std::stop_token& stop) {
-    run_as_leader(client, "invoice:1", patient, stop, [](const LeaseGuard&) {});
-  });
+  // All these holders hang. They differ in their options, and in what the other callers do.
+  const LeaseGuard cart = client.acquire("cart:1", patient);
+  const LeaseGuard upload = client.acquire("upload:1", patient);
+  const std::jthread stuck_waiter = start_waiter(backdated, "upload:1", patient);
+  const LeaseGuard account = backdated.acquire("account:0", patient);
+  const LeaseGuard sweep = backdated.acquire("sweep:1", patient);
+  const LeaseGuard backup = client.acquire("backup:1", {.ttl = 10min, .op_timeout = 1min, .max_hold = 3s});
+  const std::jthread leader = start_replica(client, "scheduler:1", {.ttl = 3s, .progress_timeout = 100ms}, hang);
+  HealthyGroup healthy(backdated);
 
   for (std::string line; std::getline(std::cin, line);) {
-    const LeaseOptions briefly{.ttl = 10min, .wait = 100ms, .op_timeout = 1min};
     (void)client.try_acquire("cart:1", briefly);
-    (void)client.try_acquire("invoice:1", patient);
-    (void)run_once(client, "invoice:1", {.period = 1h}, briefly, [] {});
+    serve_accounts(client);
+    (void)client.try_acquire("sweep:1", patient);  // skips its work, since the lease is busy
+    healthy.run_round();
     (void)without_server.try_acquire("stock:3");
     lose_by_deadline(client);
     renew_late(client);

@@ -17,14 +17,18 @@ import urllib.parse
 import urllib.request
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
-GROUP_OF_ALERT = {
-    "LeaseLostByDeadline": "report",
-    "LeaseVanished": "order",
-    "LeaseAcquiresFail": "stock",
-    "LeaseWaitsTimeOut": "cart",
-    "LeaseWaitersStuck": "import",
-    "RenewalsComeLate": "leader",
-    "LeaseOutcomesUnknown": "payment",
+ALERT_OF_GROUP = {
+    "report": "LeaseLostByDeadline",
+    "order": "LeaseVanished",
+    "scheduler": "LeaseLostByHang",
+    "backup": "LeaseLostByHang",
+    "account": "LeaseHeldTooLong",
+    "sweep": "LeaseHeldTooLong",
+    "stock": "LeaseAcquiresFail",
+    "cart": "LeaseWaitsTimeOut",
+    "upload": "LeaseWaitersStuck",
+    "leader": "RenewalsComeLate",
+    "payment": "LeaseOutcomesUnknown",
 }
 HEALTHY_GROUP = "invoice"
 # What Grafana puts in for the dashboard's variables if "All" is selected.
@@ -108,8 +112,8 @@ def dashboard_queries(title=None, group=".*"):
 
 def find_problems(prometheus, states):
     problems = []
-    for alert in alert_names():
-        group = GROUP_OF_ALERT.get(alert, "")
+    without_group = [("", alert) for alert in alert_names() if alert not in ALERT_OF_GROUP.values()]
+    for group, alert in [*ALERT_OF_GROUP.items(), *without_group]:
         if not prometheus.query(f'ALERTS{{alertname="{alert}", group="{group}", alertstate=~"{states}"}}'):
             problems.append(f'The alert {alert} has not come up with group="{group}".')
     for alert in prometheus.query(f'ALERTS{{group="{HEALTHY_GROUP}"}}'):
