@@ -39,7 +39,7 @@ TEST(Format, OutcomesPrintTheirNames) {
   expect_names(AcquireOutcome{}, "acquired busy unknown unavailable");
   expect_names(RenewOutcome{}, "renewed lost unknown unavailable");
   expect_names(ReleaseOutcome{}, "released not_held unknown unavailable");
-  expect_names(LossCause{}, "deadline gone taken max_hold");
+  expect_names(LossCause{}, "deadline gone taken max_hold no_progress");
   expect_names(Share::Kind{}, "exclusive semaphore reader");
   expect_names(Endpoint::Kind{}, "tcp tls unix_socket");
 }

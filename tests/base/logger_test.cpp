@@ -107,7 +107,8 @@ TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
 }
 
 TEST_F(LoggerTest, EachLossIsAnErrorOnce) {
-  for (const LossCause cause : {LossCause::gone, LossCause::taken, LossCause::deadline, LossCause::max_hold}) {
+  for (const LossCause cause :
+       {LossCause::gone, LossCause::taken, LossCause::deadline, LossCause::max_hold, LossCause::no_progress}) {
     EXPECT_EQ(level_of({.kind = Kind::lost, .loss = cause}), Level::error);
     EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = cause}), Level::debug);
   }

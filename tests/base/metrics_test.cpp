@@ -70,7 +70,7 @@ TEST_F(MetricsEndToEnd, MemoryBackendMetricsAreExactToTheNanosecond) {
   EXPECT_EQ(s.renew_slack.sum, 3 * (30s - 2ms - 2s));
   EXPECT_EQ(s.lost_gone, 2U) << "b's, and d's, which only the release noticed";
   EXPECT_EQ(s.lost_by_deadline, 2U) << "a's and e's";
-  EXPECT_EQ(s.lost_taken + s.lost_by_max_hold, 0U);
+  EXPECT_EQ(s.lost_taken + s.lost_by_max_hold + s.lost_by_no_progress, 0U);
   EXPECT_EQ(s.released, 1U);
   EXPECT_EQ(s.release_failed, 3U) << "d, and a and e behind their losses";
   EXPECT_EQ(s.hold_time.count, 5U);
@@ -198,6 +198,7 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
                                 LossCause::taken, LossCause::taken, LossCause::max_hold}) {
     metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = cause});
   }
+  for (int i = 0; i < 4; ++i) metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::no_progress});
   metrics.on_event({.kind = Kind::unknown, .error = &doubt});
   metrics.on_event({.kind = Kind::renew_failed, .error = &doubt});
   metrics.on_event({.kind = Kind::renew_failed, .error = &refused});
@@ -217,6 +218,7 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
   EXPECT_EQ(s.lost_gone, 2U);
   EXPECT_EQ(s.lost_taken, 3U);
   EXPECT_EQ(s.lost_by_max_hold, 1U);
+  EXPECT_EQ(s.lost_by_no_progress, 4U);
   EXPECT_EQ(s.unknown_outcomes, 3U);
   EXPECT_EQ(s.renew_failed, 2U);
   EXPECT_EQ(s.withdrawn, 1U);
@@ -284,6 +286,25 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   EXPECT_EQ(s.lost_by_deadline, 1U);
   EXPECT_EQ(s.lost_taken, 1U);
   EXPECT_EQ(s.lost_gone + s.lost_by_max_hold, 0U);
+}
+
+// All these leases begin at the same time, so that the end of a long-lived one could remove the ordinary one's age.
+TEST(MetricsEvents, LongLivedLeaseIsHeldButNeverTheOldest) {
+  Metrics metrics;
+  const Deadline since = LeaseClock::now() - 1h;
+  const std::vector<Kind> ends{Kind::released, Kind::release_failed, Kind::lost, Kind::abandoned};
+  for (std::size_t i = 0; i < ends.size(); ++i)
+    metrics.on_event({.kind = Kind::acquired, .since = since, .long_lived = true});
+  EXPECT_EQ(metrics.snapshot().held, 4U);
+  EXPECT_EQ(metrics.snapshot().oldest_held, 0s);
+
+  metrics.on_event({.kind = Kind::acquired, .since = since});
+  for (const Kind end : ends) {
+    metrics.on_event({.kind = end, .held = 1h, .since = since, .long_lived = true});
+    EXPECT_GE(metrics.snapshot().oldest_held, 1h) << to_string(end);
+  }
+  EXPECT_EQ(metrics.snapshot().held, 1U);
+  EXPECT_EQ(metrics.snapshot().hold_time.count, 4U);
 }
 
 TEST(MetricsEvents, GaugeStaysAtZeroOnUnmatchedEnd) {

@@ -108,6 +108,19 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
   }
 }
 
+// The alerts tell the losses apart by this label.
+TEST(MetricsText, EachLossShowsOnlyInTheSeriesOfItsCause) {
+  using enum LossCause;
+  for (const LossCause cause : {deadline, gone, taken, max_hold, no_progress}) {
+    Metrics metrics;
+    metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = cause});
+    const std::string text = metrics.to_prometheus();
+    const std::vector<std::string> expected{std::string(to_string(cause))};
+    EXPECT_EQ(all_of(text, R"re(redlease_losses_total\{cause="(\w+)"\} [1-9])re"), expected);
+    EXPECT_EQ(all_of(text, R"re(redlease_last_loss_timestamp_seconds\{cause="(\w+)"\} [1-9])re"), expected);
+  }
+}
+
 // The node exporter drops a number that two files have under the same name and labels.
 TEST(MetricsText, LabelledJobsShareNoSeries) {
   const std::string text = some_text(R"(task="report",of="a")");

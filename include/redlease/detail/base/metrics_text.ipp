@@ -116,7 +116,8 @@ void add_lease_metrics(Exposition& out) {
 
   out.family("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.");
   out.by_group(&LeaseMetrics::waiting);
-  out.family("oldest_wait_seconds", "gauge", "The age of the oldest wait in progress that does not only stand by.");
+  out.family("oldest_wait_seconds", "gauge",
+             "The age of the oldest wait in progress, except those of standbys (long_lived, run_once).");
   out.by_group(&LeaseMetrics::oldest_wait);
   out.family("wait_duration_seconds", "histogram", "How long each acquire() took, however it ended.");
   out.by_group(&LeaseMetrics::wait_time);
@@ -125,7 +126,8 @@ void add_lease_metrics(Exposition& out) {
 
   out.family("leases_held", "gauge", "Leases that are held now.");
   out.by_group(&LeaseMetrics::held);
-  out.family("oldest_held_seconds", "gauge", "The age of the oldest lease that is held now.");
+  out.family("oldest_held_seconds", "gauge",
+             "The age of the oldest lease that is held now, except those with long_lived.");
   out.by_group(&LeaseMetrics::oldest_held);
   out.family("hold_duration_seconds", "histogram", "How long each lease was held, until it was released or lost.");
   out.by_group(&LeaseMetrics::hold_time);
