@@ -60,9 +60,12 @@ void get_no_reply(const Client& client, FaultProxy& proxy) {
   proxy.heal();
 }
 
-// The first account hangs. Its callers are too few for the alert on waits that time out.
-void serve_accounts(const Client& client) {
-  for (int i = 0; i < 500; ++i) (void)client.try_acquire("account:" + std::to_string(i), briefly);
+// Serves 500 accounts in turn. If one of them hangs, its callers are too few for the alert on waits that time out.
+void serve_accounts(const std::stop_token& stop, const Client& client) {
+  for (int i = 0; !stop.stop_requested(); ++i) {
+    (void)client.try_acquire("account:" + std::to_string(i % 500), briefly);
+    std::this_thread::sleep_for(5ms);
+  }
 }
 
 std::jthread start_waiter(const Client& client, const char* name, LeaseOptions options) {
@@ -141,6 +144,7 @@ int main() {
   const LeaseGuard upload = client.acquire("upload:1", patient);
   const std::jthread stuck_waiter = start_waiter(backdated, "upload:1", patient);
   const LeaseGuard account = backdated.acquire("account:0", patient);
+  const std::jthread bank(serve_accounts, client);
   const LeaseGuard sweep = backdated.acquire("sweep:1", patient);
   const LeaseGuard backup = client.acquire("backup:1", {.ttl = 10min, .op_timeout = 1min, .max_hold = 3s});
   const std::jthread leader = start_replica(client, "scheduler:1", {.ttl = 3s, .progress_timeout = 100ms}, hang);
@@ -148,7 +152,6 @@ int main() {
 
   for (std::string line; std::getline(std::cin, line);) {
     (void)client.try_acquire("cart:1", briefly);
-    serve_accounts(client);
     (void)client.try_acquire("sweep:1", patient);  // skips its work, since the lease is busy
     healthy.run_round();
     (void)without_server.try_acquire("stock:3");
