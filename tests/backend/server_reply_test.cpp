@@ -18,8 +18,6 @@ ScriptedServer::Script answering(std::string reply) {
   return [reply = std::move(reply)](const Command& command) -> std::string {
     if (command[0] == "TIME") return time_reply;
     if (command[0] == "CLIENT") return "+OK\r\n";
-    if (command[0] == "SUBSCRIBE" && command[1] == "+switch-master")
-      return "*3\r\n+subscribe\r\n++switch-master\r\n:1\r\n";
     return reply;
   };
 }

@@ -173,7 +173,7 @@ class Connection final : public Pollable {
     std::uint32_t replies;  // how many replies to the request are still to come
     std::uint32_t scripts;  // the Script::bit() of each script that the request calls
     std::uint32_t texts;    // the Script::bit() of each script whose text the request carries
-    std::optional<Confirmation> confirmation;  // is set if the last command begins or ends a subscription
+    std::optional<Confirmation> confirmation;  // is set if the command begins or ends a subscription
   };
   struct Shutdown {
     const Stream* stream;

@@ -261,9 +261,8 @@ void Connection::on_unexpected_reply() {
 
 // Returns the confirmation that is due if the next reply answers a command such as SUBSCRIBE, and otherwise null.
 const Confirmation* Connection::due_confirmation() const noexcept {
-  if (is_idle()) return nullptr;
-  const InFlight& next = in_flight_.front();
-  return next.confirmation && next.replies == 1 ? &*next.confirmation : nullptr;
+  if (is_idle() || !in_flight_.front().confirmation) return nullptr;
+  return &*in_flight_.front().confirmation;
 }
 
 // Returns false if the reply belongs to another request. A script's reply shows that by its request ID, which this

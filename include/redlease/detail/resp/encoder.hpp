@@ -49,7 +49,7 @@ class Confirmation {
 // Writes the commands of one request straight into a connection's output buffer.
 struct REDLEASE_EXPORT Encoder {
   void command(std::initializer_list<std::string_view> words);
-  // Appends a command that begins or ends a subscription, such as SUBSCRIBE. It must be the request's last command.
+  // Appends a command that begins or ends a subscription, such as SUBSCRIBE. It must be the request's only command.
   void change_subscription(std::string_view name, std::string_view channel);
   // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the
   // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
@@ -78,7 +78,7 @@ struct REDLEASE_EXPORT Encoder {
   std::uint32_t replies{0};  // how many commands were written, and so how many replies will come
   std::uint32_t scripts{0};  // the Script::bit() of each script that is called
   std::uint32_t texts{0};    // the Script::bit() of each script that is sent with EVAL
-  // The reply that the last command must get, unless it is refused. It is set only by change_subscription().
+  // The reply that the command must get, unless it is refused. It is set only by change_subscription().
   std::optional<Confirmation> confirmation{};
   // The Lua text of the request's last script. If the server reports an error in a line of it, that line is read here.
   std::string_view script_source{};

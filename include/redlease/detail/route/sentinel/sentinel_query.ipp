@@ -53,7 +53,7 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
     out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
     out.command({"SENTINEL", "MASTER", primary});
     out.command({"SENTINEL", "MYID"});
-    out.change_subscription("SUBSCRIBE", "+switch-master");
+    out.command({"SUBSCRIBE", "+switch-master"});
   };
   const Deadline requested_at = connection.loop().now();
   const auto replies = co_await connection.call(encode, cancellation);
