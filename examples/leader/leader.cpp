@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <exception>
 #include <iostream>
+#include <mutex>
 #include <redlease/redlease.hpp>
 #include <stop_token>
 #include <thread>
@@ -15,7 +16,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
+std::timed_mutex leading;  // locked while lead() runs
+
 void lead(const redlease::LeaseGuard& lease) {
+  const std::scoped_lock lock{leading};
   std::cout << "leader, term " << lease.fencing_token() << std::endl;
   // held() reads the clock, so it notices at once if the lease has expired while this process was paused. The stop
   // token also reports a shutdown, and warns `stop_before` ahead of the end of a lease that could not be renewed.
@@ -27,12 +31,12 @@ void lead(const redlease::LeaseGuard& lease) {
   std::cout << "hands over" << std::endl;
 }
 
-// The lease of a hung leader is free again, but its thread is not, so this replica would never stand again. Ending the
-// process lets its supervisor start a new one. std::exit could hang too, since it runs destructors.
-void end_process_if_hung(redlease::LossCause cause) {
-  if (cause != redlease::LossCause::no_progress) return;
+// A loss frees the lease, but not a thread that hangs, so this replica would never stand again. Ending the process lets
+// its supervisor start a new one. The cause need not be no_progress, since an outage may end the lease first.
+void end_process_if_hung(redlease::LossCause) {
+  if (const std::unique_lock lock{leading, 30s}) return;
   std::fputs("the leader's work hangs\n", stderr);
-  std::_Exit(EXIT_FAILURE);
+  std::_Exit(EXIT_FAILURE);  // std::exit runs destructors, which could hang too
 }
 
 // Returns a token that is stopped by SIGTERM or SIGINT. Call this before other threads start. They then inherit the
