@@ -216,9 +216,10 @@ TEST_F(IfHeld, WriteThatLacksWordsIsRefusedBeforeAnythingIsSent) {
   const auto between_writes = [](const Words& command) {
     return std::vector<Words>{{"HSET", "from", "balance", "95"}, command, {"HSET", "to", "balance", "5"}};
   };
-  for (const char* const text : {"SADD k", "rpush k", "DEL", "SET k", "HSET k", "HSET k f 1 g", "MSET a 1 b",
-                                 "MSETEX 2 a 1 b", "ZADD k NX CH", "ZADD k 1 a 2", "ZADD k nx 1 a -2", "XADD k * f 1 g",
-                                 "XADD k MAXLEN ~ 100 *", "XADD k MINID 5 LIMIT 9 7-1 f"}) {
+  for (const char* const text :
+       {"SADD k", "rpush k", "DEL", "SET k", "HSET k", "HSET k f 1 g", "MSET a 1 b", "MSETEX 2 a 1 b", "ZADD k NX CH",
+        "ZADD k inf a 1", "HEXPIRE k 5 FIELDS 0", "ZADD k 1 a 2", "ZADD k nx 1 a -2", "XADD k * f 1 g",
+        "XADD k MAXLEN ~ 100 *", "XADD k MINID 5 LIMIT 9 7-1 f"}) {
     EXPECT_TRUE(is_refused(lease, between_writes(words_of(text)), "would run only the commands before it")) << text;
   }
   for (const char* const text :

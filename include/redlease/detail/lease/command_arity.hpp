@@ -17,11 +17,11 @@ inline std::size_t min_words(const Keyword& name) noexcept {
   if (name.is_one_of({"DECR", "DEL", "GETDEL", "GETEX", "INCR", "LPOP", "PERSIST", "PFADD", "PFMERGE", "RPOP", "SPOP",
                       "UNLINK", "ZPOPMAX", "ZPOPMIN"}))
     return 2;
-  if (name.is_one_of({"APPEND",    "COPY",        "DECRBY",      "EXPIRE",      "EXPIREAT",   "GETSET",
-                      "HDEL",      "INCRBY",      "INCRBYFLOAT", "LPUSH",       "LPUSHX",     "MSET",
-                      "MSETNX",    "PEXPIRE",     "PEXPIREAT",   "PUBLISH",     "RENAME",     "RENAMENX",
-                      "RPOPLPUSH", "RPUSH",       "RPUSHX",      "SADD",        "SDIFFSTORE", "SET",
-                      "SETNX",     "SINTERSTORE", "SREM",        "SUNIONSTORE", "XDEL",       "ZREM"}))
+  if (name.is_one_of({"APPEND",      "COPY",        "DECRBY", "EXPIRE",   "EXPIREAT",    "GETSET", "HDEL",
+                      "INCRBY",      "INCRBYFLOAT", "LPUSH",  "LPUSHX",   "MSET",        "MSETNX", "PEXPIRE",
+                      "PEXPIREAT",   "PUBLISH",     "RENAME", "RENAMENX", "RPOPLPUSH",   "RPUSH",  "RPUSHX",
+                      "SADD",        "SDIFFSTORE",  "SET",    "SETNX",    "SINTERSTORE", "SREM",   "SPUBLISH",
+                      "SUNIONSTORE", "XDEL",        "ZREM"}))
     return 3;
   if (name.is_one_of({"BITOP",
                       "HINCRBY",
@@ -49,7 +49,8 @@ inline std::size_t min_words(const Keyword& name) noexcept {
                       "ZREMRANGEBYSCORE",
                       "ZUNIONSTORE"}))
     return 4;
-  if (name.is_one_of({"GEOADD", "LINSERT", "LMOVE", "XADD", "ZRANGESTORE"})) return 5;
+  if (name.is_one_of({"GEOADD", "HGETDEL", "HPERSIST", "LINSERT", "LMOVE", "XADD", "ZRANGESTORE"})) return 5;
+  if (name.is_one_of({"HEXPIRE", "HEXPIREAT", "HPEXPIRE", "HPEXPIREAT", "HSETEX", "XACKDEL"})) return 6;
   return 1;
 }
 
@@ -83,7 +84,7 @@ inline bool lacks_pair(std::span<const std::string> command) {
 
   // A score or an ID comes next. A word that begins with a letter may be an option of a newer server, though.
   const std::size_t next = end_of_options(command);
-  const bool may_be_option = next < command.size() && command[next][0] >= 'A';
+  const bool may_be_option = next < command.size() && command[next][0] >= 'A' && !Keyword(command[next]).is("INF");
   if (may_be_option) return false;
   return is_incomplete_from(name.is("XADD") ? next + 1 : next);
 }
