@@ -211,8 +211,8 @@ Millis GuardBuilder::wait_left() const noexcept {
 //
 // A busy name may only have been taken out of order by a rival's pipeline. If the rival has failed at one of our names,
 // and both gave up now, neither would get its names. So even a call with no time left lets the rival release it, which
-// takes about as long as a pipeline. A grant that is older than that is not worth a wait. It may still be that of a
-// slow rival, but our own grants then look young to that rival, so it waits for us.
+// takes about as long as a pipeline. A grant that is older than that is not worth a wait. It may still be from a
+// slow rival's pipeline, but our own grants then look young to that rival, so it waits for us.
 Millis GuardBuilder::wait_after_pipeline(const AcquireFailure& failure) const noexcept {
   if (several_->caller.stop_requested() || failure.reason.error.is_final()) return Millis(0);
   const Deadline now = core_->clock.now();
