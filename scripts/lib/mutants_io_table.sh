@@ -840,6 +840,14 @@ simulated 'min_hold: a quorum keeps the key' lua/quorum/release.lua '/if min_hol
 simulated 'min_hold: it outlasts a shorter ttl' lease/wait.ipp 's/std::max(context_.ttl, context_.min_hold)/context_.ttl/'
 simulated 'max_hold: it limits the first deadline' plan/renewal_plan.ipp 's/std::min(deadline, config.cap)/deadline/'
 simulated 'max_hold: renew = false is obeyed' plan/renewal_plan.ipp 's/renew_(config.renew)/renew_(true)/'
+simulated 'progress_timeout: work that hangs is not renewed' background/renewer_requests.ipp 's/entry.progress.has_expired(now)/false/'
+simulated 'progress_timeout: it runs for a blocking guard' lease/guard_builder.ipp '/ start_progress_timer(/d'
+simulated 'progress_timeout: it runs for an asynchronous guard' lease/async_acquire.ipp '/ start_progress_timer(/d'
+simulated 'progress_timeout: it runs after a take-over' lease/guard_kinds.ipp '/entry.progress.start(/d'
+simulated "progress_timeout: it runs during a job's work" lease/once.ipp '/ start_progress_timer(/d'
+simulated 'progress_timeout: work that reports is renewed' lease/guard.ipp '/entry.progress.report(now)/d'
+simulated 'progress_timeout: a report counts for all names' lease/guard.ipp 's/name->entry.progress.report/first_->entry.progress.report/'
+simulated 'progress_timeout: renewals go on after a hang' plan/renewal_plan.ipp '/::withheld(/s/renew_at(.*);/renew_at(Deadline::max());/'
 simulated 'deadline: a wait ends in time' lease/wait.ipp \
   's/deadline_after(begun_, limit)/deadline_after(deadline_after(begun_, limit), limit \/ 10)/'
 simulated 'deadline: a try ends within op_timeout' lease/wait.ipp 's/whole = context_.op_timeout;/whole = context_.op_timeout * 5 \/ 4;/'
@@ -866,6 +874,7 @@ simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp
 simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
 simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
 simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, /std::max(Deadline::min(), /'
+simulated 'loss: a hang is named as its cause' background/renewer_requests.ipp '/entry.is_withheld = /d'
 simulated 'loss: a guard is renewed again and again' plan/renewal_plan.ipp 's/^  schedule(counted_from);/renew_at(Deadline::max());/'
 simulated "loss: a failed renewal does not move a guard's deadline" plan/renewal_plan.ipp \
   's/^  failures_ = std::min.*/& deadline_ = std::min(deadline_ + Millis(10), cap_);/'

@@ -45,4 +45,47 @@ Duration StopSignalCheck::due() const { return std::max(guard_.deadline().time_s
 
 void StopSignalCheck::expect_not_overdue() const { call_.expect_by(due(), "the stop signal"); }
 
+void ProgressCheck::work_for(Duration duration, const StopSignalCheck& signal) {
+  if (!timeout_) return signal.watch_for(duration);
+  const Host& host = call_.machine.host;
+  const Duration end = host.monotonic_time() + duration;
+  const bool may_hang = one_in(2);
+  while (host.monotonic_time() < end) {
+    const bool hangs = may_hang && one_in(2);
+    const Duration step = hangs ? *timeout_ + dice().up_to(2 * ttl_) : between(*timeout_ / 4, *timeout_ - 2ms);
+    signal.watch_for(std::min(step, end - host.monotonic_time()));
+    check_guard();
+    if (!guard_.held()) return;
+    if (is_report_overdue()) {
+      call_.record("reports progress after a hang");
+      resumed_at_ = host.monotonic_time();
+    }
+    guard_.report_progress();
+    reported_at_ = host.monotonic_time();
+  }
+}
+
+// A renewal that was not sent is due again after a twentieth of the ttl. Without a fault it takes at most
+// Scenario::min_timeout, which is a sixth of the shortest ttl.
+bool ProgressCheck::has_resumed_too_late() const {
+  return resumed_at_ > guard_.deadline().time_since_epoch() - ttl_ / 4;
+}
+
+// The library reads its clock a moment before this class does, so the last millisecond counts as overdue.
+bool ProgressCheck::is_report_overdue() const {
+  return call_.machine.host.monotonic_time() - reported_at_ > *timeout_ - 1ms;
+}
+
+void ProgressCheck::check_guard() const {
+  const bool is_lost_for_no_progress = guard_.loss() == LossCause::no_progress;
+  // A pause may come between the library's look at the clock and ours, or delay a renewal that has begun.
+  if (call_.machine.paused != call_.paused_before) return;
+  // A renewal that has begun in time may have to wait for a connection, and its ttl counts from when it is sent.
+  const Duration last_renewal = reported_at_ + *timeout_ + op_timeout_;
+  if (guard_.deadline().time_since_epoch() > last_renewal + ttl_)
+    report_violation("progress_timeout", call_.key, fmt::format("of {} is renewed while its work hangs", call_.actor));
+  if (is_lost_for_no_progress && !is_report_overdue() && !has_resumed_too_late())
+    report_violation("progress_timeout", call_.key, fmt::format("of {} is lost despite its reports", call_.actor));
+}
+
 }  // namespace redlease::sim

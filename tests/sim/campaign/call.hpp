@@ -1,5 +1,6 @@
 #pragma once
 #include <functional>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -47,6 +48,34 @@ class StopSignalCheck {
   const Duration since_{call_.machine.host.monotonic_time()};
   const std::stop_token stop_;
   const std::stop_callback<std::function<void()>> on_stop_{stop_, [this] { expect_not_overdue(); }};
+};
+
+/// Does the work under a guard, and checks LeaseOptions::progress_timeout if the guard has one.
+class ProgressCheck {
+ public:
+  ProgressCheck(const Call& call, const LeaseOptions& options, const Guard& guard)
+      : call_(call),
+        ttl_(options.ttl),
+        op_timeout_(options.op_timeout_or_default()),
+        timeout_(options.progress_timeout),
+        guard_(guard) {}
+  /// With a progress_timeout, the work reports after each of its steps, some of which may hang, and it ends early if
+  /// the lease is lost.
+  void work_for(Duration, const StopSignalCheck&);
+  /// Whether a hang has ended so near the deadline that the next renewal may have come too late, even without a fault.
+  bool has_resumed_too_late() const;
+
+ private:
+  bool is_report_overdue() const;
+  void check_guard() const;
+
+  const Call& call_;
+  const Millis ttl_, op_timeout_;
+  const std::optional<Millis> timeout_;
+  const Guard& guard_;
+  // Both are by the machine's clock. The beginning of the work counts as a report.
+  Duration reported_at_{call_.machine.host.monotonic_time()};
+  Duration resumed_at_{Duration::min()};
 };
 
 }  // namespace redlease::sim

@@ -225,6 +225,7 @@ bool Checker::explains_loss(const Call& call, LossCause cause, const LeaseOption
     // With acks, a lease counts from what the key's remaining time proves, and that may be before the call began.
     return scenario_.acks > 0 || call.machine.host.monotonic_time() - call.local_begin >= *options.max_hold;
   }
+  if (cause == LossCause::no_progress) return options.progress_timeout.has_value();  // ProgressCheck checks the rest
   if (cause != LossCause::deadline) return exclusion.applies_since(call.key, call.begin);
   const bool renewable = options.renew.value_or(true) && options.op_timeout_or_default() >= scenario_.min_timeout;
   return !renewable || availability.applies_since(call.begin);

@@ -167,11 +167,12 @@ struct Attempt {
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
+    ProgressCheck progress(call, options, guard);
     const CounterUpdate update(worker, call, options, guard);
     Duration hold_time = worker.hold_time(options);
     // Work that ends right at the deadline may notice the loss before the library's own threads do.
     if (one_in(4)) hold_time = std::min<Duration>(hold_time, guard.deadline() - LeaseClock::now());
-    signal.watch_for(hold_time);
+    progress.work_for(hold_time, signal);
     if (one_in(16)) {
       const auto written = worker.within(1s, call.key, "fenced_set", [&] {
         return fenced_set(worker.client, "data:" + call.key, worker.name, fence);
@@ -182,7 +183,7 @@ struct Attempt {
     update.finish(held);
     // Waiting for the stop signal gives on_lost time too, which work that ends at once does not.
     if (held || one_in(2)) signal.finish(held);
-    if (!held) worker.world.checker.on_lost(call, *guard.loss(), options);
+    if (!held && !progress.has_resumed_too_late()) worker.world.checker.on_lost(call, *guard.loss(), options);
     return held;
   }
 
@@ -202,6 +203,7 @@ struct Attempt {
     LeaseOptions plain = options;
     plain.renew.reset();
     plain.max_hold.reset();
+    plain.progress_timeout.reset();
     plain.stop_before = 0ms;
     plain.await_release = true;
     return plain;

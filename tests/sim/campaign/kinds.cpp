@@ -49,12 +49,14 @@ struct Turn {
       std::deque<Checker::Holder> holders;
       for (const Call& each : calls) holders.emplace_back(world.checker, each, options, claim_of(guard, each, share));
       const StopSignalCheck signal(call, options, guard);
-      signal.watch_for(hold_time);
+      ProgressCheck progress(call, options, guard);
+      progress.work_for(hold_time, signal);
       const std::optional<LossCause> cause = guard.loss();
       signal.finish(!cause);
       // The guard does not tell which name was lost, so a fault at any of them explains it.
       const auto explains = [&](const Call& each) { return world.checker.explains_loss(each, *cause, options); };
-      if (cause) world.checker.on_lost(*std::find_if(calls.begin(), calls.end() - 1, explains), *cause, options);
+      if (cause && !progress.has_resumed_too_late())
+        world.checker.on_lost(*std::find_if(calls.begin(), calls.end() - 1, explains), *cause, options);
       if (cause && !request.async) on_lost.on_loss();
       call.record("is released");
     });
@@ -68,7 +70,7 @@ struct Turn {
       const Checker::Holder holder(world.checker, call, options, term);
       const StopSignalCheck signal(call, options, term);
       call.record("leads");
-      signal.watch_for(hold_time);
+      ProgressCheck(call, options, term).work_for(hold_time, signal);
       signal.finish(term.held());
       deposed = term.stop_token().stop_requested();
       if (one_in(2) || world.phase != World::Phase::faults) resign.request_stop();
@@ -145,7 +147,7 @@ struct Turn {
       if (++period.starts > world.scenario.attempts) report_job(run.period, "has started too often");
       if (period.confirmed && guard.held()) report_job(run.period, "has started after its success");
     }
-    signal.watch_for(hold_time);
+    ProgressCheck(call, options, guard).work_for(hold_time, signal);
     signal.finish(guard.held());
     if (one_in(2)) return 1;
     period.succeeded = true;
@@ -205,8 +207,9 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   Turn turn{world, worker.client, call, options, stop.token(), worker.hold_time(options)};
   const bool is_job = call.key.starts_with("job:");
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) {
-    if (one_in(5)) return turn.run_job_with_late_record();
-    return turn.run_job();
+    if (!one_in(5)) return turn.run_job();
+    options.progress_timeout.reset();  // only run_once stops this time while it records the start
+    return turn.run_job_with_late_record();
   }
 
   const bool leads = options.wait > 0ms && one_in(5);

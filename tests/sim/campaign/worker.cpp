@@ -27,6 +27,7 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   if (worker.world.scenario.floors && one_in(8))
     options.fence_floor = fence_at(worker.process.host.wall_time() + between(10ms, 5s));
   options.renew = !one_in(16);
+  if (*options.renew && !is_order && one_in(16)) options.progress_timeout = millis_between(10ms, options.ttl);
   options.await_release = !one_in(4);
   return options;
 }
@@ -38,6 +39,7 @@ LeaseOptions options_for_long_hold(const Worker& worker) {
   if (!one_in(4)) options.stop_before = dice().up_to(options.ttl / 2);
   if (one_in(2)) options.max_hold = options.stop_before + 1ms + dice().up_to(2 * options.ttl);
   options.renew = !one_in(4);
+  if (*options.renew && one_in(3)) options.progress_timeout = millis_between(10ms, options.ttl);
   return options;
 }
 
@@ -47,6 +49,7 @@ void contend_for(const Worker& worker, std::string key, const LeaseOptions& opti
                           options.ttl.count(), std::chrono::ceil<Millis>(options.wait).count(),
                           options.op_timeout_or_default().count(), options.min_hold.value_or(0ms).count(),
                           options.max_hold.value_or(0ms).count(), options.stop_before.count()));
+  if (options.progress_timeout) call.record(fmt::format("with progress_timeout {}", options.progress_timeout->count()));
   if (options.fence_floor) worker.world.checker.on_floor(call.key, *options.fence_floor);
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
   if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
@@ -116,7 +119,8 @@ void Worker::check_refusal(const Call& call, const LeaseOptions& options, Acquir
 
 Duration Worker::hold_time(const LeaseOptions& options) const {
   if (lingers) return dice().up_to(3 * options.ttl);
-  return one_in(long_hold_one_in) ? dice().up_to(std::min<Duration>(2 * options.ttl, 3s)) : between(10us, 5ms);
+  const bool is_long = one_in(options.progress_timeout ? 2 : long_hold_one_in);
+  return is_long ? dice().up_to(std::min<Duration>(2 * options.ttl, 3s)) : between(10us, 5ms);
 }
 
 RandomStop::RandomStop(const Worker& worker) {
