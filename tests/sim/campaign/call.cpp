@@ -49,9 +49,11 @@ void ProgressCheck::work_for(Duration duration, const StopSignalCheck& signal) {
   if (!timeout_) return signal.watch_for(duration);
   const Host& host = call_.machine.host;
   const Duration end = host.monotonic_time() + duration;
-  const bool may_hang = one_in(2);
+  // It hangs at most once, so that a guard which has survived a hang has to go on afterwards.
+  bool may_hang = !one_in(3);
   while (host.monotonic_time() < end) {
     const bool hangs = may_hang && one_in(2);
+    if (hangs) may_hang = false;
     const Duration step = hangs ? *timeout_ + dice().up_to(2 * ttl_) : between(*timeout_ / 4, *timeout_ - 2ms);
     signal.watch_for(std::min(step, end - host.monotonic_time()));
     check_guard();

@@ -59,7 +59,7 @@ class ProgressCheck {
         op_timeout_(options.op_timeout_or_default()),
         timeout_(options.progress_timeout),
         guard_(guard) {}
-  /// With a progress_timeout, the work reports after each of its steps, some of which may hang, and it ends early if
+  /// With a progress_timeout, the work reports after each of its steps, one of which may hang, and it ends early if
   /// the lease is lost.
   void work_for(Duration, const StopSignalCheck&);
   /// Whether a hang has ended so near the deadline that the next renewal may have come too late, even without a fault.
