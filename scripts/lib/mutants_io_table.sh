@@ -188,7 +188,7 @@ script 'the min_hold counts from now if the grant is forgotten' lib/ending 's/(g
   queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
 script 'a second release is told that it was released' queue/release "s/return 'released_before'/return 'released'/" \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'the first waiters are told that a min_hold ends the lease sooner' lib/queue 's/publish(waiter.channel_id, waiter.token)/0/' \
+script 'the first waiters are told that a min_hold ends the lease sooner' lib/queue "s/publish(waiter.channel_id, 'ask')/0/" \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/queue '/if woken >= 3/d' \
   queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
@@ -719,8 +719,8 @@ mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt <
 mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate ci
 
 # --- Deadlines, which the simulation compares with the servers' expiries ---
-mutant 'a renewal does not count from its reply' plan/renewal_plan.ipp 's/deadline_after(counted_from, term_)/deadline_after(now, term_)/' \
-  simulate ci
+mutant 'a renewal does not count from its reply' plan/renewal_plan.ipp \
+  's/min(deadline_after(counted_from, term_)/min(deadline_after(now, term_)/' simulate ci
 mutant 'a published grant does not count from its arrival' plan/wait_plan.ipp 's/return from;/return now;/' simulate single
 
 # --- Former bugs, which random seeds of the simulation must find ---
