@@ -72,8 +72,8 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.
   std::optional<Millis> max_hold{};
   /// A guard is renewed only while its work has called Guard::report_progress() within this time; positive. Work that
-  /// hangs then loses the lease at its deadline, at most one ttl later, with LossCause::no_progress. If the work
-  /// reports again well before that, the renewals go on.
+  /// hangs then loses the lease at its deadline, one ttl after the last renewal, with LossCause::no_progress. If the
+  /// work reports again well before that, the renewals go on.
   ///
   /// The time runs from when the program gets the guard, and not while the library itself waits. No deadline is
   /// shortened, so a guard that has taken over a longer Lease keeps it for that long. Invalid for a Lease, and with
