@@ -42,6 +42,8 @@ inline Character first_character(std::string_view text) noexcept {
   return {code, overlong || surrogate || code > 0x10ffff ? 0 : size};
 }
 
+inline bool is_visible_ascii(char c) noexcept { return c >= ' ' && c <= '~'; }
+
 // Whether printable() escapes the character. That is so for control characters, line separators, characters that change
 // the writing direction, and invisible ones (Unicode's "default ignorable"), which could make two names look the same.
 inline bool is_hidden(char32_t code) noexcept {
@@ -61,6 +63,7 @@ inline bool is_hidden(char32_t code) noexcept {
 // Replaces hidden characters, and bytes that are not UTF-8, by escapes such as \x1b and \u202e. Backslashes are left as
 // they are, so it does no harm to escape a text twice.
 inline std::string printable(std::string_view text) {
+  if (std::ranges::all_of(text, is_visible_ascii)) return std::string(text);
   std::string out;
   while (!text.empty()) {
     const auto [code, size] = first_character(text);
