@@ -57,6 +57,8 @@ TEST(Flags, FlagsReplaceEveryValidatedLeaseOption) {
   const std::regex message(R"re(return "(\w+) )re");
   int found = 0;
   for (std::sregex_iterator it(text.begin(), text.end(), message), none; it != none; ++it, ++found) {
+    // A command cannot report its progress, so the tool never sets that option.
+    if ((*it)[1] == "progress_timeout") continue;
     EXPECT_TRUE(with_flags("LeaseOptions::" + (*it)[1].str()).starts_with("--")) << (*it)[1];
   }
   EXPECT_GE(found, 7);
