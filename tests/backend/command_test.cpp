@@ -279,7 +279,7 @@ TEST(Commands, AHandOverHasAPingInFrontAndOnlyOnce) {
   EXPECT_EQ(frame_of(hand_over, true).find("PING"), std::string::npos);
 }
 
-TEST(QueueTexts, EntryRoundTripsAndGrantMatchesOnlyItsKey) {
+TEST(QueueTexts, EntryRoundTrips) {
   std::string entry = "old";
   QueueEntry::write(entry, "t",
                     {.key = "k", .token = {}, .ttl = 30s, .floor = FencingToken{5}, .holder = "h:1", .label = "a b"},
