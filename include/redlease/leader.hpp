@@ -13,7 +13,7 @@ namespace redlease::inline v0 {
 
 /// Waits for the lease, calls `work` on this thread, and releases the lease when `work` has returned. If the lease was
 /// lost meanwhile, it waits for the lease again and calls `work` anew. It returns after a stop request on `stop`, or
-/// when `work` returns before any loss and before LeaseOptions::stop_before.
+/// when `work` returns while this process is still the leader and LeaseOptions::stop_before has not been reached.
 ///
 /// The work gets the guard. It should check held() before each step. After a long pause of the process, held() is false
 /// at once, whereas the guard's stop_token() stops only when another thread has noticed the loss. That token also stops

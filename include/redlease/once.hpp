@@ -108,7 +108,8 @@ inline constexpr bool detail::is_named_enum<OnceOutcome> = true;
 
 /// The result of run_once().
 struct [[nodiscard]] OnceResult {
-  /// Whether the period is known to have succeeded. It is false if `superseded`.
+  /// Whether the period's work is known to have succeeded, in this call or an earlier one. It is false for the outcome
+  /// `superseded`, even if that period did succeed.
   bool done() const noexcept { return outcome == OnceOutcome::succeeded || outcome == OnceOutcome::succeeded_earlier; }
 
   OnceOutcome outcome{OnceOutcome::unavailable};  ///< what happened

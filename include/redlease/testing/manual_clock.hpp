@@ -19,8 +19,9 @@ class ManualClock final : public Clock {
  public:
   Deadline now() const noexcept override { return Deadline(LeaseClock::duration(ticks_.load())); }
 
-  /// Moves the clock forward in one jump, as if the process had been paused; `by` must not be negative. With a ttl
-  /// of 20 ms or more, a guard survives steps of up to half the ttl, but not a whole ttl.
+  /// Moves the clock forward in one jump, as if the process had been paused; `by` must not be negative. A guard
+  /// survives any number of steps of up to half its ttl, provided that the ttl is 20 ms or more. It is lost in one step
+  /// of a whole ttl.
   ///
   /// When the call returns, every Client that uses this clock has done everything that was due. Renewals have their
   /// results, stop tokens are stopped, and `on_lost` and the observers have returned. An acquire on another thread has

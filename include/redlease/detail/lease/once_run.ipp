@@ -75,8 +75,8 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 }
 
 // Reads or replaces the job's record. After a temporary failure it tries again, until the deadline of `retries` or a
-// stop request. The error is `unknown_outcome` if any try may have changed the record, and gives the
-// reason of the first such try.
+// stop request. The error is `unknown_outcome` if any try may have changed the record, and gives the reason of the
+// first such try.
 Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Cancellation& retries,
                                          const OnWait& on_wait) {
   // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.

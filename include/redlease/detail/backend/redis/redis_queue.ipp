@@ -45,9 +45,9 @@ Channel new_channel(const AcquireRequest& request, bool is_sharded) {
 
 class ChannelMailbox final : public Mailbox {
  public:
-  // If replicas must confirm each grant (`acks`), the waiter may not use a lease just because a message
-  // says that it was granted. The mailbox then only tells the waiter to send an acquire request, which waits for the
-  // confirmation. It does the same if the grant is only a reservation.
+  // If replicas must confirm each grant (`acks`), the waiter may not use a lease just because a message says that it
+  // was granted. The mailbox then only tells the waiter to send an acquire request, which waits for the confirmation.
+  // It does the same if the grant is only a reservation.
   ChannelMailbox(Waiter& waiter, Channel channel, unsigned acks)
       : subscription(std::move(channel), waiter.wakeup),
         waiter_(waiter),
