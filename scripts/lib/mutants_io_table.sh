@@ -488,8 +488,8 @@ mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/
   faults_test ForgottenScript.SecondNoscriptIsAnsweredWithTheText
 
 # --- Requests in doubt ---
-mutant 'a retry keeps the latest cutoff of its requests' backend/redis/redis_backend.ipp \
-  's/std::max(in_doubt_requests.refused_after, response.refused_after)/response.refused_after/' \
+mutant 'a retry keeps the latest cutoff of its requests' backend/in_doubt_requests.hpp \
+  '/void add(/,/^  }/s/std::max(refused_after_, refused_after)/refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
 mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.in_doubt_requests/d' \
   faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
@@ -502,13 +502,13 @@ mutant 'a withdrawal of several requests is repeated until their cutoff' backend
 # --- Waiting ---
 mutant 'a request does not follow another onto a closed connection' resp/link.ipp '/earlier->catch_up();/d' \
   faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
-mutant 'a waiter keeps the latest cutoff of its lost requests' backend/redis/redis_backend.ipp \
-  's/in_doubt_requests.unordered_until = in_doubt_requests.refused_after;/{}/' \
+mutant 'a waiter keeps the latest cutoff of its lost requests' backend/in_doubt_requests.hpp \
+  '/if (connection != connection_) unordered_until_ = refused_after_;/d' \
   faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' backend/redis/redis_backend.ipp \
-  '/command.behind = request.in_doubt_requests->connection;/d' \
+  '/command.behind = request.in_doubt_requests->connection_for_withdrawal();/d' \
   faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
-mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = in_doubt_requests.connection;/d' \
+mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = in_doubt_requests.connection();/d' \
   faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
 mutant 'a grant for another key or waiter is only a hint' backend/redis/queue_entry.hpp '/if (!std::ranges::equal(/s/if (/if (false \&\& /' \
   faults_test NodeWaiterRules.WaiterTreatsGrantForAnotherWaiterAsHint
@@ -692,7 +692,7 @@ mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ip
 mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
-  's/command.behind = request.in_doubt_requests->connection/command.node = router_->nodes().front()/' \
+  's/command.behind = request.in_doubt_requests->connection_for_withdrawal()/command.node = router_->nodes().front()/' \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---

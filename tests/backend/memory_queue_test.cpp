@@ -20,7 +20,7 @@ TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
   EXPECT_EQ(std::get<Granted>(reply).counted_from, clock.now());
   EXPECT_EQ(info().fence, std::get<Granted>(reply).fence);
   EXPECT_EQ(info().waiters, 0U);
-  EXPECT_EQ(one->in_doubt_requests().refused_after, Deadline::min());
+  EXPECT_EQ(one->in_doubt_requests().refused_after(), Deadline::min());
 }
 
 TEST_F(MemoryQueue, WaiterLearnsQueuePosition) {

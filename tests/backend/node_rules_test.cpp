@@ -30,7 +30,7 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   const Cancellation cancellation = within(5s);
   InDoubtRequests in_doubt_requests;
   ASSERT_TRUE(std::holds_alternative<InDoubt>(backend.acquire(request, cancellation, &in_doubt_requests)));
-  EXPECT_GE(in_doubt_requests.refused_after, cancellation.deadline + 300ms);
+  EXPECT_GE(in_doubt_requests.refused_after(), cancellation.deadline + 300ms);
 }
 
 // The server may have read its clock as soon as the request for it was sent.
@@ -141,9 +141,10 @@ class InDoubtAcquireRules : public ScriptedBackend {
 };
 
 TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
-  const Deadline later = in_doubt_requests.refused_after = deadline_in(1h);
+  const Deadline later = deadline_in(1h);
+  in_doubt_requests.add_unordered(later);
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(300ms))));
-  EXPECT_EQ(in_doubt_requests.refused_after, later);
+  EXPECT_EQ(in_doubt_requests.refused_after(), later);
 }
 
 // Some servers drop the commands of a closed connection.
@@ -184,7 +185,7 @@ TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(first)));
   ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
-  EXPECT_GE(in_doubt_requests.refused_after, first.deadline);
+  EXPECT_GE(in_doubt_requests.refused_after(), first.deadline);
 }
 
 class NodeWaiterRules : public ScriptedBackend {
@@ -221,7 +222,7 @@ TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
   const Cancellation longer = within(1h);
   ASSERT_TRUE(gets<InDoubt>(longer));
   ASSERT_TRUE(gets<InDoubt>(within(10s)));
-  EXPECT_GE(waiter.in_doubt_requests().refused_after, longer.deadline);
+  EXPECT_GE(waiter.in_doubt_requests().refused_after(), longer.deadline);
 }
 
 TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
@@ -231,7 +232,7 @@ TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
   ASSERT_TRUE(backend.ping(within(20s)).has_value());
   ASSERT_TRUE(gets<InDoubt>(within(700ms)));
   ASSERT_TRUE(gets<Granted>(within(10s)));
-  EXPECT_GE(waiter.in_doubt_requests().refused_after, lost.deadline);
+  EXPECT_GE(waiter.in_doubt_requests().refused_after(), lost.deadline);
 }
 
 TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {

@@ -9,6 +9,12 @@
 namespace redlease::inline v0 {
 namespace {
 
+InDoubtRequests in_doubt_until(Deadline refused_after) {
+  InDoubtRequests requests;
+  requests.add_unordered(refused_after);
+  return requests;
+}
+
 class WithdrawalQueueTest : public SimulatedLoop, WithdrawalQueue::Handler {
  protected:
   void add(const std::string& token, InDoubtRequests in_doubt_requests = {}, Millis ttl = 1h) {
@@ -45,7 +51,9 @@ TEST_F(WithdrawalQueueTest, WithdrawalCostsOneRequestAndFewAreInFlight) {
 
 TEST_F(WithdrawalQueueTest, WithdrawalFollowsItsRequestsAtOnce) {
   add_many(100);
-  add("in doubt", {.connection = 1});
+  InDoubtRequests on_a_connection;
+  on_a_connection.add(/*connection=*/1, Deadline::min());
+  add("in doubt", on_a_connection);
   EXPECT_EQ(sent.back(), "in doubt");
 }
 
@@ -66,7 +74,7 @@ TEST_F(WithdrawalQueueTest, RetriesGoOneAtATimeUntilOneSucceeds) {
 }
 
 TEST_F(WithdrawalQueueTest, WithdrawalThatMayHaveOvertakenIsRepeatedOnce) {
-  add("token", {.refused_after = system_.time + 3s});
+  add("token", in_doubt_until(system_.time + 3s));
   advance(2'990ms);
   EXPECT_EQ(sent.size(), 1U);
   EXPECT_TRUE(ended.empty());
@@ -77,7 +85,7 @@ TEST_F(WithdrawalQueueTest, WithdrawalThatMayHaveOvertakenIsRepeatedOnce) {
 
 TEST_F(WithdrawalQueueTest, OnlyFindingTheLeaseIsFinalIfTheServerRefusesNothing) {
   outcome = ReleaseOutcome::not_held;
-  add("token", {.refused_after = Deadline::max()});
+  add("token", in_doubt_until(Deadline::max()));
   advance(1min);
   EXPECT_GE(sent.size(), 10U);
   EXPECT_LE(sent.size(), 20U);
@@ -96,7 +104,7 @@ TEST_F(WithdrawalQueueTest, WithdrawalIsGivenUpOnlyAfterItsTtl) {
 }
 
 TEST_F(WithdrawalQueueTest, HurryMakesAllDueAndTheFirstReplyFinal) {
-  add("token", {.refused_after = system_.time + 1min});
+  add("token", in_doubt_until(system_.time + 1min));
   advance(1s);
   locked([&] { queue.hurry(); });
   advance(20ms);

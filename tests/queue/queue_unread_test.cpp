@@ -49,7 +49,7 @@ void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
   delay();
   const WaitReply reply = waiter.steps().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
   ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
-  const Deadline refused_after = waiter.steps().in_doubt_requests().refused_after;
+  const Deadline refused_after = waiter.steps().in_doubt_requests().refused_after();
   ASSERT_LT(refused_after, deadline_in(5s));
   std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
   go_on();
@@ -96,7 +96,7 @@ TEST_F(QueueUnreadReplies, WaiterDropsUnresponsiveConnection) {
     ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   }
   only<Granted>(a.ask());
-  EXPECT_GT(a.steps().in_doubt_requests().refused_after, LeaseClock::now()) << "the first two may still arrive";
+  EXPECT_GT(a.steps().in_doubt_requests().refused_after(), LeaseClock::now()) << "the first two may still arrive";
 }
 
 }  // namespace

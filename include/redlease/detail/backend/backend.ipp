@@ -60,7 +60,7 @@ Task<Released> Backend::leave(Waiter& waiter, const Cancellation& cancellation) 
   const ReleaseRequest withdrawal{.key = waiter.request.key,
                                   .token = waiter.request.token,
                                   .kind = ReleaseKind::withdraw,
-                                  .queue_entry = waiter.in_doubt_requests.queue_entry,
+                                  .queue_entry = waiter.in_doubt_requests.queue_entry(),
                                   .in_doubt_requests = &waiter.in_doubt_requests};
   Released left = co_await release(withdrawal, cancellation);
   waiter.in_queue = !nothing_left(left.outcome);

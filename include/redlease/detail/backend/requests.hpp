@@ -8,6 +8,7 @@
 #include <string_view>
 #include <variant>
 
+#include "redlease/detail/backend/in_doubt_requests.hpp"
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/function_ref.hpp"
 #include "redlease/error.hpp"
@@ -33,27 +34,6 @@ struct Granted {
   bool partial{false};
   std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
   bool handed_over{false};  // another client's request has made this grant, with that client's fence_retention
-};
-
-// Describes the acquire requests of one owner token that were sent but got no reply. The server may have executed them
-// or may still do so. A withdrawal of the token uses this to make sure that it takes effect after them.
-struct InDoubtRequests {
-  // An acquire script carries a deadline. From this time on, those deadlines have passed, and the server refuses any of
-  // the requests that still arrive. A withdrawal sent earlier may overtake the requests, so the withdrawal is repeated
-  // afterwards. The value is Deadline::min() if no request can still be executed, and Deadline::max() if the time is
-  // unknown.
-  Deadline refused_after{Deadline::min()};
-  // The ID of the connection that carried the latest request in doubt, or 0 if there is none.
-  std::uint64_t connection{0};
-  // Like refused_after, but only for the requests that were sent on connections before `connection`. A reply on
-  // `connection` shows that the earlier requests on it are finished, but requests on other connections may still
-  // arrive.
-  Deadline unordered_until{Deadline::min()};
-  // The waiter's entry in the server's queue, if it has one. A withdrawal removes this entry too.
-  std::string queue_entry{};
-  // Whether a withdrawal may have been sent. The token must then not be used again, since the withdrawal could arrive
-  // late and end the new lease.
-  bool withdrawn{false};
 };
 
 // The whole request was sent and no reply came, so the lease may have been granted.

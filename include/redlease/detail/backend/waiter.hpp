@@ -57,8 +57,8 @@ struct Waiter {
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
-  // connection may be dead. This member keeps the value that InDoubtRequests::connection had at the latest request. If
-  // the two are still equal, the waiter has already had its one try on that connection.
+  // connection may be dead. This member keeps the value that InDoubtRequests::connection() had at the latest request.
+  // If the two are still equal, the waiter has already had its one try on that connection.
   std::uint64_t followed{0};
   // If the latest request has found the lease busy, its holder has had it for at least this long. A guard of several
   // names tells from this whether the holder may be a rival that is about to release it. So a holder that cannot be

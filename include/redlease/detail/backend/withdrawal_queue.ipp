@@ -16,7 +16,7 @@ void WithdrawalQueue::add(PendingWithdrawal withdrawal) {
   // A withdrawal that must use the same connection as its token's unanswered acquires is sent at once, regardless of
   // max_in_flight. There cannot be too many such withdrawals: each follows an acquire, and the connection has already
   // limited the number of acquires in flight.
-  const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
+  const bool follows_requests = withdrawal.in_doubt_requests.connection() != 0;
   const auto added = waiting_.emplace(Deadline::min(), Entry{std::move(withdrawal)});
   if (follows_requests) {
     requests_.spawn(send(waiting_.extract(added)));
@@ -77,7 +77,7 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
   changed_.set();
 
   const Deadline now = loop_.now();
-  const Deadline refused_after = withdrawal.in_doubt_requests.refused_after;
+  const Deadline refused_after = withdrawal.in_doubt_requests.refused_after();
   node.key() = now + loop_.jittered(node.mapped().backoff.next());
   if (nothing_left(released.outcome)) {
     next_retry_.reset();

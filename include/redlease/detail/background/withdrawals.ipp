@@ -22,10 +22,9 @@ void Withdrawals::add(PendingWithdrawal withdrawal) {
 
 void Withdrawals::add_locked(PendingWithdrawal withdrawal) {
   max_op_timeout_ = std::max(max_op_timeout_, withdrawal.op_timeout);
-  // The failed acquire may already have sent a withdrawal itself, without getting a reply. Clearing the flag makes the
-  // backend treat the queued withdrawal as the first one. It is then sent on the same connection as the requests in
-  // doubt, so that it arrives after them.
-  withdrawal.in_doubt_requests.withdrawn = false;
+  // The failed acquire may already have sent a withdrawal itself, without getting a reply. The queued withdrawal should
+  // still be sent on the same connection as the requests in doubt, so that it arrives after them.
+  withdrawal.in_doubt_requests.restart_withdrawals();
   WithdrawalQueue::Handler& handler = *this;
   WithdrawalQueue& queue =
       queues_.try_emplace(backend_.server_of(withdrawal.key), backend_.loop(), handler).first->second;
@@ -37,7 +36,7 @@ Task<Released> Withdrawals::withdraw(PendingWithdrawal& withdrawal, const Cancel
                                .token = withdrawal.token,
                                .kind = ReleaseKind::withdraw,
                                .min_hold = withdrawal.min_hold,
-                               .queue_entry = withdrawal.in_doubt_requests.queue_entry,
+                               .queue_entry = withdrawal.in_doubt_requests.queue_entry(),
                                .in_doubt_requests = &withdrawal.in_doubt_requests,
                                .late_until = withdrawal.expires_by};
   co_return co_await backend_.release(request, cancellation);

@@ -37,8 +37,8 @@ LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, c
 void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests& in_doubt_requests,
                                   std::optional<Millis> release_hold) const {
   const Deadline now = LeaseClock::now();
-  const Deadline from =
-      in_doubt_requests.refused_after == Deadline::max() ? now : std::max(now, in_doubt_requests.refused_after);
+  const Deadline refused_after = in_doubt_requests.refused_after();
+  const Deadline from = refused_after == Deadline::max() ? now : std::max(now, refused_after);
   const Deadline expires_by = deadline_after(from, std::max({ttl, longest_ttl, min_hold}));
   core->services.get().withdrawals.add(
       {full_key(), token.str(), op_timeout, in_doubt_requests, expires_by, release_hold});
@@ -198,7 +198,7 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
   // An acquire of this token that is in doubt could be executed after the release, and take the lease again. The server
   // accepts such an acquire until `refused_after`. Compare that time with the clock before sending the release: by the
   // time of the reply it may have passed, although the acquire was executed in between.
-  const bool may_overtake = extras && LeaseClock::now() < extras->in_doubt_requests.refused_after;
+  const bool may_overtake = extras && LeaseClock::now() < extras->in_doubt_requests.refused_after();
   // The release of an adopted lease always carries a min_hold, even one of zero. Its previous owner may have released
   // it with a min_hold already, and a plain release would delete the key too early.
   std::optional<Millis> release_hold;
@@ -228,12 +228,11 @@ void LeaseState::withdraw_after(const Releasing& releasing) {
   // If the release has worked, only a late acquire can store the token again. No work runs under such a grant, so
   // min_hold does not apply to it.
   if (release_hold && nothing_left(releasing.result.outcome)) release_hold = Millis(0);
-  // The withdrawal is sent on the same connection as the release, so it arrives after the release. But an acquire in
-  // doubt may have used another connection, and may therefore arrive after the withdrawal.
   InDoubtRequests in_doubt_requests;
   if (releasing.may_overtake) in_doubt_requests = std::move(extras->in_doubt_requests);
-  in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
-  in_doubt_requests.connection = releasing.result.connection;
+  // If the release is in doubt, the withdrawal should follow it on its connection. A late release cannot store the
+  // token, so the withdrawal need not be repeated for its sake.
+  in_doubt_requests.add(releasing.result.connection, /*refused_after=*/Deadline::min());
   context.withdraw_later(token, in_doubt_requests, release_hold);
 }
 

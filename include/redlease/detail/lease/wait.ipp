@@ -63,8 +63,7 @@ Wait::~Wait() {
   try {
     // If nobody has taken the result, an exception has interrupted the acquire. It is then unknown which requests were
     // sent, so assume that the server may execute one at any time.
-    in_doubt_requests_.refused_after = Deadline::max();
-    in_doubt_requests_.unordered_until = Deadline::max();
+    in_doubt_requests_.add_unordered(Deadline::max());
     if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, in_doubt_requests_);
   } catch (const std::bad_alloc&) {
     // There is no memory for the withdrawal, and the caller is getting an exception already. Nothing renews the lease,
@@ -99,7 +98,7 @@ Deadline Wait::deadline_of(const Granted& granted) const noexcept {
 LeaseState Wait::take_lease() {
   const Granted& granted = std::get<Granted>(latest_);
   LeaseState lease(context_, no_token(), options_);
-  if (in_doubt_requests_.refused_after != Deadline::min() && in_doubt_requests_.refused_after > LeaseClock::now())
+  if (!in_doubt_requests_.empty() && in_doubt_requests_.refused_after() > LeaseClock::now())
     lease.need_extras().in_doubt_requests = in_doubt_requests_;
   // The token is moved only after all that can throw, because the destructor needs it to withdraw the grant.
   lease.token = std::move(token_);
@@ -125,7 +124,7 @@ void Wait::report_grant(const LeaseState& lease) const noexcept {
 }
 
 void Wait::withdraw_if_in_doubt() const {
-  if (std::holds_alternative<InDoubt>(latest_) || in_doubt_requests_.refused_after > left_at_)
+  if (std::holds_alternative<InDoubt>(latest_) || in_doubt_requests_.refused_after() > left_at_)
     context_.withdraw_later(token_, in_doubt_requests_);
 }
 
@@ -171,7 +170,7 @@ void Wait::replace_token() {
   OwnerToken next = generate_token(share_);
   withdraw_if_in_doubt();
   token_ = std::move(next);
-  in_doubt_requests_ = {};
+  in_doubt_requests_.clear();
   left_at_ = Deadline::min();
 }
 
@@ -249,7 +248,7 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
   }
   // Withdraw the token if the waiter is in the queue. Do so too if a request is in doubt, since that request may have
   // got a queue entry, or the lease, after the latest reply.
-  if (plan.in_queue() || in_doubt_requests_.refused_after != Deadline::min())
+  if (plan.in_queue() || !in_doubt_requests_.empty())
     co_await leave(waiter, done ? Leaving::gave_up : Leaving::stopped, grace);
   co_return false;
 }

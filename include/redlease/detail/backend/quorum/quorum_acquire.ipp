@@ -168,7 +168,7 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
                                     .in_doubt_requests = &waiter.in_doubt_requests};
     Released withdrawn = co_await release(withdrawal, cancellation);
     if (!nothing_left(withdrawn.outcome)) co_return WaitReply{std::move(withdrawn.error)};
-    waiter.in_doubt_requests = {};
+    waiter.in_doubt_requests.clear();
   }
   // Each further request of a waiter has a new owner token. A release of the previous token may still be in flight, and
   // would delete a new grant that had the same token.
@@ -231,7 +231,7 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
 
     if (outcome == Outcome::unknown && (is_last_attempt || !contended)) {
       // The caller will withdraw the token. We record which servers that withdrawal has to reach.
-      waiter.in_doubt_requests.refused_after = attempt.round.requests.refused_after();
+      waiter.in_doubt_requests.add_unordered(attempt.round.requests.refused_after());
       grants_.put(request.token,
                   {.until = now + request.ttl + Millis(60'000),
                    .ordered_since = connected,

@@ -129,9 +129,8 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
     releases_.spawn(finish_release(std::move(release), expires_by));
     if (has_waiters) queues_.on_released_to_waiters(request.key);
     // The caller would normally repeat the release later, in case an unanswered request creates the key again. Here
-    // finish_release() does that for each server, so we clear `refused_after`, the time at which the caller would
-    // repeat it.
-    if (request.in_doubt_requests != nullptr) request.in_doubt_requests->refused_after = Deadline::min();
+    // finish_release() does that for each server, so the caller can forget those requests.
+    if (request.in_doubt_requests != nullptr) request.in_doubt_requests->clear();
     co_return std::move(released);
   }
 
@@ -188,7 +187,7 @@ void QuorumBackend::queue_retries(Release& release, Deadline expires_by) {
                                  .expires_by = deadline_after(expires_by, assumed_max_delay),
                                  .min_hold = what.min_hold};
     const bool may_overtake = (what.unanswered.servers & only(i)) != 0;
-    if (may_overtake) withdrawal.in_doubt_requests.refused_after = refused_after;
+    if (may_overtake) withdrawal.in_doubt_requests.add_unordered(refused_after);
     deferred_[i].queue.add(std::move(withdrawal));
   }
 }

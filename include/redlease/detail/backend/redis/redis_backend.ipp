@@ -19,31 +19,6 @@ constexpr int max_late_acquires = 3;
 // only frees the key. Most slots finish moving sooner.
 constexpr Millis max_hand_over_delay{500};
 
-// A server executes the requests of a connection in order. So once a later request on the same connection has got its
-// reply, the requests in doubt have either run already or will never run.
-void resolve_in_doubt_requests(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
-  if (!response.was_received() || response.delivery == Delivery::in_doubt) return;
-  if (response.connection != in_doubt_requests.connection) return;
-  in_doubt_requests.connection = 0;
-  in_doubt_requests.refused_after = in_doubt_requests.unordered_until;
-}
-
-void add_in_doubt_request(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
-  if (in_doubt_requests.connection != response.connection) {
-    in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
-    in_doubt_requests.connection = response.connection;
-  }
-  in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, response.refused_after);
-}
-
-// Is called when an acquire has failed, but the server may have granted the lease all the same. It makes sure that the
-// token is withdrawn if the waiter gives up. The lease is not released right away, because the waiter may ask again
-// with the same token. A delayed release could then arrive after the new grant, and end the new lease.
-void require_withdrawal(InDoubtRequests& in_doubt_requests, Deadline now) noexcept {
-  in_doubt_requests.unordered_until = std::max(in_doubt_requests.unordered_until, now);
-  in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, in_doubt_requests.unordered_until);
-}
-
 // Returns whether a SET that got this reply may have stored its value. Even an error may not rule that out, since a
 // proxy can send one for a command that has run.
 bool may_have_written(const Reply& reply) noexcept {
@@ -112,9 +87,9 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
     if (execution.delivery == Delivery::in_doubt) {
-      add_in_doubt_request(in_doubt_requests, execution);
+      in_doubt_requests.add(execution.connection, execution.refused_after);
     } else {
-      resolve_in_doubt_requests(in_doubt_requests, execution);
+      in_doubt_requests.resolve_by(execution);
     }
     if (std::holds_alternative<Busy>(reply.outcome))
       attempt.holder_age = attempt.node->time_since(execution, reply.granted_by_us);
@@ -136,7 +111,10 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     }
     if (Error* const error = error_in(reply.outcome)) {
       *error = named("acquire", request.key, std::move(*error));
-      if (may_be_set || attempt.unacknowledged) require_withdrawal(in_doubt_requests, loop().now());
+      // The server may have granted the lease despite the error, so the token must be withdrawn if the waiter gives up.
+      // It is not released right away, because the waiter may ask again with the same token. A delayed release could
+      // then arrive after the new grant, and end the new lease.
+      if (may_be_set || attempt.unacknowledged) in_doubt_requests.add_unordered(loop().now());
     }
     co_return;
   }
@@ -189,10 +167,7 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   ScriptKind script = first_release_script(request);
   const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
-  // The first withdrawal uses the connection of the requests in doubt, so that the server executes it after them. That
-  // connection may be dead, so later withdrawals may use any connection.
-  if (request.in_doubt_requests != nullptr && !request.in_doubt_requests->withdrawn)
-    command.behind = request.in_doubt_requests->connection;
+  if (request.in_doubt_requests != nullptr) command.behind = request.in_doubt_requests->connection_for_withdrawal();
   // While a cluster moves the key's slot, a release may fall back to a script that only frees the key. That is allowed
   // only if there is no min_hold to keep and no queue entry to remove.
   if (!request.min_hold && request.queue_entry.empty()) {
@@ -206,7 +181,7 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   while (const std::optional<ScriptKind> next = next_release_script(script, execution)) {
     script = *next;
     const bool was_resent = execution.resent;
-    if (request.in_doubt_requests != nullptr) resolve_in_doubt_requests(*request.in_doubt_requests, execution);
+    if (request.in_doubt_requests != nullptr) request.in_doubt_requests->resolve_by(execution);
     // If the caller accepts replies after its deadline (`late_until`), the first script's reply may have come after the
     // deadline. The next script then needs a new timeout.
     const Deadline late_deadline = std::min(request.late_until, deadline_after(loop().now(), timeout));
@@ -219,8 +194,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   recycle_reply(execution);
 
   if (request.in_doubt_requests != nullptr) {
-    resolve_in_doubt_requests(*request.in_doubt_requests, execution);
-    request.in_doubt_requests->withdrawn = true;
+    request.in_doubt_requests->resolve_by(execution);
+    request.in_doubt_requests->on_withdrawal_sent();
   }
   if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
   if (released.error.code)

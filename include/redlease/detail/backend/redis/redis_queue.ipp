@@ -57,7 +57,7 @@ class ChannelMailbox final : public Mailbox {
   // there. In those cases the channel is unsubscribed, because a missing subscriber is how the server knows to skip the
   // entry of a waiter that has left.
   ~ChannelMailbox() override {
-    const bool may_still_join = waiter_.wakeup.loop().cached_now() < waiter_.in_doubt_requests.refused_after;
+    const bool may_still_join = waiter_.wakeup.loop().cached_now() < waiter_.in_doubt_requests.refused_after();
     const bool is_reusable = subscribed && !waiter_.in_queue && !may_still_join;
     subscription.close(is_reusable ? ChannelReuse::allowed : ChannelReuse::forbidden);
   }
@@ -149,15 +149,17 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
     // The reservation is as long as that of a waiter which polls (src/lua/lib/hand_over.lua).
     AcquireRequest handed_over = waiter.request;
     if (needs_reservation(handed_over)) handed_over.ttl = lifetime / 2;
-    QueueEntry::write(in_doubt_requests.queue_entry, waiter.request.token, handed_over, lifetime, channel_id);
+    std::string entry;
+    QueueEntry::write(entry, waiter.request.token, handed_over, lifetime, channel_id);
+    in_doubt_requests.set_queue_entry(std::move(entry));
     const bool needs_probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
     attempt.queue = {.action = needs_probe ? Action::join_and_probe : Action::join,
-                     .entry = in_doubt_requests.queue_entry,
+                     .entry = in_doubt_requests.queue_entry(),
                      .arrival = waiter.arrival,
                      .lifetime = lifetime,
                      .channel_id = how == QueueMode::queue ? channel_id : "-"};
   } else if (how == QueueMode::last) {
-    attempt.queue = {.action = Action::leave, .entry = in_doubt_requests.queue_entry, .arrival = waiter.arrival};
+    attempt.queue = {.action = Action::leave, .entry = in_doubt_requests.queue_entry(), .arrival = waiter.arrival};
   }
 
   // After an unanswered request, the token may hold the lease already. The scripts for uncontended leases cannot return
@@ -179,8 +181,8 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   // After a request in doubt, the next request uses the same connection. The server executes the two in order, so the
   // reply to the second also shows whether the first has got the lease. This is tried only once, because a connection
   // that has left two requests unanswered may be dead.
-  attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
-  waiter.followed = in_doubt_requests.connection;
+  attempt.behind = in_doubt_requests.connection() != waiter.followed ? in_doubt_requests.connection() : 0;
+  waiter.followed = in_doubt_requests.connection();
   // If the server has announced this waiter's turn, this request fetches the grant, and nobody can work under the lease
   // until the reply arrives. So the request is then sent ahead of other acquires.
   attempt.priority = waiter.has_turn ? Link::Priority::release : Link::Priority::acquire;
@@ -204,7 +206,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     waiter.queue_refused = true;
     report_polling(*attempt.node, *error);
     waiter.in_queue = false;
-    waiter.in_doubt_requests.queue_entry.clear();
+    waiter.in_doubt_requests.set_queue_entry({});
     co_return co_await acquire(waiter, how, lifetime, cancellation);
   }
   if (attempt.unacknowledged) {
