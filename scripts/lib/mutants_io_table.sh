@@ -530,6 +530,8 @@ mutant 'an idle shard channel serves only its own name' backend/redis/subscriber
   cluster_move_test ClusterWaiter.DoesNotTakeTheIdleChannelOfALongerName
 mutant 'the WRONGTYPE of Kvrocks is understood' resp/server_errors.ipp '/if (text.starts_with(prefix))/d' \
   guards_test KvrocksErrors.HashOfAnApplicationIsNoLease
+mutant 'max_hold is reported as the cause if it ended the lease' background/renewal_entry.hpp '/return LossCause::max_hold;/d' \
+  lease_test LeaseGuards.DeadlineNeverExceedsMaxHold
 mutant 'a loss is reported after its grant' background/renewer_step.ipp 's/ && entry.is_announced//' \
   guards_test SlowObserverAtOneServer.LossWhileItBlocksIsReportedAfterTheGrant
 mutant 'a waiter follows its slot at once' backend/redis/subscriber.ipp '/subscription.active_ = false;/d' \

@@ -47,8 +47,6 @@ plan 'a lease that was lost or released gets no further signal' '/::signal/,/^}/
   NothingChangesALostOrReleasedLease
 plan 'a renewal does not revive a lease that was lost or released' '/::on_renewed/,/^}/s/ended_ || //' \
   NothingChangesALostOrReleasedLease
-plan 'a lease that was released is not lost afterwards' '/::lost/,/^}/s/if (ended_) return;//' \
-  NothingChangesALostOrReleasedLease
 plan 'a "not held" answer does not count for a lease that was lost or released' '/::on_not_ours/,/^}/s/ended_ || //' \
   NotHeldReplyLosesLeaseImmediately
 plan 'no renewal moves the deadline past the end of max_hold' \
@@ -64,8 +62,6 @@ plan 'a renewal never moves the deadline back' 's/deadline_ = std::max(deadline_
 plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^  reaches_cap_ = false;/d' \
   ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl
 plan 'a withheld renewal is soon due again' '/::withheld/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
-plan 'max_hold is reported as the cause if it ended the lease' \
-  's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold
 plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \

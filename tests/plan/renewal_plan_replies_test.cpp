@@ -38,7 +38,7 @@ TEST(RenewalPlan, ReplyAtOrAfterDeadlineIsIgnored) {
     const Deadline end = plan.deadline();
     const auto number = plan.sent(end - 1ms);
     EXPECT_FALSE(plan.on_renewed(number, end - 1ms, end + late));
-    EXPECT_FALSE(plan.on_not_ours(number, LossCause::gone, end + late)) << "the deadline was first";
+    EXPECT_FALSE(plan.on_not_ours(number, end + late)) << "the deadline was first";
     EXPECT_EQ(plan.deadline(), end);
     EXPECT_EQ(plan.next().step, Step::lose);
   }
@@ -64,10 +64,9 @@ TEST(RenewalPlan, ReplyIsIgnoredAfterReplyToLaterRenewal) {
   const auto next = plan.next().at;
   EXPECT_FALSE(plan.on_renewed(first, start + 3s, start + 6s));
   EXPECT_FALSE(plan.on_renewed(second, start + 5s, start + 6s)) << "nor the same twice";
-  EXPECT_FALSE(plan.on_not_ours(first, LossCause::gone, start + 6s));
+  EXPECT_FALSE(plan.on_not_ours(first, start + 6s));
   EXPECT_EQ(plan.deadline(), full(config(), start + 5s));
   EXPECT_EQ(plan.next().at, next);
-  EXPECT_FALSE(plan.loss());
 }
 
 TEST(RenewalPlan, ReplyToEarlierRenewalLeavesLaterOnePending) {
@@ -84,16 +83,11 @@ TEST(RenewalPlan, ReplyToEarlierRenewalLeavesLaterOnePending) {
 }
 
 TEST(RenewalPlan, NotHeldReplyLosesLeaseImmediately) {
-  for (const LossCause cause : {LossCause::gone, LossCause::taken}) {
-    RenewalPlan plan = fresh(config());
-    const auto first = plan.sent(start + 3s);
-    EXPECT_TRUE(plan.on_not_ours(first, cause, start + 3s + 1ms));
-    EXPECT_EQ(plan.loss(), cause);
-    EXPECT_EQ(plan.next().step, Step::nothing);
-    EXPECT_FALSE(plan.on_not_ours(first, LossCause::gone, start + 3s + 1ms)) << "no news";
-    plan.lost();
-    EXPECT_EQ(plan.loss(), cause) << "the first cause stays";
-  }
+  RenewalPlan plan = fresh(config());
+  const auto first = plan.sent(start + 3s);
+  EXPECT_TRUE(plan.on_not_ours(first, start + 3s + 1ms));
+  EXPECT_EQ(plan.next().step, Step::nothing);
+  EXPECT_FALSE(plan.on_not_ours(first, start + 3s + 1ms)) << "no news";
 }
 
 TEST(RenewalPlan, ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight) {
@@ -101,18 +95,20 @@ TEST(RenewalPlan, ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight) {
   plan.sent(start + 9s + 500ms);
   EXPECT_EQ(plan.next().step, Step::lose) << "though a renewal is on its way";
   EXPECT_EQ(plan.next().at, full(config()));
-  plan.lost();
-  EXPECT_EQ(plan.loss(), LossCause::deadline);
 }
 
 TEST(RenewalPlan, NothingChangesALostOrReleasedLease) {
   for (const bool lost : {true, false}) {
     RenewalPlan plan = fresh(config());
     const auto number = plan.sent(start + 3s);
-    lost ? plan.lost() : plan.end();
+    if (lost) {
+      ASSERT_TRUE(plan.on_not_ours(number, start + 3s));
+    } else {
+      plan.end();
+    }
     const Deadline end = plan.deadline();
     EXPECT_FALSE(plan.on_renewed(number, start + 3s, start + 3s + 1ms));
-    EXPECT_FALSE(plan.on_not_ours(number, LossCause::gone, start + 3s + 1ms));
+    EXPECT_FALSE(plan.on_not_ours(number, start + 3s + 1ms));
     plan.on_failed(number, start + 4s);
     plan.gave_up(start + 4s);
     plan.asked();
@@ -120,8 +116,6 @@ TEST(RenewalPlan, NothingChangesALostOrReleasedLease) {
     EXPECT_EQ(plan.next().at, Deadline::max());
     EXPECT_EQ(plan.signal().step, Step::nothing);
     EXPECT_EQ(plan.deadline(), end);
-    plan.lost();
-    EXPECT_EQ(plan.loss().has_value(), lost) << "what was released is not lost afterwards";
   }
 }
 

@@ -34,7 +34,7 @@ Course fail_on(RenewalPlan plan) {
         course.asked = now;
         plan.asked();
         break;
-      default: course.lost = now; plan.lost();
+      default: course.lost = now; plan.end();
     }
     if (++steps > 1'000) {
       ADD_FAILURE() << "it does not end";
@@ -210,8 +210,6 @@ TEST(RenewalPlan, NoRenewalMovesTheDeadlinePastTheEndOfMaxHold) {
   EXPECT_EQ(plan.deadline(), t.cap);
   EXPECT_EQ(plan.next().step, Step::lose) << "nothing is renewed any more";
   EXPECT_EQ(plan.next().at, t.cap);
-  plan.lost();
-  EXPECT_EQ(plan.loss(), LossCause::max_hold);
 }
 
 TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
@@ -221,8 +219,6 @@ TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
     for (RenewalPlan plan : {fresh(t), RenewalPlan(t, Deadline::max(), 1)}) {
       EXPECT_EQ(plan.next().step, Step::lose);
       EXPECT_EQ(plan.next().at, t.cap);
-      plan.lost();
-      EXPECT_EQ(plan.loss(), LossCause::max_hold);
     }
   }
 }

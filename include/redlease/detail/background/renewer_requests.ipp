@@ -191,9 +191,8 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
     if (renewal.kept_meta) entry.meta.expiry = renewal.counted_from + entry.plan.ttl();
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
-    const LossCause cause = renewal.cause.value_or(LossCause::gone);
-    const bool is_new_loss = entry.plan.on_not_ours(number, cause, now);
-    if (is_new_loss) lose(entry, cause);
+    const bool is_new_loss = entry.plan.on_not_ours(number, now);
+    if (is_new_loss) lose(entry, renewal.cause.value_or(LossCause::gone));
   } else {
     const bool is_new_failure = entry.plan.on_failed(number, now);
     if (is_new_failure) {

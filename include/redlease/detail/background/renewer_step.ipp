@@ -89,7 +89,7 @@ void Renewer::signal_holder(RenewalEntry& entry) {
     // A renewal that is still queued for the connection must not be sent, since it would extend the key of a lost
     // lease.
     entry.renewals.cancel();
-    entry.plan.lost();
+    entry.plan.end();
     lose(entry, entry.cause_at_deadline());
     return;
   }

@@ -140,8 +140,8 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   const Deadline answered = now();
 
   if (renewal.outcome == RenewOutcome::lost) {
-    (void)plan.on_not_ours(number, renewal.cause.value_or(LossCause::gone), answered);
-    lose(plan.loss().value_or(LossCause::deadline));
+    const bool came_in_time = plan.on_not_ours(number, answered);
+    lose(came_in_time ? renewal.cause.value_or(LossCause::gone) : LossCause::deadline);
     return not_renewed({});
   }
   if (extras || renewal.error.code) need_extras().last_failure = renewal.error.detail;

@@ -3,7 +3,6 @@
 // the thread redlease-renew. The plan is not thread-safe. It does no I/O, reads no clock and takes its randomness from
 // a seed, so its rules can be tested without a server and without waiting.
 #include <cstdint>
-#include <optional>
 
 #include "redlease/clock.hpp"
 #include "redlease/types.hpp"
@@ -45,7 +44,7 @@ class RenewalPlan {
     renew,        // Send a renewal and call sent(), or else call withheld().
     give_up,      // The renewal in flight has timed out. Call gave_up().
     ask_to_stop,  // Ask the holder's work to stop, and call asked(). The lease is still held and renewed.
-    lose,         // The lease's deadline has passed. Call lost().
+    lose,         // The lease's deadline has passed. Call end().
     nothing,      // The lease was lost or released, so no step is left.
   };
   struct Next {
@@ -64,8 +63,6 @@ class RenewalPlan {
   Millis ttl() const noexcept { return Millis(ttl_); }
   Millis op_timeout() const noexcept { return Millis(op_timeout_); }
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }
-  // Returns why the lease was lost, or nothing if it was not.
-  std::optional<LossCause> loss() const noexcept { return loss_; }
   // Returns how much earlier than planned a renewal may be sent, so that it can share a pipeline with others. The
   // result is zero if repair() has already brought the renewal forward, since the short delay that repair() chose is
   // needed.
@@ -77,8 +74,7 @@ class RenewalPlan {
   // Records that a renewal was due and was not sent, because the work has reported no progress.
   void withheld(Deadline now) noexcept;
   void asked() noexcept { asked_ = true; }
-  void lost() noexcept;
-  // Ends the plan without a loss, because the lease was released or need not be kept any more.
+  // Ends the plan, because the lease was lost or released.
   void end() noexcept { ended_ = true; }
 
   // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts.
@@ -88,7 +84,7 @@ class RenewalPlan {
   bool on_failed(std::uint32_t number, Deadline now) noexcept;
   // Records that the key is gone or belongs to another holder, so that the lease is lost. Returns false if the reply
   // came too late to count.
-  bool on_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
+  bool on_not_ours(std::uint32_t number, Deadline now) noexcept;
   // Schedules an early renewal because some servers of a quorum may lack the lease. A renewal restores it there; until
   // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
   // each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
@@ -115,7 +111,6 @@ class RenewalPlan {
   std::uint32_t number_{0};    // the sequence number of the latest renewal that was sent
   std::uint32_t answered_{0};  // the sequence number of the latest renewal that succeeded
   std::uint32_t random_;
-  std::optional<LossCause> loss_{};
   std::uint8_t failures_{0};  // how many renewals in a row have failed, counted until the backoff stops growing
   bool renew_ : 1;
   bool asked_ : 1 {false};        // The holder's work has been asked to stop.

@@ -53,12 +53,6 @@ std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
 // A report of progress wakes nobody, so the renewal is soon due again, in case one has come by then.
 void RenewalPlan::withheld(Deadline now) noexcept { renew_at(now + LeaseClock::duration(ttl()) / 20); }
 
-void RenewalPlan::lost() noexcept {
-  if (ended_) return;
-  ended_ = true;
-  loss_ = deadline_ == cap_ ? LossCause::max_hold : LossCause::deadline;
-}
-
 bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
@@ -84,10 +78,9 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   return true;
 }
 
-bool RenewalPlan::on_not_ours(std::uint32_t number, LossCause cause, Deadline now) noexcept {
+bool RenewalPlan::on_not_ours(std::uint32_t number, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   ended_ = true;
-  loss_ = cause;
   return true;
 }
 
