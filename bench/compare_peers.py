@@ -16,6 +16,8 @@ from page import draw, duration, number, replace_section, table
 
 CLIENTS = 4
 TURNS_NS = 1_500_000_000
+THREADS = 16, 64
+THREADS_NS = 500_000_000
 
 
 def start(stack, command, **options):
@@ -62,10 +64,17 @@ class Library:
                 ask([driver], "cycles 1000")
         self.cycles, self.gaps = [], []  # all samples
         self.longest_waits, self.rates, self.fewest, self.most = [], [], [], []  # one per round
+        self.thread_rates = {threads: [] for threads in THREADS}  # one per round
 
     def measure_cycles(self):
         [times] = ask(self.drivers[:1], "cycles 200")
         self.cycles += times
+
+    def measure_threads(self):
+        driver = self.drivers[0]
+        for threads, rates in self.thread_rates.items():
+            print(f"threads {threads} {time.monotonic_ns() + THREADS_NS}", file=driver.stdin, flush=True)
+            rates.append(int(read_line(driver)) * 1e9 / THREADS_NS)
 
     def measure_turns(self):
         begin = time.monotonic_ns()
@@ -118,6 +127,20 @@ def summary(near, far):
                   "longest wait, 1 ms away", "turns a second, loopback", "turns a second, 1 ms away"], rows)
 
 
+def threads_table(libraries):
+    """The last library is redis-plus-plus. The ratios to it are computed within each round."""
+    *ours, theirs = libraries
+    rows = []
+    for threads, their_rates in theirs.thread_rates.items():
+        row = [f"{threads} threads"]
+        for each in ours:
+            rates = each.thread_rates[threads]
+            ratio = median(rate / their_rate for rate, their_rate in zip(rates, their_rates))
+            row.append(f"{number(median(rates))} ({ratio:.2f})")
+        rows.append([*row, number(median(their_rates))])
+    return table(["cycles a second, 1 ms away", "redlease", "no fence", "`await_release = false`", "redis-plus-plus"], rows)
+
+
 def draw_picture(libraries):
     draw("peers.svg", "What a lock costs on loopback (medians)", [
         ("Acquire and release a free key (shorter is better)", duration,
@@ -139,7 +162,10 @@ def measure_all(commands, rounds, delay=None):
         # Each library has its own key, so that none meets what another has left on the server.
         libraries = [Library(stack, [*command, port, f"mutex:bench:{index}", "30000"])
                      for index, command in enumerate(commands)]
-        for measure, count in (Library.measure_cycles, 12 * rounds), (Library.measure_turns, rounds):
+        measurements = [(Library.measure_cycles, 12 * rounds), (Library.measure_turns, rounds)]
+        if delay:
+            measurements.append((Library.measure_threads, rounds))
+        for measure, count in measurements:
             for index in range(count):
                 first = index % len(libraries)
                 for library in libraries[first:] + libraries[:first]:
@@ -167,7 +193,7 @@ def main():
     text = tables(libraries, arguments.machine)
     if arguments.redis_plus_plus:
         far = measure_all(in_summary, arguments.rounds, programs / "peer_delay")
-        replace_section("performance.md", "peers", text)
+        replace_section("performance.md", "peers", f"{text}\n\n{threads_table(far)}")
         for page in "performance.md", "../README.md":
             replace_section(page, "summary", summary(libraries, far))
         draw_picture([each for each in libraries if "await_release" not in each.name])

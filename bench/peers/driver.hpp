@@ -1,5 +1,6 @@
 #pragma once
 // The part that drivers in C++ have in common. README.md says what a driver does.
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -33,9 +34,26 @@ inline Numbers time_each(std::size_t maximum, const std::function<void()>& cycle
 // Returns the key for the next cycle. Cycles go round a hundred keys, as a service's requests lock different orders. A
 // Client that does not await its releases would otherwise wait for each of them in the next acquire.
 inline std::string next_free_key(const std::string& key) {
-  static unsigned cycles = 0;
+  thread_local unsigned cycles = 0;
   ++cycles;
   return key + ':' + std::to_string(cycles % 100);
+}
+
+// Runs `cycle` on several threads until `end`, and returns how many cycles they have completed by then. `cycle` gets
+// the number of its thread.
+inline Numbers count_cycles(std::size_t threads, std::int64_t end, const std::function<void(std::size_t)>& cycle) {
+  std::atomic<std::int64_t> completed{0};
+  std::vector<std::jthread> running;
+  for (std::size_t number = 0; number < threads; ++number) {
+    running.emplace_back([&, number] {
+      while (now_ns() < end) {
+        cycle(number);
+        if (now_ns() < end) ++completed;
+      }
+    });
+  }
+  for (std::jthread& thread : running) thread.join();
+  return {completed.load()};
 }
 
 inline Numbers take_turns(std::int64_t end, const std::function<void()>& acquire,

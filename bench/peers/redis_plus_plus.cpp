@@ -11,6 +11,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string_view>
+#include <vector>
 
 #include "driver.hpp"
 
@@ -22,8 +23,10 @@ std::string name_and_version() {
 }
 
 void run(const std::string& port, const std::string& key, std::chrono::milliseconds ttl) {
-  // Only one thread takes locks here, so it never has to wait for the connection.
-  const auto redis = std::make_shared<sw::redis::Redis>("tcp://127.0.0.1:" + port);
+  // Each thread that takes locks has a connection of its own, so that it never has to wait for one.
+  const auto connect = [&] { return std::make_shared<sw::redis::Redis>("tcp://127.0.0.1:" + port); };
+  const auto redis = connect();
+  std::vector<std::shared_ptr<sw::redis::Redis>> redis_of_thread;
   // The watcher renews the locks. A RedMutex that is not given one starts a thread of its own.
   const auto watcher = std::make_shared<sw::redis::LockWatcher>();
   const sw::redis::RedMutexOptions options{.ttl = ttl};
@@ -44,6 +47,18 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
       mutex->unlock();
     });
   };
+  const auto threads = [&](std::istream& words) {
+    std::size_t count = 0;
+    std::int64_t end = 0;
+    words >> count >> end;
+    while (redis_of_thread.size() < count) redis_of_thread.push_back(connect());
+    return bench::count_cycles(count, end, [&](std::size_t thread) {
+      sw::redis::RedMutex own(redis_of_thread[thread], bench::next_free_key(key + ':' + std::to_string(thread)),
+                              /*auto_extend_err_callback=*/nullptr, options, watcher);
+      if (!own.try_lock()) throw std::runtime_error("a key that should be free is held");
+      own.unlock();
+    });
+  };
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;
     words >> end;
@@ -53,7 +68,7 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
     };
     return bench::take_turns(end, acquire, [&] { mutex->unlock(); });
   };
-  bench::drive(name_and_version(), {{"cycles", cycles}, {"turns", turns}});
+  bench::drive(name_and_version(), {{"cycles", cycles}, {"threads", threads}, {"turns", turns}});
 }
 
 }  // namespace

@@ -119,6 +119,14 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
     return bench::time_each(
         maximum, [&] { const redlease::LeaseGuard lease(client, bench::next_free_key(key.str()), options); });
   };
+  const auto threads = [&](std::istream& words) {
+    std::size_t count = 0;
+    std::int64_t end = 0;
+    words >> count >> end;
+    return bench::count_cycles(count, end, [&](std::size_t thread) {
+      const redlease::LeaseGuard lease(client, bench::next_free_key(key.str() + ':' + std::to_string(thread)), options);
+    });
+  };
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;
     words >> end;
@@ -139,7 +147,7 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
   std::string name = "redlease " + version;
   if (!options.fenced) name += ", no fence";
   if (!options.await_release) name += ", await_release = false";
-  bench::drive(name, {{"cycles", cycles}, {"turns", turns}, {"contend", contend}});
+  bench::drive(name, {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"contend", contend}});
 }
 
 }  // namespace
