@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -74,6 +75,7 @@ class FakeSystem final : public System {
   }
 
   void poll(std::span<pollfd> polled, LeaseClock::duration timeout) noexcept override {
+    if (during_next_poll) std::exchange(during_next_poll, nullptr)();
     for (pollfd& each : polled) {
       if (each.fd < first_descriptor) continue;
       const FakePeer& peer = peers[static_cast<std::size_t>(each.fd - first_descriptor)];
@@ -89,6 +91,8 @@ class FakeSystem final : public System {
   Resolved resolved{{SocketAddress{}}};
   std::deque<FakePeer> upcoming;  // for the next connections; later ones get the defaults
   std::deque<FakePeer> peers;     // one for each connection so far
+  // This stands for another thread that uses the loop while the test's thread is polling.
+  std::function<void()> during_next_poll;
 
  private:
   static constexpr int first_descriptor = 1 << 30;  // the loop's waker has a real one

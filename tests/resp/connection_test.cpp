@@ -47,6 +47,33 @@ TEST_F(ConnectionTest, AReplyCutAnywhereIsInDoubt) {
   }
 }
 
+class WritingAtOnce : public SimulatedLink {
+ protected:
+  // Returns whether a caller writes its request itself, although another thread is polling. `in_flight` includes that
+  // request.
+  bool caller_writes(LeaseClock::duration distance, std::size_t in_flight) {
+    FakePeer& peer = open_peer();
+    submit("measures the distance");
+    system_.time += distance;
+    respond(peer, "+OK\r\n");
+    for (std::size_t i = 1; i < in_flight; ++i) submit("earlier");
+
+    bool was_written = false;
+    system_.during_next_poll = [&] {
+      submit("latest");
+      was_written = peer.received.ends_with("latest");
+    };
+    advance();
+    EXPECT_TRUE(peer.received.ends_with("latest")) << "otherwise the polling thread writes it";
+    return was_written;
+  }
+};
+
+TEST_F(WritingAtOnce, CallerWritesOnAnIdleConnection) { EXPECT_TRUE(caller_writes(20us, 1)); }
+TEST_F(WritingAtOnce, CallersOfANearServerShareAWrite) { EXPECT_FALSE(caller_writes(90us, 2)); }
+TEST_F(WritingAtOnce, CallerWritesToAServerThatIsNotNear) { EXPECT_TRUE(caller_writes(100us, 32)); }
+TEST_F(WritingAtOnce, ManyCallersShareAWriteAtAnyDistance) { EXPECT_FALSE(caller_writes(1ms, 33)); }
+
 TEST_F(ConnectionTest, ShortWritesKeepBytesAndOffsetsExact) {
   FakePeer& peer = open_peer();
   std::string all;

@@ -103,7 +103,7 @@ class Connection final : public Pollable {
   }
 
   // Encodes the request into the output buffer. The buffer is written before the event loop polls again, so requests
-  // that are made together share one system call.
+  // that are made together can share one system call.
   void send(Request&) noexcept;
   // Sends a request whose reply nobody needs. Returns false if it cannot be sent, as on a closed connection.
   [[nodiscard]] bool post(Request::Encode, Deadline);

@@ -30,6 +30,11 @@ constexpr Millis long_idle{1'000};  // after being idle for this long, a connect
 // read this soon would hardly lower the risk.
 constexpr std::chrono::microseconds catch_up_after{15};
 constexpr std::chrono::microseconds idempotent_catch_up_after{1'000};
+// Callers that leave the writing to the polling thread share one system call, but they also fall into step: the server
+// gets their requests together, and each caller waits for all of them. If the server is at least this far away, and
+// only this many requests are in flight, that wait costs more than a system call. Each caller then writes at once.
+constexpr std::chrono::microseconds min_distance_to_write_at_once{100};
+constexpr std::size_t max_in_flight_to_write_at_once = 32;
 
 std::uint64_t next_connection_id() noexcept {
   static constinit std::atomic<std::uint64_t> last{0};
@@ -149,7 +154,9 @@ void Connection::send(Request& request) noexcept {
   if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.forget_load();
   if (was_idle) progress_at_ = loop().cached_now();
   overdue_at_ = std::min(overdue_at_, request.time_.deadline);
-  schedule_flush(/*at_once=*/was_idle);
+  const bool is_far = latency_.distance() >= min_distance_to_write_at_once;
+  const bool has_few_in_flight = in_flight_.size() <= max_in_flight_to_write_at_once;
+  schedule_flush(/*at_once=*/was_idle || (is_far && has_few_in_flight));
 }
 
 bool Connection::post(Request::Encode encode, Deadline deadline) {
