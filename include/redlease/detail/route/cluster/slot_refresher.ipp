@@ -95,14 +95,14 @@ class SlotRefresher::Search {
     pass_.clear();
   }
 
-  // Asks the node for its map, and waits for up to `patience`.
-  Task<void> ask(const ServerConfig& node, Millis patience) {
+  // Asks the node for its map, and waits for up to `timeout`.
+  Task<void> ask(const ServerConfig& node, Millis timeout) {
     ServerConfig only_for_slots = node;
     only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
     Attempt& attempt = attempts_.emplace_back(loop_, std::move(only_for_slots));
     pass_.push_back(&attempt);
     requests_.spawn(run(attempt));
-    return wait_for(attempt, patience);
+    return wait_for(attempt, timeout);
   }
 
   // Waits until each node of this pass has replied or counts as slow.
@@ -154,8 +154,8 @@ class SlotRefresher::Search {
     progress_.set();
   }
 
-  Task<void> wait_for(const Attempt& attempt, Millis patience) {
-    const Deadline until = attempt.begun + patience;
+  Task<void> wait_for(const Attempt& attempt, Millis timeout) {
+    const Deadline until = attempt.begun + timeout;
     while (!success_ && !attempt.error && loop_.now() < until) co_await progress_.wait(until);
   }
 
@@ -226,9 +226,9 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   };
   for (;;) {
     search.begin_pass(timeout);
-    const Millis patience = first_map ? first_map_stagger : timeout;
+    const Millis timeout_per_node = first_map ? first_map_stagger : timeout;
     for (const ServerConfig& node : nodes) {
-      co_await search.ask(node, patience);
+      co_await search.ask(node, timeout_per_node);
       if (search.success()) break;
       publish_errors();
     }
