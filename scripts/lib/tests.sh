@@ -30,14 +30,17 @@ show_tests() { # file
 }
 
 run_tests() { # build folder, ctest arguments
-  local log=$1/ctest.log failed=$1/failed.txt status=0
+  local log=$1/ctest.log failed=$1/failed.txt status=0 passed skipped
   shift
   : >"$failed"
   ctest "$@" --output-on-failure --no-tests=error 2>&1 | tee "$log" | show_tests "$failed" || status=1
   if [ "$status" != 0 ] && [ ! -s "$failed" ]; then tail -n 20 "$log"; fi # CTest itself failed
   grep -m 1 '^Left out' "$log" || true
   sed 's/^/failed: /' "$failed"
-  echo "$(grep -cE 'Test +#.* Passed ' "$log") passed, $(wc -l <"$failed") failed, $(grep -cF '***Skipped' "$log") skipped"
+  # A test that is left out is disabled, and CTest's progress counts it too.
+  passed=$(grep -cE 'Test +#.* Passed ' "$log" || true)
+  skipped=$(grep -cE 'Test +#.*\*\*\*(Skipped|Not Run \(Disabled\))' "$log" || true)
+  echo "$((passed + $(wc -l <"$failed") + skipped)) tests: $passed passed, $(wc -l <"$failed") failed, $skipped skipped"
   if [ "$status" != 0 ]; then echo "The whole output is in $log"; fi
   return "$status"
 }
