@@ -20,6 +20,7 @@ option(REDLEASE_BUILD_BENCH "Build redlease's benchmarks" OFF)
 option(REDLEASE_BUILD_EXAMPLES "Build redlease's examples" OFF)
 option(REDLEASE_INSTALL "Install redlease" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_PORTABLE "Use the POSIX fallback of other systems on Linux too" OFF)
+option(REDLEASE_ASSERTIONS "Check the library's internal rules, and abort if one is broken" OFF)
 # AUTO goes without what is missing; ON makes that an error.
 if(top_level_on_linux)
   set(tool_default AUTO)
@@ -71,6 +72,9 @@ endif()
 
 if(REDLEASE_PORTABLE)
   add_compile_definitions(REDLEASE_PORTABLE)
+endif()
+if(REDLEASE_ASSERTIONS)
+  add_compile_definitions(REDLEASE_ASSERTIONS)
 endif()
 
 include(cmake/check_stop_token.cmake)

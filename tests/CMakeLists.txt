@@ -96,8 +96,8 @@ endfunction()
 
 function(register_tests name)
   target_link_libraries(${name} PRIVATE redlease_test_main)
-  # A sanitizer's report counts also if it comes from a forked child, whose exit status the test may not see.
-  set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer" ${test_properties})
+  # A sanitizer's report or a failed assertion counts also if it comes from a forked child, whose exit status the test may not see.
+  set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer|redlease assertion failed" ${test_properties})
   if(test_in_one_process)  # for tests that share something which takes long to start
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES ${properties} COST 100)

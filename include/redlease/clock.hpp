@@ -73,6 +73,7 @@ Deadline deadline_in(std::chrono::duration<R, P> d, Deadline from = LeaseClock::
 
 /// The source from which a Client reads the time. With the URL `memory:`, it also decides when leases expire. Tests use
 /// ManualClock. A clock of your own is polled every 5 ms; its now() must be thread-safe and must never go backwards.
+/// It is called while the Client holds internal locks, so it must not block, and must not use any Client or lease.
 class REDLEASE_EXPORT Clock {
  public:
   virtual ~Clock() = default;

@@ -40,11 +40,11 @@ programs=$(printf '%s\n' "${rules[@]}" | cut -f 4 | sort -u)
 
 # The tests are linked once, with a shared library. A mutant is another library for them. The library must call its own
 # copies of inline functions, which may be mutated. The exception is HelperPool::get, which the simulation replaces. The linker gold
-# cannot make that exception.
+# cannot make that exception. Assertions are off, because the named test itself must notice a mutant.
 binding='-Wl,-Bsymbolic-functions,--export-dynamic-symbol=*HelperPool3get*'
 build=$PWD/build/mutants_io
 cmake --preset default -B "$build" --log-level=WARNING -DREDLEASE_TEST_ALL=ON -G Ninja -DBUILD_SHARED_LIBS=ON -DREDLEASE_BUILD_TOOL=OFF \
-  -DREDLEASE_BUILD_EXAMPLES=OFF -DREDLEASE_BUILD_BENCH=OFF -DREDLEASE_INSTALL=OFF -DCMAKE_CXX_FLAGS= \
+  -DREDLEASE_BUILD_EXAMPLES=OFF -DREDLEASE_BUILD_BENCH=OFF -DREDLEASE_INSTALL=OFF -DREDLEASE_ASSERTIONS=OFF -DCMAKE_CXX_FLAGS= \
   -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_SHARED_LINKER_FLAGS="$binding" -DREDLEASE_HAS_gold=OFF --no-warn-unused-cli >/dev/null
 # shellcheck disable=SC2086 # several words
 cmake --build "$build" --parallel "$jobs" --target redlease_whole $programs >"$build/log" || { tail -n 30 "$build/log"; exit 1; }

@@ -748,7 +748,7 @@ requeue+=" then error({err = 'NOPERM script: on @user_script:' .. debug.getinfo(
 script 'a waiter keeps its position while its slot migrates' lib/admit \
   "s/waiter.token) then break end/waiter.token) then $requeue break end/" simulate cluster
 # The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
-resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
+resend='s/^constexpr std::size_t max_in_flight =.*/& std::string texts[4096][16];/'
 resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'
 resend+=' auto cold = state_; cold.missing_scripts = ~0U; Encoder again{text, cold}; if (encoder.scripts == 1) request.encode_(again);/'
 resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 4096][(completed_ - 1) % 16];'
@@ -849,7 +849,7 @@ simulated 'progress_timeout: it runs after a take-over' lease/guard_kinds.ipp '/
 simulated "progress_timeout: it runs during a job's work" lease/once.ipp '/ start_progress_timer(/d'
 simulated 'progress_timeout: work that reports is renewed' lease/guard.ipp '/entry.progress.report(now)/d'
 simulated 'progress_timeout: a report counts for all names' lease/guard.ipp 's/name->entry.progress.report/first_->entry.progress.report/'
-simulated 'progress_timeout: renewals go on after a hang' plan/renewal_plan.ipp '/::withheld(/s/renew_at(.*);/renew_at(Deadline::max());/'
+simulated 'progress_timeout: renewals go on after a hang' plan/renewal_plan.ipp '/::withheld(/,/^}/s/renew_at(.*);/renew_at(Deadline::max());/'
 simulated 'deadline: a wait ends in time' lease/wait.ipp \
   's/deadline_after(begun_, limit)/deadline_after(deadline_after(begun_, limit), limit \/ 10)/'
 simulated 'deadline: a try ends within op_timeout' lease/wait.ipp 's/whole = context_.op_timeout;/whole = context_.op_timeout * 5 \/ 4;/'

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <variant>
 
 #include "quorum_servers.hpp"
@@ -50,8 +51,10 @@ TEST(QuorumClock, SlowServerGetsLeaseWhenItsClockSampleIsOld) {
   QuorumServers servers(3);
   SystemAhead system;
   detail::Loop loop("test-loop", nullptr, system);
+  std::unique_lock lock(loop);
   detail::QuorumBackend backend(loop, std::make_shared<detail::Quorum>(detail::parse_quorum(servers.url()), 0ms),
                                 {.retention = 10min}, "quorum");
+  lock.unlock();
   const detail::Cancellation cancellation{deadline_in(11min), {}};
   loop.run([&] { return backend.inspect_each("key", cancellation, detail::VoteCount::Until::all); });
 
@@ -60,7 +63,9 @@ TEST(QuorumClock, SlowServerGetsLeaseWhenItsClockSampleIsOld) {
   const detail::AcquireRequest request{.key = "key", .token = "mine", .ttl = 60s};
   detail::InDoubtRequests in_doubt_requests;
   OwnerToken token("mine");
+  lock.lock();
   detail::Waiter waiter(loop, request, token, in_doubt_requests);
+  lock.unlock();
   const detail::Acquisition outcome =
       loop.run([&] { return backend.acquire(waiter, detail::QueueMode::once, 0ms, cancellation); }).outcome;
   servers[2].resume();

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 
@@ -91,7 +92,10 @@ TEST(QuorumQuarantine, DurableServersNeedNoQuarantineIfTheyKeepTheirData) {
 class QuorumWrongUptime : public ::testing::Test {
  protected:
   void SetUp() override {
-    engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop, quorum, detail::NodeConfig(), "quorum");
+    {
+      const std::scoped_lock lock(engine.call_loop);
+      engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop, quorum, detail::NodeConfig(), "quorum");
+    }
     call_all();
     std::this_thread::sleep_for(quarantine);  // that of their first start
   }

@@ -34,6 +34,7 @@ Error stale_read(std::string_view server, FencingToken highest) {
 }
 
 bool Backend::is_silent(std::string_view key) {
+  loop_.assert_locked();
   if (silent_servers_.empty()) return false;
   const auto silent = silent_servers_.find(server_of(key));
   if (silent == silent_servers_.end()) return false;
@@ -45,6 +46,7 @@ bool Backend::is_silent(std::string_view key) {
 // Any slow failure counts, not only a timeout: a server that refuses connections also delays each release, which has to
 // wait for the reconnect backoff.
 void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
+  loop_.assert_locked();
   if (loop_.now() < begun + std::min(timeout, slow_failure)) return;
   const Deadline until = loop_.cached_now() + timeout;
   // Destructors do not wait for a server that counts as silent. The entries of the other silent servers are extended

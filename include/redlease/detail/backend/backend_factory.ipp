@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -46,8 +47,12 @@ BackendFactory quorum_factory(const std::vector<ServerConfig>& servers, Millis q
   for (const ServerConfig& server : servers) name += (name.empty() ? "quorum:" : ",") + server.display;
   const auto add_backends = [servers, quarantine, config, name](Engine& engine) {
     const auto quorum = std::make_shared<Quorum>(servers, quarantine);
-    engine.calls = std::make_unique<QuorumBackend>(engine.call_loop, quorum, config, name);
-    engine.renewals = std::make_unique<QuorumBackend>(engine.renewal_loop, quorum, config.for_renewals(), name);
+    const auto backend = [&](Loop& loop, const NodeConfig& with) {
+      const std::scoped_lock lock(loop);  // the backend's queues create Signals
+      return std::make_unique<QuorumBackend>(loop, quorum, with, name);
+    };
+    engine.calls = backend(engine.call_loop, config);
+    engine.renewals = backend(engine.renewal_loop, config.for_renewals());
   };
   return {name, add_backends};
 }

@@ -18,7 +18,9 @@ namespace redlease::inline v0::detail {
 // another.
 struct Engine {
   explicit Engine(std::shared_ptr<Observer> observer = nullptr)
-      : call_loop("redlease-io", std::move(observer)), renewal_loop("redlease-renew") {}
+      : call_loop("redlease-io", std::move(observer)), renewal_loop("redlease-renew") {
+    renewal_loop.allow_lock_inside(call_loop);
+  }
   ~Engine() {
     call_loop.stop();
     renewal_loop.stop();

@@ -9,6 +9,7 @@
 namespace redlease::inline v0::detail {
 
 void WithdrawalQueue::add(PendingWithdrawal withdrawal) {
+  loop_.assert_locked();
   if (waiting_.size() >= max_size) {
     handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
     return;

@@ -39,6 +39,7 @@ void Dispatcher::submit(std::unique_ptr<Operation>& operation) {
 }
 
 void Dispatcher::close() noexcept {
+  Loop::assert_none_locked();
   closed_ = true;
   changed_.notify_all();
   std::jthread thread;
@@ -93,6 +94,7 @@ Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
     // and has to deal with the missing result.
   }
   const auto finish = [&] {
+    Loop::assert_none_locked();
     const std::unique_ptr<Operation> owned(&operation);
     owned->finish();
   };

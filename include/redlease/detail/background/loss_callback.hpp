@@ -11,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
+#include "redlease/detail/io/loop.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
@@ -25,6 +27,9 @@ class LossCallback {
   explicit LossCallback(std::function<void(LossCause)> on_lost,
                         std::stop_source stop = std::stop_source(std::nostopstate))
       : on_lost_(std::move(on_lost)), stop_(std::move(stop)) {}
+  ~LossCallback() {
+    if (on_lost_) Loop::assert_none_locked();
+  }
 
   // has_stop(), make_stop_source() and set_loss() may be called only with the renewal loop's lock held.
   bool has_stop() const noexcept { return stop_.stop_possible(); }
@@ -46,7 +51,10 @@ class LossCallback {
 
   // Stops the guard's stop token, which runs the program's stop callbacks on this thread. It does nothing if there is
   // no stop source.
-  void stop() noexcept { stop_.request_stop(); }
+  void stop() noexcept {
+    Loop::assert_none_locked();
+    stop_.request_stop();
+  }
 
   // Stops the guard's stop token because the guard is about to release its lease. Returns false if one of the program's
   // stop callbacks has itself released or destroyed the guard, which the caller must then leave alone. Such a callback
@@ -70,6 +78,7 @@ class LossCallback {
   // Keeps the Notifier from calling on_lost, because the lease is being released. If on_lost is already running on
   // another thread, this waits for it to return, as the destructor of a std::stop_callback does.
   void cancel() noexcept {
+    Loop::assert_none_locked();
     change(State::pending, State::cancelled);
     if (state_ != State::called) return;
     const std::thread::id runner = runner_;
@@ -88,6 +97,7 @@ class LossCallback {
   bool change(State from, State to) noexcept { return state_.compare_exchange_strong(from, to); }
 
   void call_on_lost(LossCause cause) const noexcept {
+    Loop::assert_none_locked();
     try {
       on_lost_(cause);
     } catch (...) {
@@ -130,6 +140,8 @@ class LossCallbackQueue {
 
   void push(std::shared_ptr<LossCallback> loss_callback) noexcept {
     LossCallback* const last = loss_callback.get();
+    // Each element of a queue has a successor, except for the last one.
+    REDLEASE_ASSERT(last->*next == nullptr && (empty() || last != last_));
     end_link() = std::move(loss_callback);
     last_ = last;
   }

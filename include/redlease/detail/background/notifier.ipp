@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/os/thread.hpp"
 
 namespace redlease::inline v0::detail {
@@ -127,6 +128,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   }
 
   void call(std::unique_lock<std::mutex>& lock, std::size_t& running, auto function) noexcept {
+    Loop::assert_none_locked();
     ++running;
     // This call may block for long, so first make sure that another thread is free for the next call. Since each thread
     // does this, post() never has to start more than one thread.

@@ -13,6 +13,7 @@
 #include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/background/loss_callback.hpp"
 #include "redlease/detail/background/progress_timer.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
 
@@ -67,7 +68,14 @@ struct RenewalEntry {
         plan(first_plan),
         meta(lease.meta),
         loss_callback(std::move(callback)) {}
+  ~RenewalEntry() { REDLEASE_ASSERT(slot == no_slot); }
 
+  // Lets the guard see the deadline that a renewal has given the plan.
+  void publish_deadline() noexcept {
+    REDLEASE_ASSERT(!loss.load());
+    REDLEASE_ASSERT(plan.deadline() >= deadline.load() && plan.deadline() <= plan.cap());
+    deadline = plan.deadline();
+  }
   bool has_min_hold() const noexcept { return min_hold > Millis(0); }
   // Returns why the lease is lost if its deadline passes now. Any thread may call this.
   LossCause cause_at_deadline() const noexcept {

@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
@@ -57,6 +58,7 @@ void Renewer::keep(RenewalEntry& entry) {
 // may be impossible to start one when the loss happens. Throws std::system_error if the thread cannot be started now;
 // the lease is counted even then.
 void Renewer::expect_loss_callback() {
+  loop_.assert_locked();
   ++pending_loss_callbacks_;
   if (!has_reserved_thread_) notifier_.reserve_thread();
   has_reserved_thread_ = true;
@@ -129,6 +131,8 @@ Deadline Renewer::close() noexcept {
 }
 
 void Renewer::take_slot(RenewalEntry& entry) {
+  loop_.assert_locked();
+  REDLEASE_ASSERT(entry.slot == RenewalEntry::no_slot);
   if (free_slot_ == RenewalEntry::no_slot) {
     slots_.emplace_back();
     free_slot_ = static_cast<std::uint32_t>(slots_.size() - 1);
@@ -143,6 +147,7 @@ void Renewer::take_slot(RenewalEntry& entry) {
 }
 
 void Renewer::free_slot(RenewalEntry& entry) {
+  loop_.assert_locked();
   if (entry.slot == RenewalEntry::no_slot) return;
   if (needs_loss_callback(entry)) --pending_loss_callbacks_;
   entry.renewals.cancel();
@@ -198,11 +203,13 @@ Deadline Renewer::next_wakeup(Deadline now, Millis max_sleep) const noexcept {
 
 bool Renewer::is_idle() noexcept {
   const Deadline now = loop_.cached_now();
+  REDLEASE_ASSERT(pending_loss_callbacks_ <= entry_count_);
   if (entry_count_ > 0) busy_until_ = now;
   return now - busy_until_ >= renewer_idle_timeout;
 }
 
 void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
+  loop_.assert_locked();
   if (!config_.is_observed) return;
   event.key = name_under(config_.prefix, entry.key);
   if (entry.fence != FencingToken{0}) event.fence = entry.fence;

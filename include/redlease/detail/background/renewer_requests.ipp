@@ -173,6 +173,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
 // Applies the result of a renewal to its lease, and schedules the lease's next step. It may be called several times for
 // one renewal, for example for a timeout and then for the late reply. The RenewalPlan ignores repeated results.
 void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
+  loop_.assert_locked();
   request.end();
   RenewalEntry& entry = request.entry;
   const std::uint32_t number = request.number;
@@ -184,7 +185,7 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   if (renewal.outcome == RenewOutcome::renewed) {
     const bool was_extended = entry.plan.on_renewed(number, renewal.counted_from, now);
     if (was_extended) {
-      entry.deadline = entry.plan.deadline();
+      entry.publish_deadline();
       entry.failure.reset();
       report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
     }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "redlease/detail/background/renewer.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/loss.hpp"
 
 namespace redlease::inline v0::detail {
@@ -104,6 +105,8 @@ void Renewer::ask_to_stop(RenewalEntry& entry) {
 }
 
 void Renewer::lose(RenewalEntry& entry, LossCause cause) {
+  REDLEASE_ASSERT(!entry.loss.load());
+  REDLEASE_ASSERT(entry.plan.next().step == RenewalPlan::Step::nothing);
   if (needs_loss_callback(entry)) --pending_loss_callbacks_;
   ask_to_stop(entry);
   if (entry.loss_callback && entry.loss_callback->has_on_lost()) {
@@ -126,6 +129,7 @@ void Renewer::report_loss(const RenewalEntry& entry, LossCause cause) {
 // Sets a timer for the next step of the lease's plan. If the lease already has an earlier timer, that one is kept, and
 // fire_timers() schedules the lease again when it fires.
 void Renewer::schedule(const RenewalEntry& entry) {
+  loop_.assert_locked();
   const Deadline at = entry.plan.next().at;
   if (entry.slot == RenewalEntry::no_slot) return;
   Slot& slot = slots_[entry.slot];

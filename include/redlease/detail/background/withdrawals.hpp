@@ -22,7 +22,7 @@ class Withdrawals final : private WithdrawalQueue::Handler {
       : backend_(backend), notifier_(notifier), prefix_(std::move(prefix)) {}
   ~Withdrawals() override;
 
-  // Queues a withdrawal. This takes the call loop's lock, so the caller must not hold it.
+  // Queues a withdrawal. This takes the call loop's lock.
   void add(PendingWithdrawal);
   // Queues a withdrawal from a task of the call loop, which already holds the loop's lock.
   void add_locked(PendingWithdrawal);

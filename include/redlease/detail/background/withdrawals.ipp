@@ -21,6 +21,7 @@ void Withdrawals::add(PendingWithdrawal withdrawal) {
 }
 
 void Withdrawals::add_locked(PendingWithdrawal withdrawal) {
+  backend_.loop().assert_locked();
   max_op_timeout_ = std::max(max_op_timeout_, withdrawal.op_timeout);
   // The failed acquire may already have sent a withdrawal itself, without getting a reply. The queued withdrawal should
   // still be sent on the same connection as the requests in doubt, so that it arrives after them.

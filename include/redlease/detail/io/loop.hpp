@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/event_queue.hpp"
 #include "redlease/detail/base/function_ref.hpp"
@@ -34,7 +35,6 @@ namespace redlease::inline v0::detail {
 struct FlushTag;
 
 // The base class for objects, such as a Connection, that want the loop to tell them when a file descriptor is ready.
-// Use it only under the loop's lock.
 class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
  public:
   virtual ~Pollable() { unwatch(); }
@@ -72,6 +72,8 @@ class CallerJob : public ListHook<> {
   bool await_ready() const noexcept { return false; }
   template <class P>
   void await_suspend(std::coroutine_handle<P> task) noexcept {
+    // Only a task that a thread awaits in Loop::run() has such a thread. A background task has none.
+    REDLEASE_ASSERT(task.promise().caller != nullptr);
     task_ = task;
     submit(*task.promise().caller);
   }
@@ -126,8 +128,23 @@ class Loop {
   // it runs the tasks that have become ready.
   void lock() noexcept;
   void unlock() noexcept;
+  // Allows a thread to lock this loop while it holds the lock of `outer`. Any other nesting of loops' locks could
+  // deadlock, and fails an assertion.
+  void allow_lock_inside(const Loop& outer) noexcept { outer_ = &outer; }
 
-  // Runs the Task that `start` returns, and blocks until it has a result or throws. Call it without the lock.
+  // Asserts that this thread holds the loop's lock, and has not locked another loop since. After stop(), only the
+  // loop's owner is left, who needs no lock to destroy what the tasks have used. A failure names the caller's line.
+  void assert_locked(const char* file = __builtin_FILE(), int line = __builtin_LINE()) const noexcept {
+    if (assertions_enabled && !is_locked_last() && !stopping_)
+      assertion_failed("this thread holds the loop's lock", file, line);
+  }
+  // Asserts that this thread holds the lock of no loop. That is necessary for blocking, and for calling the program's
+  // code, which may block or use the Client again.
+  static void assert_none_locked(const char* file = __builtin_FILE(), int line = __builtin_LINE()) noexcept {
+    if (assertions_enabled && is_any_locked()) assertion_failed("this thread holds no loop's lock", file, line);
+  }
+
+  // Runs the Task that `start` returns, and blocks until it has a result or throws.
   template <class Start>
   auto run(const Start& start) {
     std::optional<typename std::invoke_result_t<Start>::value_type> result;
@@ -136,21 +153,33 @@ class Loop {
     return *std::move(result);
   }
 
-  // Ends the loop's own thread and keeps it from starting again. Call it without the lock, before destroying any object
-  // that the tasks use.
+  // Ends the loop's own thread and keeps it from starting again. Call it before destroying any object that the tasks
+  // use.
   void stop() noexcept;
 
   // The remaining functions may be called only with the loop's lock held, as it always is inside a task.
 
   System& system() const noexcept { return system_; }
-  bool is_driven() const noexcept { return driven_; }
-  Deadline now() noexcept { return now_ = system_.now(); }
+  bool is_driven() const noexcept {
+    assert_locked();
+    return driven_;
+  }
+  Deadline now() noexcept {
+    assert_locked();
+    return now_ = system_.now();
+  }
   // Returns the time without reading the clock again. It is updated by now(), and whenever a thread locks the loop.
-  Deadline cached_now() const noexcept { return now_; }
+  Deadline cached_now() const noexcept {
+    assert_locked();
+    return now_;
+  }
   bool expired(const Cancellation& cancellation) noexcept {
     return cancellation.stop.stop_requested() || now() >= cancellation.deadline;
   }
-  std::uint64_t random() noexcept { return random_(); }
+  std::uint64_t random() noexcept {
+    assert_locked();
+    return random_();
+  }
   LeaseClock::duration random_below(LeaseClock::duration max) noexcept;
   // Returns the delay plus a random amount of up to a quarter of it, so that clients which fail together do not retry
   // together.
@@ -171,7 +200,10 @@ class Loop {
 
   // Queues an event that belongs to no particular call. The next thread that returns from run(), or executes an
   // on_caller() job, passes it to the observer without holding the lock.
-  void report(const Event& event) noexcept { events_.add(event); }
+  void report(const Event& event) noexcept {
+    assert_locked();
+    events_.add(event);
+  }
   // Queues the event for the observer, unless this function has been given an event of the same kind before.
   void report_once(const Event& event) noexcept {
     if ((reported_kinds_ & bit_of(event.kind)) == 0) report(event);
@@ -182,6 +214,7 @@ class Loop {
   // Moves the queued events to `into`. Events are normally delivered by threads inside run(). No thread calls run() on
   // the renewal loop, so the Renewer collects that loop's events with this function.
   void take_events(EventQueue& into) noexcept {
+    assert_locked();
     if (!events_.empty()) into.take(events_);
   }
 
@@ -193,6 +226,11 @@ class Loop {
   // Says how soon the loop's own thread must look for work: at once, or at its next periodic check, which is a few
   // milliseconds later.
   enum class Urgency : std::uint8_t { now, next_check };
+
+  // While a thread holds a loop's lock, it uses that loop's FramePool. So the pool shows which loop it has locked last.
+  static bool is_any_locked() noexcept { return FramePool::current() != nullptr; }
+  bool is_locked_last() const noexcept { return FramePool::current() == &frames_; }
+  bool is_outer_locked_last() const noexcept { return outer_ != nullptr && outer_->is_locked_last(); }
 
   static std::uint64_t bit_of(Event::Kind kind) noexcept { return std::uint64_t{1} << static_cast<unsigned>(kind); }
 
@@ -235,6 +273,7 @@ class Loop {
   System& system_;
   const char* const thread_name_;
   const std::shared_ptr<Observer> observer_;
+  const Loop* outer_{nullptr};
 
   std::mutex mutex_;
   FramePool frames_;

@@ -7,6 +7,8 @@
 #include <span>
 #include <system_error>
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 namespace {
 
@@ -29,6 +31,7 @@ class Readiness final : public Pollable {
 }  // namespace
 
 void Pollable::watch(int descriptor, short events) noexcept {
+  loop_.assert_locked();
   if (interest_.fd == descriptor && interest_.events == events) return;
   if ((interest_.events & POLLOUT) != 0) --loop_.writers_;
   if ((events & POLLOUT) != 0) ++loop_.writers_;
@@ -45,6 +48,7 @@ void Pollable::unwatch() noexcept {
 }
 
 void Pollable::schedule_flush(bool at_once) noexcept {
+  loop_.assert_locked();
   if (!ListHook<FlushTag>::is_linked()) loop_.unflushed_.push_back(*this);
   if (at_once) loop_.flush_at_once_ = true;
 }
@@ -86,6 +90,7 @@ void Loop::interrupt_poll() noexcept {
 }
 
 void Loop::run_ready() noexcept {
+  assert_locked();
   while (Signal* const signal = ready_.pop_front()) {
     --suspended_tasks_;
     std::exchange(signal->task_, {}).resume();
@@ -123,6 +128,7 @@ bool Loop::prepare_poll() noexcept {
 // Releases the lock and waits for a socket, a posted signal or a timer. Then it marks the affected tasks as ready.
 // Sockets are handled before timers, so that a request whose reply has arrived does not time out.
 void Loop::poll() noexcept {
+  REDLEASE_ASSERT(driven_);
   const bool has_waker = prepare_poll();
   const Deadline begun = now();
   const Millis longest = has_waker ? max_poll : max_poll_without_waker;

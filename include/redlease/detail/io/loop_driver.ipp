@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/os/thread.hpp"
 
@@ -24,6 +25,7 @@ constexpr Millis max_caller_drive{20};
 }  // namespace
 
 void Loop::lock() noexcept {
+  REDLEASE_ASSERT(!is_any_locked() || is_outer_locked_last());
   mutex_.lock();
   outer_frames_ = FramePool::use(&frames_);
   now();
@@ -46,6 +48,7 @@ void Loop::unlock() noexcept {
 // Unlocks the mutex without running any tasks, and then wakes the threads in to_wake_. If they were woken first, they
 // would only block on the mutex.
 void Loop::release_mutex() noexcept {
+  REDLEASE_ASSERT(is_locked_last());
   IntrusiveList<Caller> callers;
   while (Caller* const caller = to_wake_.front()) callers.push_back(*caller);
   FramePool::use(outer_frames_);
@@ -67,6 +70,7 @@ void Loop::wake(Caller& caller) noexcept {
 // Implements run(). It starts the task, and until that has finished, the calling thread executes the task's on_caller()
 // jobs, drives the loop if nobody else does, and otherwise sleeps.
 void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
+  assert_none_locked();
   Caller caller;
   const auto is_needed = [&caller] { return caller.done || !caller.jobs.empty(); };
   std::unique_lock lock(*this);
@@ -110,6 +114,7 @@ void Loop::run_jobs(Caller& caller) noexcept {
   unlock();
   deliver(events);
   jobs.for_each([](CallerJob& job) {
+    assert_none_locked();
     try {
       job.function_();
     } catch (...) {
@@ -121,11 +126,13 @@ void Loop::run_jobs(Caller& caller) noexcept {
 }
 
 void Loop::deliver(EventQueue& events) const noexcept {
+  assert_none_locked();
   if (observer_ && !events.empty()) events.deliver(*observer_, {}, Deadline::max());
 }
 
 // Alternates between running tasks and polling, until should_stop() returns true or another thread takes over.
 void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
+  REDLEASE_ASSERT(!driven_);
   const std::size_t takeovers = takeovers_;
   driven_ = true;
   run_and_flush();
@@ -186,6 +193,7 @@ void Loop::find_driver() noexcept {
 }
 
 void Loop::ensure_thread() {
+  assert_locked();
   if (thread_running_ || stopping_) return;
   // The loop's previous thread may still be ending: it destroys any thread_local objects that the program's Clock has
   // created on it. Joining it here would mean waiting under the lock. So its std::jthread is moved to the new thread,
@@ -235,6 +243,7 @@ void Loop::run_thread() noexcept {
 }
 
 void Loop::stop() noexcept {
+  assert_none_locked();
   {
     const std::scoped_lock lock(*this);
     stopping_ = true;

@@ -2,13 +2,18 @@
 
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/io/loop.hpp"
 
 namespace redlease::inline v0::detail {
 
-Signal::Signal(Loop& loop) : loop_(loop) { loop_.timers_.reserve_one(); }
+Signal::Signal(Loop& loop) : loop_(loop) {
+  loop_.assert_locked();
+  loop_.timers_.reserve_one();
+}
 
 Signal::~Signal() {
+  loop_.assert_locked();
   on_stop_.reset();
   if (was_ever_posted_) {
     const MutexLock lock(loop_.post_mutex_);
@@ -20,6 +25,7 @@ Signal::~Signal() {
 }
 
 void Signal::set() noexcept {
+  loop_.assert_locked();
   set_ = true;
   schedule();
 }
@@ -35,6 +41,8 @@ void Signal::OnStop::operator()() const noexcept {
 }
 
 void Signal::suspend(std::coroutine_handle<> task) noexcept {
+  loop_.assert_locked();
+  REDLEASE_ASSERT(!task_);  // only one task at a time may wait
   task_ = task;
   ++loop_.suspended_tasks_;
   if (deadline_ != Deadline::max()) loop_.timers_.add(*this);
@@ -58,6 +66,8 @@ void TimerQueue::reserve_one() {
 }
 
 void TimerQueue::add(Signal& signal) noexcept {
+  REDLEASE_ASSERT(signal.timer_ == Signal::no_timer);
+  REDLEASE_ASSERT(heap_.size() < reserved_);
   heap_.emplace_back();
   sift(heap_.size() - 1, {signal.deadline_, &signal});
 }

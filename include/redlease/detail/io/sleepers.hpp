@@ -49,15 +49,15 @@ class Sleepers {
   // thread must not wait for all acquires to sleep, because it would wait for itself.
   static bool is_inside_call() noexcept { return calls_of_thread > 0; }
 
-  // Records that a task has done everything that is due at the current time, and is about to sleep on `wakeup`. The
-  // loop's lock must be held.
+  // Records that a task has done everything that is due at the current time, and is about to sleep on `wakeup`.
   void add(Sleeper& sleeper, Signal& wakeup) noexcept {
+    loop_.assert_locked();
     if (!sleeper.is_linked()) all_.push_back(sleeper);
     sleeper.wakeup = &wakeup;
     sleeper.has_seen_clock = true;
   }
 
-  // Wakes all sleeping tasks so that they read the clock again. Call it without the loop's lock.
+  // Wakes all sleeping tasks so that they read the clock again.
   void wake_all() noexcept {
     const std::scoped_lock lock(loop_);
     all_.for_each([](Sleeper& sleeper) {
@@ -65,7 +65,7 @@ class Sleepers {
       sleeper.wakeup->post();
     });
   }
-  // Whether every acquire in progress has gone back to sleep since wake_all(). Call it without the loop's lock.
+  // Whether every acquire in progress has gone back to sleep since wake_all().
   bool are_all_asleep() noexcept {
     const std::scoped_lock lock(loop_);
     std::size_t asleep = 0;

@@ -43,6 +43,8 @@ class FramePool {
   // Sets the pool that allocate() and deallocate() use on this thread, and returns the previous one. While the pool is
   // null, they use the heap directly.
   static FramePool* use(FramePool*) noexcept;
+  // Returns the pool that this thread uses, or null.
+  REDLEASE_FRAME_INLINING static const FramePool* current() noexcept;
   REDLEASE_FRAME_INLINING static void* allocate(std::size_t size);
   REDLEASE_FRAME_INLINING static void deallocate(void* frame, std::size_t size) noexcept;
 

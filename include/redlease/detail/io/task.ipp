@@ -33,6 +33,8 @@ FramePool::~FramePool() {
 
 FramePool* FramePool::use(FramePool* pool) noexcept { return std::exchange(current_pool, pool); }
 
+const FramePool* FramePool::current() noexcept { return current_pool; }
+
 void* FramePool::allocate(std::size_t size) {
   FramePool* const pool = current_pool;
   const std::size_t index = size_class(size);

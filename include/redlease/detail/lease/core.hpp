@@ -66,6 +66,7 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   Deadline reported_at() const noexcept { return observer ? clock.now() : Deadline(); }
   // Adds the server's name to the event, and passes it to the observer if there is one.
   void report(Event event) const noexcept {
+    Loop::assert_none_locked();
     if (!observer) return;
     event.server = server;
     observer->on_event(event);

@@ -24,10 +24,12 @@ std::string* host_and_pid() {
   return new std::string(std::move(text));
 }
 
-class SeveralObservers final : public Observer {
+// Every event reaches the program's observers through this class.
+class Observers final : public Observer {
  public:
-  explicit SeveralObservers(std::vector<std::shared_ptr<Observer>> all) : all_(std::move(all)) {}
+  explicit Observers(std::vector<std::shared_ptr<Observer>> all) : all_(std::move(all)) {}
   void on_event(const Event& event) noexcept override {
+    Loop::assert_none_locked();
     for (const auto& observer : all_) observer->on_event(event);
   }
 
@@ -37,8 +39,8 @@ class SeveralObservers final : public Observer {
 
 std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observers) {
   std::erase(observers, nullptr);
-  if (observers.size() > 1) return std::make_shared<SeveralObservers>(std::move(observers));
-  return observers.empty() ? nullptr : observers.front();
+  if (observers.empty()) return nullptr;
+  return std::make_shared<Observers>(std::move(observers));
 }
 
 // All handles of a Core share the ownership of one HandleOwner. Its destructor therefore runs when the program has

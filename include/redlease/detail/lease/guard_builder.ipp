@@ -271,9 +271,8 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
   return *std::move(loss);
 }
 
-// Starts the renewals of a granted name. This runs under the call loop's lock, so it must neither
-// release a lease nor call the program's code. It takes the renewal loop's lock too. That cannot deadlock, because the
-// renewal loop never takes the call loop's lock.
+// Starts the renewals of a granted name. This runs under the call loop's lock, so it must neither release a lease nor
+// call the program's code.
 void GuardBuilder::keep_granted_name(Name& name) {
   // Unlike make_unique, `new` allocates before take_lease() runs. So if the allocation fails, the Wait still owns the
   // grant and withdraws it.

@@ -1,6 +1,7 @@
 // Finding out whether a guard's lease is still held, and releasing one or all of a guard's names.
 #include "redlease/detail/lease/guard_state.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <span>
@@ -8,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/loss.hpp"
 
 namespace redlease::inline v0::detail {
@@ -90,6 +92,8 @@ void GuardState::unregister() noexcept {
   released = true;
   renewer().unregister(entry);
   const auto signalled = entry.loss.load();
+  // The guard's deadline can be earlier than the one that its lease began with only because of max_hold.
+  REDLEASE_ASSERT(entry.deadline.load() >= std::min(lease.deadline, entry.plan.cap()));
   lease.deadline = entry.deadline;
   lease.cause = signalled.value_or(entry.cause_at_deadline());
   lease.loss_reported = signalled.has_value();

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/loss.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
 
@@ -159,6 +160,7 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   if (renewal.kept_meta) meta.expiry = renewal.counted_from + ttl;
   phase = Phase::held;
   deadline = std::max(old_deadline, deadline_after(renewal.counted_from, ttl - plan.margin()));
+  REDLEASE_ASSERT(deadline >= old_deadline);
   if (answered >= deadline) {
     if (adopted) loss_reported = true;  // the observers have never heard that it is held
     return not_renewed("It was renewed, but the new deadline has passed already");

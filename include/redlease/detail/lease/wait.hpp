@@ -48,7 +48,7 @@ class Wait {
   // Returns the granted lease, which the caller must release from now on. It calls no observer, so it may run under the
   // loop's lock.
   LeaseState take_lease();
-  // Tells the observers about the lease from take_lease(). Call it without the loop's lock.
+  // Tells the observers about the lease from take_lease().
   void report_grant(const LeaseState&) const noexcept;
   // Returns why the lease was not acquired. If a request is still in doubt, this also queues a withdrawal of the owner
   // token. Call it without the loop's lock.

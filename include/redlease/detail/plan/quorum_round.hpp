@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
@@ -41,9 +42,14 @@ class Ballot {
     unknown,      // The request failed, but the server may have executed it.
   };
 
-  explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) {}
+  explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) { REDLEASE_ASSERT(nodes > 0 && nodes <= max_nodes); }
 
-  void record(std::size_t node, Vote vote) noexcept { votes_[node] = vote; }
+  // A server votes once. Its yes may still turn into a failure, if a request to raise its fence fails.
+  void record(std::size_t node, Vote vote) noexcept {
+    REDLEASE_ASSERT(node < nodes_ && vote != Vote::open);
+    REDLEASE_ASSERT(votes_[node] == Vote::open || (votes_[node] == Vote::yes && is_failure(vote)));
+    votes_[node] = vote;
+  }
   Vote vote(std::size_t node) const noexcept { return votes_[node]; }
   std::size_t nodes() const noexcept { return nodes_; }
   std::size_t majority() const noexcept { return majority_of(nodes_); }
@@ -61,6 +67,8 @@ class Ballot {
   }
 
  private:
+  static bool is_failure(Vote vote) noexcept { return vote == Vote::unavailable || vote == Vote::unknown; }
+
   std::size_t nodes_;
   std::array<Vote, max_nodes> votes_{};
 };
@@ -120,8 +128,10 @@ class AcquireRound {
   Outcome outcome() const noexcept;
   // Returns the holder that the largest number of servers has reported to on_busy(), or 0 if none has reported one.
   std::uint64_t main_holder() const noexcept { return leading_holder().holder; }
-  // Returns the fence of the lease. Call it only if the outcome is `acquired`.
-  FencingToken fence() const noexcept { return *fence_; }
+  FencingToken fence() const noexcept {
+    REDLEASE_ASSERT(outcome() == Outcome::acquired);
+    return *fence_;
+  }
   const Ballot& ballot() const noexcept { return ballot_; }
   // Whether this server has granted us the lease or may still do so. If the attempt fails, the token must be withdrawn
   // there.

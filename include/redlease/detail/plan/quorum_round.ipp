@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -49,6 +51,7 @@ void AcquireRound::on_failure(std::size_t node, bool executed, Deadline now) noe
 }
 
 void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
+  REDLEASE_ASSERT(ballot_.vote(node) == Vote::yes && nodes_[node].wanted != 0);
   nodes_[node].stored = static_cast<std::uint64_t>(stored);
   choose_fence();
 }
@@ -83,6 +86,7 @@ void AcquireRound::choose_fence() noexcept {
     }
     if (agree >= ballot_.majority()) fence_ = std::max(fence_.value_or(FencingToken{0}), FencingToken{fence});
   }
+  REDLEASE_ASSERT(!fence_ || 2 * ballot_.count(Vote::yes) > ballot_.nodes());
 }
 
 // Returns the fence that all granting servers should store. Until the lease's fence is chosen, that is the highest one

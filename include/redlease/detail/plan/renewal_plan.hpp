@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
@@ -70,10 +71,16 @@ class RenewalPlan {
 
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
   std::uint32_t sent(Deadline now) noexcept;
-  void gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
+  void gave_up(Deadline now) noexcept {
+    REDLEASE_ASSERT(ended_ || in_flight());
+    (void)on_failed(number_, now);
+  }
   // Records that a renewal was due and was not sent, because the work has reported no progress.
   void withheld(Deadline now) noexcept;
-  void asked() noexcept { asked_ = true; }
+  void asked() noexcept {
+    REDLEASE_ASSERT(ended_ || signal().step == Step::ask_to_stop);
+    asked_ = true;
+  }
   // Ends the plan, because the lease was lost or released.
   void end() noexcept { ended_ = true; }
 
@@ -95,6 +102,7 @@ class RenewalPlan {
 
  private:
   bool in_flight() const noexcept { return give_up_at_ != Deadline::max(); }
+  bool was_sent(std::uint32_t number) const noexcept { return number > 0 && number <= number_; }
   void schedule(Deadline counted_from) noexcept;
   void renew_at(Deadline) noexcept;
   LeaseClock::duration jittered(LeaseClock::duration) noexcept;

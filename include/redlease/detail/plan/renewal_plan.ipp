@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -46,14 +48,20 @@ RenewalPlan::Next RenewalPlan::next() const noexcept {
 }
 
 std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
+  REDLEASE_ASSERT(!ended_ && !in_flight());
+  REDLEASE_ASSERT(now < deadline_);
   give_up_at_ = std::min(deadline_after(now, op_timeout()), deadline_);
   return ++number_;
 }
 
 // A report of progress wakes nobody, so the renewal is soon due again, in case one has come by then.
-void RenewalPlan::withheld(Deadline now) noexcept { renew_at(now + LeaseClock::duration(ttl()) / 20); }
+void RenewalPlan::withheld(Deadline now) noexcept {
+  REDLEASE_ASSERT(!ended_ && !in_flight());
+  renew_at(now + LeaseClock::duration(ttl()) / 20);
+}
 
 bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
+  REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
   deadline_ = std::max(deadline_, std::min(deadline_after(counted_from, term_), cap_));
@@ -64,6 +72,7 @@ bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadli
 }
 
 bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
+  REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number != number_ || !in_flight()) return false;
   give_up_at_ = Deadline::max();
   // The backoff takes at most half of the time until the deadline. The other half is left for the retry's reply.
@@ -79,6 +88,7 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
 }
 
 bool RenewalPlan::on_not_ours(std::uint32_t number, Deadline now) noexcept {
+  REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   ended_ = true;
   return true;

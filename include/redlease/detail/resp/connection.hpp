@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/fifo.hpp"
 #include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/resp/address_order.hpp"
@@ -50,7 +51,8 @@ class Request : public ListHook<Request> {
   [[nodiscard]] Signal::Awaiter wait(const Cancellation& cancellation) noexcept { return done_.wait(cancellation); }
   [[nodiscard]] Signal::Awaiter wait(Deadline until) noexcept { return done_.wait(until); }
   bool in_flight() const noexcept { return connection_ != nullptr; }
-  // Tells the connection that this request, which must be in flight, has passed its deadline.
+  bool in_backlog() const noexcept { return backlog_size_ != nullptr; }
+  // Tells the connection that has this request in flight that the request has passed its deadline.
   void on_overdue() const noexcept;
 
   // If this function is set, it gets the reply to each command. The Response keeps only the reply to the last one.
@@ -193,7 +195,11 @@ class Connection final : public Pollable {
   void on_error_reply(const InFlight&, std::string_view text);
   LeaseClock::duration silence() const noexcept;
   void on_broken(const Transfer&) noexcept;
-  InFlight& entry_of(const Request& request) noexcept { return in_flight_.all()[request.sequence_ - completed_]; }
+  InFlight& entry_of(const Request& request) noexcept {
+    REDLEASE_ASSERT(request.connection_ == this);
+    REDLEASE_ASSERT(request.sequence_ - completed_ < in_flight_.size());
+    return in_flight_.all()[request.sequence_ - completed_];
+  }
 
   const std::string server_;
   std::unique_ptr<Stream> stream_;

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/request_id.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/resp/tls.hpp"
@@ -121,6 +122,9 @@ void Connection::on_demoted() noexcept {
 }
 
 void Connection::send(Request& request) noexcept {
+  loop().assert_locked();
+  REDLEASE_ASSERT(&request.done_.loop() == &loop());
+  REDLEASE_ASSERT(!request.in_flight());
   request.leave_backlog();
   if (!is_open()) {
     request.fail(Delivery::not_executed, error_);
@@ -167,6 +171,7 @@ bool Connection::post(Request::Encode encode, Deadline deadline) {
 }
 
 void Connection::give_up(Request& request, bool stopped) {
+  loop().assert_locked();
   entry_of(request).request = nullptr;
   request.on_overdue();
   request.fail(Delivery::in_doubt, no_reply(server_, stopped));
@@ -186,6 +191,7 @@ Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const 
 }
 
 void Connection::catch_up(bool is_idempotent) noexcept {
+  loop().assert_locked();
   if (!is_idle() && loop().is_driven()) return;  // another thread is polling, and reads the replies anyway
   const auto min_pause = is_idempotent ? idempotent_catch_up_after : catch_up_after;
   if (loop().cached_now() - read_at_ > min_pause) read();
@@ -337,6 +343,7 @@ void Connection::on_reply(Reply& reply) {
   if (!is_open()) return;
   progress_at_ = replied_at_ = read_at_;
   if (request != nullptr && request->on_reply) request->on_reply(reply);
+  REDLEASE_ASSERT(entry.replies > 0);
   --entry.replies;
   if (entry.replies > 0) return;
 
@@ -365,6 +372,7 @@ void Connection::on_broken(const Transfer& transfer) noexcept {
 }
 
 void Connection::close(Error error) noexcept {
+  loop().assert_locked();
   if (!is_open()) return;
   error_ = std::move(error);
   unwatch();

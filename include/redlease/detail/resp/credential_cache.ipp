@@ -87,6 +87,7 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   }
 
   void fetch(Server& server, Call& call) noexcept {
+    Loop::assert_none_locked();
     Credentials credentials;
     std::optional<Error> failure;
     try {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/dialer.hpp"
 #include "redlease/detail/resp/reconnect_backoff.hpp"
 
@@ -48,8 +49,9 @@ class Link final : private Connection::Handler {
     std::function<void()> on_progress{};
   };
 
-  // The Dialer must outlive the Link, and the Link must outlive its requests.
+  // The Dialer must outlive the Link.
   Link(Dialer&, Options);
+  ~Link() override { REDLEASE_ASSERT(!has_backlog()); }
 
   Loop& loop() const noexcept { return dialer_.loop(); }
   const std::string& server() const noexcept { return dialer_.server(); }
@@ -64,7 +66,10 @@ class Link final : private Connection::Handler {
   Task<Response> call(Request::Encode, Priority, const Cancellation&, FunctionRef<void(const Reply&)> on_reply = {});
 
   // Returns whether the Link has a working connection for new requests.
-  bool is_usable() const noexcept { return current_ && !current_->is_retired() && !current_->is_stalled(); }
+  bool is_usable() const noexcept {
+    loop().assert_locked();
+    return current_ && !current_->is_retired() && !current_->is_stalled();
+  }
   // Whether new requests would use another connection than the one with this id.
   bool is_replaced(std::uint64_t id) const noexcept { return is_usable() && current_->state().id != id; }
   // Returns whether a request that is sent now is likely to be answered in time. Requires is_usable().

@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 
 Connection* Link::find(std::uint64_t id) const noexcept {
+  loop().assert_locked();
   const auto matches = [id](const auto& each) { return each && each->state().id == id && each->is_open(); };
   if (matches(current_)) return current_.get();
   const auto found = std::ranges::find_if(draining_, matches);
@@ -15,12 +18,15 @@ Connection* Link::find(std::uint64_t id) const noexcept {
 }
 
 Connection* Link::connection(bool for_idempotent_request) noexcept {
+  loop().assert_locked();
   if (current_) current_->catch_up(for_idempotent_request);
   on_progress();
   return is_usable() ? current_.get() : nullptr;
 }
 
 void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
+  loop().assert_locked();
+  REDLEASE_ASSERT(!request.in_flight() && !request.in_backlog());
   Connection* const earlier = behind != 0 ? find(behind) : nullptr;
   if (earlier != nullptr) {
     earlier->catch_up();
@@ -57,6 +63,9 @@ void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
 }
 
 void Link::give_up(Request& request, bool stopped) {
+  loop().assert_locked();
+  // If the request had ended already, its reply would be replaced by the claim that it was not executed.
+  REDLEASE_ASSERT(request.in_flight() || request.in_backlog());
   if (request.in_flight()) {
     request.connection_->give_up(request, stopped);
   } else {

@@ -21,17 +21,20 @@ Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::mov
 // A running attempt to connect may hang, for example on a lost SYN, and its timeout may be much longer than that of the
 // request which now needs a connection. In that case a second attempt is started beside the first.
 void Link::reconnect(Deadline deadline) noexcept {
+  loop().assert_locked();
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
 }
 
 void Link::replace(std::uint64_t id) noexcept {
+  loop().assert_locked();
   if (!current_ || current_->state().id != id) return;
   is_outdated_ = true;
   if (!is_connecting()) start_attempt(Deadline::min());
 }
 
 void Link::disconnect() noexcept {
+  loop().assert_locked();
   for (TaskGroup& each : attempts_) each.cancel();
   if (current_) retire();
   draining_.clear();

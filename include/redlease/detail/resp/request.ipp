@@ -1,6 +1,7 @@
 // This file defines the members of Request, and no_reply(). Both are declared in connection.hpp.
 #include <fmt/format.h>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/connection.hpp"
 
 namespace redlease::inline v0::detail {
@@ -15,16 +16,21 @@ Request::~Request() {
   if (connection_ != nullptr) connection_->entry_of(*this).request = nullptr;
 }
 
-void Request::on_overdue() const noexcept { connection_->on_overdue(time_.deadline); }
+void Request::on_overdue() const noexcept {
+  REDLEASE_ASSERT(in_flight());
+  connection_->on_overdue(time_.deadline);
+}
 
 void Request::leave_backlog() noexcept {
-  if (backlog_size_ == nullptr) return;
+  if (!in_backlog()) return;
   --*backlog_size_;
   backlog_size_ = nullptr;
   unlink();
 }
 
 void Request::fail(Delivery delivery, const Error& error) noexcept {
+  // Only a request that a connection has taken can be in doubt.
+  REDLEASE_ASSERT(delivery == Delivery::not_executed || (delivery == Delivery::in_doubt && in_flight()));
   leave_backlog();
   connection_ = nullptr;
   response_.delivery = delivery;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/quorum/quorum_dialer.hpp"
+#include "redlease/detail/base/assertion.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -78,6 +79,7 @@ FanOut::FanOut(QuorumServers& servers, const Command& command, Cancellation canc
       changed_(servers.loop) {}
 
 void FanOut::send(std::size_t server, Encode encode, Link::Priority priority) {
+  REDLEASE_ASSERT(server < servers_.size() && !is_pending(server));
   tasks_.spawn(run(server, encode, priority));
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/base/assertion.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -29,6 +30,7 @@ constexpr std::chrono::minutes assumed_max_ttl{10};
 // not have the lease, but have restarted recently.
 Released released_by(const Ballot& ballot, bool taken, std::size_t forgotten) noexcept {
   const std::size_t yes = ballot.count(Ballot::Vote::yes);
+  REDLEASE_ASSERT(forgotten <= yes && forgotten < ballot.majority());
   const bool is_released = yes > forgotten && yes + ballot.count(Ballot::Vote::no) >= ballot.majority();
   if (ballot.refused()) {
     return {ReleaseOutcome::not_held, taken ? LossCause::taken : LossCause::gone, {}};

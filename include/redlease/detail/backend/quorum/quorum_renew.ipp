@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/base/assertion.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -128,6 +129,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
     co_return not_renewed_by(votes.ballot(), replies.taken, named("renew", request.key, votes.error("renewed it")));
   }
 
+  REDLEASE_ASSERT(2 * votes.ballot().count(Ballot::Vote::yes) > servers_.size());
   grants_.renewed(request.token, counted_from);
   Renewal renewal{.outcome = RenewOutcome::renewed,
                   .counted_from = counted_from,

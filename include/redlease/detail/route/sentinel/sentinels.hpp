@@ -29,8 +29,7 @@ struct Primary {
 class Sentinels {
  public:
   // The watchers run on the loop `home`. Tasks of other loops lock `home` while they hold their own loop's lock, so
-  // tasks on `home` must never lock another loop, or they could deadlock. `group` is the parsed URL, which names the
-  // sentinels.
+  // `home` must allow that (Loop::allow_lock_inside). `group` is the parsed URL, which names the sentinels.
   Sentinels(Loop& home, ServerConfig group);
 
   const ServerConfig& group() const noexcept { return group_; }

@@ -57,9 +57,9 @@ Sentinels::Sentinels(Loop& home, ServerConfig group)
   for (const ServerConfig& name : group_.sentinels) watchers_.emplace_back().name = &name;
 }
 
-// The caller must hold the lock of `home_`. A new task runs at once and takes `mutex_`, so that mutex must not be held
-// while the task is spawned.
+// A new task runs at once and takes `mutex_`, so that mutex must not be held while the task is spawned.
 void Sentinels::start_watchers() {
+  home_.assert_locked();
   const auto next = [this]() -> Watcher* {
     const MutexLock lock(mutex_);
     const auto found = std::ranges::find(watchers_, false, &Watcher::started);
