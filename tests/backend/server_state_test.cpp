@@ -140,10 +140,11 @@ TEST(LoadingServer, LoadingServerIsNotReady) {
 TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   RawClient one(server.url());
   ASSERT_EQ(one.command({"PING"}).text, "PONG");
+  const std::string usual = truth.command({"CONFIG", "GET", "maxclients"}).elements.at(1).text;
   truth.config_set("maxclients", truth.info("connected_clients"));
   Client refused(url);
   const auto result = refused.try_acquire<Lease>(key, limited(10s));
-  truth.config_set("maxclients", "10000");
+  truth.config_set("maxclients", usual);
   const Error error = error_of(result);
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
