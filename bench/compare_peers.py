@@ -70,11 +70,14 @@ class Library:
         [times] = ask(self.drivers[:1], "cycles 200")
         self.cycles += times
 
-    def measure_threads(self):
+    def thread_rate(self, threads):
         driver = self.drivers[0]
+        print(f"threads {threads} {time.monotonic_ns() + THREADS_NS}", file=driver.stdin, flush=True)
+        return int(read_line(driver)) * 1e9 / THREADS_NS
+
+    def measure_threads(self):
         for threads, rates in self.thread_rates.items():
-            print(f"threads {threads} {time.monotonic_ns() + THREADS_NS}", file=driver.stdin, flush=True)
-            rates.append(int(read_line(driver)) * 1e9 / THREADS_NS)
+            rates.append(self.thread_rate(threads))
 
     def measure_turns(self):
         begin = time.monotonic_ns()
@@ -164,6 +167,8 @@ def measure_all(commands, rounds, delay=None):
                      for index, command in enumerate(commands)]
         measurements = [(Library.measure_cycles, 12 * rounds), (Library.measure_turns, rounds)]
         if delay:
+            for library in libraries:
+                library.thread_rate(max(THREADS))  # opens the connections before anything counts
             measurements.append((Library.measure_threads, rounds))
         for measure, count in measurements:
             for index in range(count):
