@@ -491,6 +491,8 @@ mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/
 mutant 'a retry keeps the latest cutoff of its requests' backend/in_doubt_requests.hpp \
   '/void add(/,/^  }/s/std::max(refused_after_, refused_after)/refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
+mutant 'a withdrawal that was refused at once keeps its error' backend/redis/execute.ipp '/if (!request.is_pending()) co_return true;/d' \
+  command_test ExecuteTest.RefusedWithdrawalKeepsItsErrorIfTheProcessIsPaused
 mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.in_doubt_requests/d' \
   faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' backend/withdrawal_queue.ipp 's/|| sent >= refused_after ||/|| true ||/' \

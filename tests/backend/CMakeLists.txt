@@ -1,5 +1,5 @@
 redlease_test(memory_backend_test memory_leave_test.cpp memory_queue_test.cpp memory_backend_test.cpp)
-redlease_test(command_test command_test.cpp withdrawal_queue_test.cpp)
+redlease_test(command_test command_test.cpp execute_test.cpp in_doubt_requests_test.cpp withdrawal_queue_test.cpp)
 redlease_test(redis_backend_test redis_backend_test.cpp)
 redlease_test(script_rules_test grant_rules_test.cpp script_rules_test.cpp share_rules_test.cpp)
 target_compile_definitions(script_rules_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

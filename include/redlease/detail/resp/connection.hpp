@@ -52,6 +52,8 @@ class Request : public ListHook<Request> {
   [[nodiscard]] Signal::Awaiter wait(Deadline until) noexcept { return done_.wait(until); }
   bool in_flight() const noexcept { return connection_ != nullptr; }
   bool in_backlog() const noexcept { return backlog_size_ != nullptr; }
+  // Whether the request has been submitted, and has not ended yet.
+  bool is_pending() const noexcept { return in_flight() || in_backlog(); }
   // Tells the connection that has this request in flight that the request has passed its deadline.
   void on_overdue() const noexcept;
 

@@ -26,7 +26,7 @@ Connection* Link::connection(bool for_idempotent_request) noexcept {
 
 void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
   loop().assert_locked();
-  REDLEASE_ASSERT(!request.in_flight() && !request.in_backlog());
+  REDLEASE_ASSERT(!request.is_pending());
   Connection* const earlier = behind != 0 ? find(behind) : nullptr;
   if (earlier != nullptr) {
     earlier->catch_up();
@@ -65,7 +65,7 @@ void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
 void Link::give_up(Request& request, bool stopped) {
   loop().assert_locked();
   // If the request had ended already, its reply would be replaced by the claim that it was not executed.
-  REDLEASE_ASSERT(request.in_flight() || request.in_backlog());
+  REDLEASE_ASSERT(request.is_pending());
   if (request.in_flight()) {
     request.connection_->give_up(request, stopped);
   } else {

@@ -214,6 +214,7 @@ class Attempts {
 // has another connection that works, or until the time `until`. Returns false if the request has not ended by then.
 Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
                                 const Cancellation& cancellation, Deadline until) {
+  if (!request.is_pending()) co_return true;  // it was refused when it was submitted
   Loop& loop = router.loop();
   const auto timeout = time_left(cancellation.deadline, loop.cached_now());
   for (;;) {
