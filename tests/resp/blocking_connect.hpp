@@ -20,8 +20,10 @@ inline std::optional<Error> load_tls_files(Loop& loop, ServerConfig& endpoint) {
   return std::nullopt;
 }
 
+// Stops the loop first. It then never has a thread of its own, so the test may destroy the connection without the lock.
 inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, ServerConfig to,
                                                             const Cancellation& cancellation) {
+  loop.stop();
   if (to.kind == ServerConfig::Kind::tls) {
     if (std::optional<Error> error = load_tls_files(loop, to)) return *std::move(error);
   }

@@ -1,6 +1,7 @@
 #pragma once
 // InDoubtRequests describes the acquire requests of one owner token that were sent but got no reply. The server may
-// have executed them or may still do so, and a withdrawal of the token must take effect after them. The object belongs
+// have executed them or may still do so, and a withdrawal of the token must take effect after them. The object also
+// keeps the rest of what that withdrawal needs: which connection to use, and which queue entry to remove. It belongs
 // first to the acquire, and then to its lease or its withdrawal. It is not thread-safe.
 //
 // There are two ways to know that such a request can no longer take effect:
@@ -15,6 +16,7 @@
 #include <utility>
 
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/response.hpp"
 
 namespace redlease::inline v0::detail {
@@ -30,7 +32,8 @@ class InDoubtRequests {
   std::uint64_t connection() const noexcept { return connection_; }
 
   // Records a request that got no reply on this connection, and that the server refuses from `refused_after` on. Only
-  // the latest connection is remembered, so the requests on an earlier one can then end only by their deadlines.
+  // the latest connection is remembered, so the requests on an earlier one can then end only by their deadlines. For a
+  // request that cannot store the token, such as a release, pass Deadline::min(). The withdrawal then only follows it.
   void add(std::uint64_t connection, Deadline refused_after) noexcept {
     if (connection != connection_) unordered_until_ = refused_after_;
     connection_ = connection;
@@ -41,15 +44,16 @@ class InDoubtRequests {
     unordered_until_ = std::max(unordered_until_, refused_after);
     refused_after_ = std::max(refused_after_, refused_after);
   }
-  // Takes the response to a later request of the token. If it is a reply on connection(), that connection's requests
-  // are no longer in doubt.
+  // Takes the response to a later request of the token. If it is a reply on connection(), and not in doubt itself, that
+  // connection's requests are no longer in doubt.
   void resolve_by(const Response& response) noexcept {
     if (!response.was_received() || response.delivery == Delivery::in_doubt) return;
     if (response.connection != connection_) return;
+    REDLEASE_ASSERT(unordered_until_ <= refused_after_);
     connection_ = 0;
     refused_after_ = unordered_until_;
   }
-  // Forgets all requests, because the token is replaced or somebody else withdraws it from now on.
+  // Forgets all requests and the queue entry, because the token is replaced or somebody else withdraws it from now on.
   void clear() noexcept { *this = {}; }
 
   // Returns the connection that the next withdrawal should use, or 0 if it may use any. The first withdrawal follows

@@ -169,6 +169,7 @@ bool Notifier::is_caught_up() const noexcept {
 }
 
 void Notifier::close(Deadline events_until) noexcept {
+  Loop::assert_none_locked();
   // This copy keeps the state alive, because a callback that runs below may destroy the Notifier.
   const std::shared_ptr<State> state = state_;
   state->events_until = events_until;

@@ -6,6 +6,7 @@
 
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/process_wide.hpp"
+#include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/os/thread.hpp"
 
 namespace redlease::inline v0::detail {
@@ -35,12 +36,14 @@ HelperPool::JobId HelperPool::submit(std::function<void()> job) {
 }
 
 void HelperPool::wait(JobId id, Deadline until) {
+  Loop::assert_none_locked();
   std::unique_lock lock(mutex_);
   while (unfinished_.contains(id) && LeaseClock::now() < until)
     finished_.wait_for(lock, std::min<LeaseClock::duration>(time_left(until, LeaseClock::now()), helper_idle_timeout));
 }
 
 void HelperPool::join_idle() noexcept {
+  Loop::assert_none_locked();
   // Destroying this list joins the threads, which need the mutex to finish. So the list is declared before the lock.
   std::list<Worker> ending;
   const std::scoped_lock lock(mutex_);

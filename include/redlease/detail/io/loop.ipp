@@ -58,7 +58,7 @@ Loop::Loop(const char* thread_name, std::shared_ptr<Observer> observer, System& 
 
 LeaseClock::duration Loop::random_below(LeaseClock::duration max) noexcept {
   constexpr int steps = 1'024;
-  return max / steps * static_cast<int>(random_() % steps);
+  return max / steps * static_cast<int>(random() % steps);
 }
 
 Task<void> Loop::sleep_until(Deadline deadline) {

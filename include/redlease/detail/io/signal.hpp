@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/base/intrusive_list.hpp"
 #include "redlease/detail/base/mutex.hpp"
@@ -91,7 +92,10 @@ class TimerQueue {
   Deadline next() const noexcept { return heap_.empty() ? Deadline::max() : heap_.front().deadline; }
   Signal& top() const noexcept { return *heap_.front().signal; }
   void reserve_one();
-  void release_one() noexcept { --reserved_; }
+  void release_one() noexcept {
+    --reserved_;
+    REDLEASE_ASSERT(heap_.size() <= reserved_);  // otherwise a timer has outlived its signal
+  }
   void add(Signal&) noexcept;
   void remove(Signal&) noexcept;
 

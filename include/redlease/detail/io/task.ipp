@@ -1,5 +1,7 @@
 #include "redlease/detail/io/task.hpp"
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 namespace {
 
@@ -56,6 +58,7 @@ void FramePool::deallocate(void* frame, std::size_t size) noexcept {
 }
 
 void TaskGroup::spawn(Task<void> task, Caller* caller) noexcept {
+  REDLEASE_ASSERT(FramePool::current() != nullptr);  // a task runs under its loop's lock
   const auto handle = std::exchange(task.handle_, {});
   Promise<void>& promise = handle.promise();
   promise.detached = true;

@@ -35,6 +35,7 @@ class Completion {
   // first has finished. So once any call has returned, this object no longer uses the program's loop.
   template <class Deliver>
   void post(Deliver deliver) noexcept {
+    Loop::assert_none_locked();
     const std::scoped_lock lock(mutex_);
     const std::shared_ptr<Scheduler> scheduler = std::move(continuation_.scheduler);
     if (!scheduler) return;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
@@ -24,7 +25,7 @@ std::string* host_and_pid() {
   return new std::string(std::move(text));
 }
 
-// Every event reaches the program's observers through this class.
+// Passes each event to all of the program's observers.
 class Observers final : public Observer {
  public:
   explicit Observers(std::vector<std::shared_ptr<Observer>> all) : all_(std::move(all)) {}
@@ -40,6 +41,8 @@ class Observers final : public Observer {
 std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observers) {
   std::erase(observers, nullptr);
   if (observers.empty()) return nullptr;
+  // With assertions, even a single observer is called through Observers, so that no call can miss the check there.
+  if (observers.size() == 1 && !assertions_enabled) return observers.front();
   return std::make_shared<Observers>(std::move(observers));
 }
 

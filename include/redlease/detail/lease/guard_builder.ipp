@@ -119,6 +119,7 @@ Task<Unit> GuardBuilder::acquire_name(Name& name, const LeaseClock::duration& gr
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
+  Loop::assert_none_locked();
   const bool was_pipeline = round_.size() > 1;
   const std::size_t index_before = index_;
   std::optional<AcquireFailure> failure = end_round();
@@ -284,6 +285,7 @@ void GuardBuilder::keep_granted_name(Name& name) {
 }
 
 std::shared_ptr<LossCallback> GuardBuilder::make_loss_callback() const {
+  Loop::assert_none_locked();
   if (!several_) return options_.on_lost ? std::make_shared<LossCallback>(options_.on_lost) : nullptr;
   if (!options_.on_lost) return std::make_shared<LossCallback>(nullptr, several_->lost);
   const auto once = [armed = several_->on_lost_armed, on_lost = options_.on_lost](LossCause cause) {

@@ -51,7 +51,7 @@ class Wait {
   // Tells the observers about the lease from take_lease().
   void report_grant(const LeaseState&) const noexcept;
   // Returns why the lease was not acquired. If a request is still in doubt, this also queues a withdrawal of the owner
-  // token. Call it without the loop's lock.
+  // token.
   AcquireFailure take_failure();
 
  private:

@@ -129,6 +129,7 @@ void Wait::withdraw_if_in_doubt() const {
 }
 
 AcquireFailure Wait::take_failure() {
+  Loop::assert_none_locked();
   withdraw_if_in_doubt();
   // A single try is reported by its attempt. If it was stopped before that, it must still be counted.
   if (!may_wait() && attempts_ == 0) report_attempt(latest_);

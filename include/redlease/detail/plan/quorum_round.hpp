@@ -44,10 +44,11 @@ class Ballot {
 
   explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) { REDLEASE_ASSERT(nodes > 0 && nodes <= max_nodes); }
 
-  // A server votes once. Its yes may still turn into a failure, if a request to raise its fence fails.
+  // A server cannot change its vote, except that its yes turns into a failure if the request to raise its fence fails.
   void record(std::size_t node, Vote vote) noexcept {
-    REDLEASE_ASSERT(node < nodes_ && vote != Vote::open);
-    REDLEASE_ASSERT(votes_[node] == Vote::open || (votes_[node] == Vote::yes && is_failure(vote)));
+    REDLEASE_ASSERT(node < nodes_);
+    REDLEASE_ASSERT(votes_[node] == Vote::open || votes_[node] == vote ||
+                    (votes_[node] == Vote::yes && is_failure(vote)));
     votes_[node] = vote;
   }
   Vote vote(std::size_t node) const noexcept { return votes_[node]; }
