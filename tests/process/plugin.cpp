@@ -27,6 +27,11 @@ extern "C" [[gnu::visibility("default")]] int plugin_runs_under_a_lease(const ch
   }
 }
 
+extern "C" [[gnu::visibility("default")]] void plugin_destroys_its_client() noexcept {
+  client.reset();
+  client_url.clear();
+}
+
 // Queues one release now, and leaves another to the unloading of the plug-in.
 extern "C" [[gnu::visibility("default")]] void plugin_queues_releases(const char* url) {
   redlease::LeaseOptions queued = lasting;

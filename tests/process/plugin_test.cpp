@@ -43,6 +43,7 @@ class Plugin {
   }
 
   int run(const std::string& url, const std::string& key) const { return run_(url.c_str(), key.c_str()); }
+  void destroy_client() const { reinterpret_cast<void (*)()>(::dlsym(handle_, "plugin_destroys_its_client"))(); }
   void queue_releases(const std::string& url) const {
     reinterpret_cast<void (*)(const char*)>(::dlsym(handle_, "plugin_queues_releases"))(url.c_str());
   }
@@ -72,6 +73,9 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
     EXPECT_EQ(first.run(server.unix_url(), "hosts"), -1) << "the plug-in does not respect the host's lease";
     EXPECT_TRUE(raw.exists("plugins:{plugins}lease:meta"));
     EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+    // dlclose() cannot unload the second plug-in. Its Client would stay, with a number of descriptors that depends on
+    // whether its renewal thread has run yet.
+    second.destroy_client();
   };
   run_all();
   const auto files = entries("/proc/self/fd");
