@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
+#include "redlease/detail/base/assertion.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -22,7 +23,10 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
     if (result == nullptr) break;
     const bool answers_first_request = raised_to[result->index] == FencingToken{};
     if (answers_first_request) {
+      const std::size_t server = result->index;
       on_result(*result);
+      // The server has now either voted or been asked again, but not both.
+      REDLEASE_ASSERT(requests.is_pending(server) == (votes.ballot().vote(server) == Ballot::Vote::open));
     } else {
       on_raised(*result);
     }
