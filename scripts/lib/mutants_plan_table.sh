@@ -61,7 +61,7 @@ plan 'a renewal never moves the deadline back' 's/deadline_ = std::max(deadline_
   ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDeadline
 plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^  reaches_cap_ = false;/d' \
   ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl
-plan 'a withheld renewal is soon due again' '/::withheld/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
+plan 'a withheld renewal is soon due again' '/::withheld/,/^}/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
 plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
