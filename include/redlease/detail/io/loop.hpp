@@ -72,7 +72,7 @@ class CallerJob : public ListHook<> {
   bool await_ready() const noexcept { return false; }
   template <class P>
   void await_suspend(std::coroutine_handle<P> task) noexcept {
-    // Only a task that a thread awaits in Loop::run() has such a thread. A background task has none.
+    // A background task has no thread in Loop::run() that could execute the function.
     REDLEASE_ASSERT(task.promise().caller != nullptr);
     task_ = task;
     submit(*task.promise().caller);
