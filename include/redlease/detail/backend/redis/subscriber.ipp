@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
