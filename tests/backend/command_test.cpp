@@ -280,10 +280,9 @@ TEST(Commands, AHandOverHasAPingInFrontAndOnlyOnce) {
 }
 
 TEST(QueueTexts, EntryRoundTrips) {
-  std::string entry = "old";
-  QueueEntry::write(entry, "t",
-                    {.key = "k", .token = {}, .ttl = 30s, .floor = FencingToken{5}, .holder = "h:1", .label = "a b"},
-                    60s, "channel");
+  const std::string entry = QueueEntry::make(
+      "t", {.key = "k", .token = {}, .ttl = 30s, .floor = FencingToken{5}, .holder = "h:1", .label = "a b"}, 60s,
+      "channel");
   EXPECT_EQ(entry, "v1 t 30000 60000 5 channel h:1 a b");
   EXPECT_EQ(QueueEntry::holder(entry), "h:1 a b");
   EXPECT_EQ(QueueEntry::holder("v1 t 30000 60000 5 - h:1 "), "h:1");

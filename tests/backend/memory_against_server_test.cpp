@@ -169,7 +169,7 @@ class MemoryModel {
   Compared ask(StillServer& server, Asker& asker, QueueMode how) {
     if (asker.served) begin(asker);
     const WaitReply reply = asker.waits->request(how, lifetime, ample());
-    QueueEntry::write(asker.entry, asker.token, request_of(asker), lifetime, "all");
+    asker.entry = QueueEntry::make(asker.token, request_of(asker), lifetime, "all");
     const auto action = how == QueueMode::last ? QueueRequest::Action::leave : QueueRequest::Action::join;
     add_acquire(server, asker, {action, asker.entry, asker.arrival, lifetime, "all"});
     asker.served = !reply.position;

@@ -55,8 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const AcquireRequest request{
       .key = key, .token = token, .ttl = Millis(number), .floor = FencingToken{7}, .holder = holder, .label = label};
   const std::string who = label.empty() ? holder : holder + " " + label;
-  std::string entry = "what was there before";
-  QueueEntry::write(entry, token, request, Millis(number), channel_id);
+  const std::string entry = QueueEntry::make(token, request, Millis(number), channel_id);
   check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
   const std::string meta = "v1 7 " + token + " " + figure + " " + std::string(RequesterText(request));
   check(read_owner(token, meta).holder_name == who, "a holder can be read", meta);

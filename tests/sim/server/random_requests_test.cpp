@@ -150,8 +150,7 @@ class RedisModel {
     const auto min_hold = dice.chance(25) ? std::optional(ttl) : std::nullopt;
     const bool flag = dice.chance(50);
     AcquireRequest request{.key = key, .token = token, .ttl = ttl, .holder = "host:1"};
-    std::string entry;
-    QueueEntry::write(entry, token, request, lifetime, channel);
+    const std::string entry = QueueEntry::make(token, request, lifetime, channel);
     if (dice.chance(5)) request.floor = fence;
     using Action = QueueRequest::Action;
     const QueueRequest queue{

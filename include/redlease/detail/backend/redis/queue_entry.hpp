@@ -51,17 +51,18 @@ class RequesterText {
 // `lifetime` is how long the entry lasts without another request, and `floor` is a number that the waiter's fence must
 // exceed. `channel_id` says where to notify the waiter, and is "-" for a waiter that polls.
 struct QueueEntry {
-  static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
-                    std::string_view channel_id) {
+  static std::string make(std::string_view token, const AcquireRequest& request, Millis lifetime,
+                          std::string_view channel_id) {
     const Decimal ttl(request.ttl.count());
     const Decimal lives(lifetime.count());
     const Decimal floor(request.floor ? static_cast<std::int64_t>(*request.floor) : 0);
-    entry.assign("v1 ");
+    std::string entry = "v1 ";
     for (const std::string_view part :
          {token, std::string_view(ttl), std::string_view(lives), std::string_view(floor), channel_id, request.holder}) {
       entry.append(part).append(" ");
     }
     entry.append(request.label);
+    return entry;
   }
   static std::string_view token(std::string_view entry) noexcept {
     take_word(entry);

@@ -149,9 +149,7 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
     // The reservation is as long as that of a waiter which polls (src/lua/lib/hand_over.lua).
     AcquireRequest handed_over = waiter.request;
     if (needs_reservation(handed_over)) handed_over.ttl = lifetime / 2;
-    std::string entry;
-    QueueEntry::write(entry, waiter.request.token, handed_over, lifetime, channel_id);
-    in_doubt_requests.set_queue_entry(std::move(entry));
+    in_doubt_requests.set_queue_entry(QueueEntry::make(waiter.request.token, handed_over, lifetime, channel_id));
     const bool needs_probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
     attempt.queue = {.action = needs_probe ? Action::join_and_probe : Action::join,
                      .entry = in_doubt_requests.queue_entry(),
