@@ -96,7 +96,10 @@ rounds 'a server is not asked twice to raise its fence to the same value' 's/ ||
 rounds 'the fence is no lower than one that a server is being raised to' \
   's/std::max(slowest_clock, highest_raise)/slowest_clock/' FenceIsNoLowerThanARaiseInFlight
 rounds 'an attempt ends when no majority can grant the lease any more' \
-  's/if (ballot_.count(Vote::yes) + .*) return true;//' "$decides"
+  's/if (!may_be_acquired .*) return true;/static_cast<void>(may_be_acquired);/' "$decides"
+rounds 'a refused attempt waits for the replies that may show a holder' 's/ \&\& !may_become_busy()//' \
+  ARefusedRoundWaitsForTheRepliesThatMayShowAHolder
+rounds 'a refused attempt ends once a majority has named the holder' 's/held < ballot_.majority() \&\& //' "$decides"
 rounds 'the outcome is unknown if a majority may have granted the lease' 's/if (ballot_.may_be_done()) return.*//' \
   "$decides"
 rounds 'a lease is busy only if a majority names the same holder' \

@@ -61,12 +61,17 @@ struct Play {
     if (common_fence() != 0) return Outcome::acquired;
     if (2 * (nodes - count(Known::Is::anothers) - count(Known::Is::untouched)) > nodes) return Outcome::unknown;
     if (2 * (nodes - count(Known::Is::untouched)) < nodes) return Outcome::unavailable;
-    const auto has = [&](std::uint64_t who) {
-      return 2 * std::count_if(all.begin(), all.end(), [&](const Known& one) { return one.holder == who; }) >
-             static_cast<std::ptrdiff_t>(nodes);
-    };
-    return has(alice) || has(bob) ? Outcome::busy : Outcome::contested;
+    return is_held_with(0) ? Outcome::busy : Outcome::contested;
   }
+  // Whether another client would hold the lease at a majority if it had so many further servers.
+  bool is_held_with(std::size_t further) const {
+    const auto has = [&](std::uint64_t who) {
+      const auto servers = std::count_if(all.begin(), all.end(), [&](const Known& one) { return one.holder == who; });
+      return 2 * (static_cast<std::size_t>(servers) + further) > nodes;
+    };
+    return has(alice) || has(bob);
+  }
+  bool knows_whether_held() const { return is_held_with(0) == is_held_with(count(Known::Is::open)); }
   bool hopeless() const { return 2 * (count(Known::Is::ours) + count(Known::Is::open)) < nodes; }
 
   void first(std::size_t node, First what) {
@@ -114,7 +119,7 @@ struct Play {
       const auto fence = round.raise(i);
       EXPECT_EQ(fence ? static_cast<std::uint64_t>(*fence) : 0, raising[i]);
     }
-    EXPECT_EQ(round.decided(begun), common_fence() != 0 || hopeless());
+    EXPECT_EQ(round.decided(begun), common_fence() != 0 || (hopeless() && knows_whether_held()));
     return round.decided(begun);
   }
   void check() const {
@@ -248,6 +253,17 @@ TEST(QuorumRound, AContendedRoundDoesNotWaitForAServerThatIsMuchSlower) {
   EXPECT_EQ(five.until(), begun + 500ms);
 }
 
+TEST(QuorumRound, ARefusedRoundWaitsForTheRepliesThatMayShowAHolder) {
+  AcquireRound round(3, begun);
+  round.on_failure(0, false, begun);
+  round.on_busy(1, alice, begun + 1ms);
+  EXPECT_FALSE(round.decided(begun + 1ms));
+  EXPECT_TRUE(round.decided(begun + 11ms)) << "but not for a server that is much slower";
+  round.on_busy(2, alice, begun + 2ms);
+  EXPECT_TRUE(round.decided(begun + 2ms));
+  EXPECT_EQ(round.outcome(), Outcome::busy);
+}
+
 TEST(QuorumRound, AnUncontendedRoundWaitsForASlowServer) {
   AcquireRound round(3, begun);
   round.on_granted(0, FencingToken{low}, begun + 1ms);
@@ -292,7 +308,6 @@ TEST(QuorumRound, FenceIsRaisedToTheSlowestClockOfTheMajority) {
   AcquireRound round(3, begun);
   round.on_granted(0, FencingToken{low}, begun, 900);
   round.on_granted(1, FencingToken{low}, begun, 50);
-  round.on_granted(1, FencingToken{low}, begun, 0);  // the request was repeated
   for (const std::size_t node : {0U, 1U}) {
     EXPECT_FALSE(round.decided(begun));
     EXPECT_EQ(round.raise(node), FencingToken{50});

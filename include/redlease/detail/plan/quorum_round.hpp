@@ -44,11 +44,12 @@ class Ballot {
 
   explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) { REDLEASE_ASSERT(nodes > 0 && nodes <= max_nodes); }
 
-  // A server cannot change its vote, except that its yes turns into a failure if the request to raise its fence fails.
+  static bool is_failure(Vote vote) noexcept { return vote == Vote::unavailable || vote == Vote::unknown; }
+
+  // A server votes only once, except that its yes turns into a failure if the request to raise its fence fails.
   void record(std::size_t node, Vote vote) noexcept {
     REDLEASE_ASSERT(node < nodes_);
-    REDLEASE_ASSERT(votes_[node] == Vote::open || votes_[node] == vote ||
-                    (votes_[node] == Vote::yes && is_failure(vote)));
+    REDLEASE_ASSERT(votes_[node] == Vote::open || (votes_[node] == Vote::yes && is_failure(vote)));
     votes_[node] = vote;
   }
   Vote vote(std::size_t node) const noexcept { return votes_[node]; }
@@ -68,8 +69,6 @@ class Ballot {
   }
 
  private:
-  static bool is_failure(Vote vote) noexcept { return vote == Vote::unavailable || vote == Vote::unknown; }
-
   std::size_t nodes_;
   std::array<Vote, max_nodes> votes_{};
 };
@@ -162,6 +161,7 @@ class AcquireRound {
   void record(std::size_t node, Vote, Deadline now) noexcept;
   void choose_fence() noexcept;
   HolderVotes leading_holder() const noexcept;
+  bool may_become_busy() const noexcept;
 
   Ballot ballot_;
   const Deadline begun_;

@@ -34,10 +34,7 @@ void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
 
 void AcquireRound::on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
   const auto number = static_cast<std::uint64_t>(fence);
-  // When a server repeats a grant to the same owner token, `fence_time` is 0. Taking the maximum keeps the time that an
-  // earlier reply reported.
-  nodes_[node] = {
-      .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
+  nodes_[node] = {.granted = number, .stored = number, .clock = fence_of_time(fence_time)};
   record(node, Vote::yes, now);
 }
 
@@ -111,8 +108,16 @@ std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
 
 bool AcquireRound::decided(Deadline now) const noexcept {
   if (fence_) return true;
-  if (ballot_.count(Vote::yes) + ballot_.count(Vote::open) < ballot_.majority()) return true;
+  const bool may_be_acquired = ballot_.count(Vote::yes) + ballot_.count(Vote::open) >= ballot_.majority();
+  if (!may_be_acquired && !may_become_busy()) return true;
   return now >= until();
+}
+
+// Whether the outstanding replies could show that one client holds the lease at a majority. They are worth waiting for
+// even if we cannot get the lease any more: without them, a lease that is held looks contested, and is tried again.
+bool AcquireRound::may_become_busy() const noexcept {
+  const std::size_t held = leading_holder().nodes;
+  return held < ballot_.majority() && held + ballot_.count(Vote::open) >= ballot_.majority();
 }
 
 Deadline AcquireRound::until() const noexcept {

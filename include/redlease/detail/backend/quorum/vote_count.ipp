@@ -20,9 +20,7 @@ bool NodeErrors::is_slow(const Ballot& ballot, std::size_t node) const noexcept 
 bool NodeErrors::slow_servers_matter(const Ballot& ballot) const noexcept {
   std::size_t failed = 0;
   for (std::size_t i = 0; i < ballot.nodes(); ++i) {
-    const Ballot::Vote vote = ballot.vote(i);
-    const bool has_error = vote == Ballot::Vote::unavailable || vote == Ballot::Vote::unknown;
-    if (has_error && !is_slow(ballot, i)) ++failed;
+    if (Ballot::is_failure(ballot.vote(i)) && !is_slow(ballot, i)) ++failed;
   }
   return ballot.nodes() - failed >= ballot.majority();
 }
