@@ -66,7 +66,7 @@ TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
 TEST(QuorumQuarantine, DurableServerThatRestartsEmptyGrantsNoHeldLease) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   const Client holder(servers.url(), without_quarantine());
-  const Lease lease = holder.acquire<Lease>("job", {.op_timeout = Millis(10'000)});
+  const auto lease = holder.acquire<Lease>("job", {.op_timeout = Millis(10'000)});
   for (std::size_t i = 0; i < servers.size(); ++i) servers[i].restart();
   const std::string failure =
       failure_of(Client(servers.url()).try_acquire<Lease>("job", {.op_timeout = Millis(10'000)}));
@@ -77,7 +77,7 @@ TEST(QuorumQuarantine, DurableServersNeedNoQuarantineIfTheyKeepTheirData) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   const LeaseOptions patient{.wait = Millis(10'000), .op_timeout = Millis(10'000)};
   const Client holder(servers.url(), without_quarantine());
-  const Lease lease = holder.acquire<Lease>("job", patient);
+  const auto lease = holder.acquire<Lease>("job", patient);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i].kill();
     servers[i].restart_with_data();
