@@ -32,6 +32,10 @@ plan 'a failed renewal is tried again' 's/renew_at(now + std::clamp.*/renew_at(D
   RenewalWithoutReplyIsRetriedAfterOpTimeout
 plan 'a failed renewal is tried again before the deadline' 's/std::clamp(backoff, min_retry_backoff, max_backoff)/backoff * 32/' \
   FailedRenewalIsRetriedWithBackoffBeforeDeadline
+plan 'a failed renewal is tried again before the work is asked to stop' 's/(needed_by - now)/(deadline_ - now)/' \
+  RetriesCrowdBeforeTheStopRequestAndAgainBeforeTheDeadline
+plan 'a failed renewal is tried again after the work was asked to stop' 's/? signal_at : deadline_/? signal_at : signal_at/' \
+  RetriesCrowdBeforeTheStopRequestAndAgainBeforeTheDeadline
 plan 'the pauses between failed renewals grow' 's/ \* (1 << failures_)//' \
   FailedRenewalIsRetriedWithBackoffBeforeDeadline
 plan 'a successful renewal makes the pauses after failures short again' 's/  failures_ = 0;//' \

@@ -22,6 +22,22 @@ TEST(RenewalPlan, AFailureOfARenewalThatIsNotInFlightChangesNothing) {
   EXPECT_EQ(plan.next().at, due + 1s);
 }
 
+TEST(RenewalPlan, RetriesCrowdBeforeTheStopRequestAndAgainBeforeTheDeadline) {
+  RenewalConfig t = config();
+  t.stop_before = 3s;
+  RenewalPlan plan = fresh(t);
+  for (const Step signal : {Step::ask_to_stop, Step::lose}) {
+    Deadline last_retry = start;
+    while (plan.next().step == Step::renew) {
+      last_retry = plan.next().at;
+      plan.on_failed(plan.sent(last_retry), last_retry);
+    }
+    ASSERT_EQ(plan.next().step, signal);
+    EXPECT_LT(plan.next().at - last_retry, 1ms);
+    if (signal == Step::ask_to_stop) plan.asked();
+  }
+}
+
 TEST(RenewalPlan, RenewalCountsFromRequestTimeMinusMargin) {
   const RenewalConfig t = config();
   RenewalPlan plan = fresh(t);

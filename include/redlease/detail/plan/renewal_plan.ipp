@@ -75,8 +75,11 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number != number_ || !in_flight()) return false;
   give_up_at_ = Deadline::max();
-  // The backoff takes at most half of the time until the deadline. The other half is left for the retry's reply.
-  const LeaseClock::duration max_backoff = (deadline_ - now) / 2;
+  // A retry should succeed before the work is asked to stop. If it is too late for that, it can still save the lease.
+  const Deadline signal_at = signal().at;
+  const Deadline needed_by = signal_at - now >= 2 * min_retry_backoff ? signal_at : deadline_;
+  // The backoff takes at most half of the time until then. The other half is left for the retry's reply.
+  const LeaseClock::duration max_backoff = (needed_by - now) / 2;
   const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
   failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
   if (max_backoff < min_retry_backoff) {
