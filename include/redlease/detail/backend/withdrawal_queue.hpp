@@ -52,6 +52,9 @@ class WithdrawalQueue {
   bool empty() const noexcept { return waiting_.empty() && in_flight_ == 0; }
 
  private:
+  // A failed withdrawal leaves its name busy, so it is repeated this soon after the server is back.
+  static constexpr Millis max_pause_after_failure{1'000};
+
   struct Entry {
     PendingWithdrawal withdrawal;
     Backoff backoff{Millis(50), Millis(5'000)};
@@ -70,7 +73,7 @@ class WithdrawalQueue {
   Handler& handler_;
   Waiting waiting_;
   std::size_t in_flight_{0};
-  Backoff backoff_{Millis(50), Millis(1'000)};
+  Backoff backoff_{Millis(50), max_pause_after_failure};
   std::optional<Deadline> next_retry_;  // while withdrawals fail, the earliest time for the next retry
   bool hurried_{false};
   Signal changed_;

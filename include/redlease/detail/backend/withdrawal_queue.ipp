@@ -79,8 +79,11 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
 
   const Deadline now = loop_.now();
   const Deadline refused_after = withdrawal.in_doubt_requests.refused_after();
-  node.key() = now + loop_.jittered(node.mapped().backoff.next());
-  if (nothing_left(released.outcome)) {
+  const bool has_failed = !nothing_left(released.outcome);
+  const LeaseClock::duration pause = node.mapped().backoff.next();
+  node.key() =
+      now + loop_.jittered(has_failed ? std::min<LeaseClock::duration>(pause, max_pause_after_failure) : pause);
+  if (!has_failed) {
     next_retry_.reset();
     backoff_.reset();
     // Until the time refused_after, the server may still execute a delayed acquire of this token. A withdrawal sent
