@@ -467,7 +467,7 @@ mutant 'the backoff between connection attempts grows' resp/reconnect_backoff.hp
   protocol_test LinkTest.RequestsShareTheBackoffFromARefusingServer
 mutant 'an attempt to connect outlasts its request' resp/link_connect.ipp '/begun + min_connect_timeout/d' \
   protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
-mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* connect_time_/connect_time_/' \
+mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* timed_out_after_/timed_out_after_/' \
   topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
@@ -582,8 +582,22 @@ mutant 'the destructors of many leases wait once for a server that hangs' lease/
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
-mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_replicas_last/d' \
+mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_failed_addresses_last/d' \
   dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
+mutant 'a silent address is tried last' resp/connect.ipp '/if (!error) note_failed_address/d' \
+  topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+mutant 'an address that refuses keeps its place' resp/connect.ipp 's/if (!error) note_failed_address/note_failed_address/' \
+  topology_test NewConnections.SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses
+mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/stop_requested()) note_failed_address/d' \
+  protocol_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
+mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
+  topology_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
+mutant 'a connection that recovers ends the long attempts to connect' resp/link.ipp '/timed_out_after_ = {};/d' \
+  topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/timed_out_after_ = {};/timed_out_after_ = elapsed;/' \
+  protocol_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
+mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queue.ipp 's/(pause, max_pause_after_failure)/(pause, pause)/' \
+  topology_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
   dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
 

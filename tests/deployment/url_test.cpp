@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <stdexcept>
 #include <string>
 
@@ -13,6 +14,8 @@
 #include "support/raw_client.hpp"
 
 namespace redlease::url_tests {
+
+using namespace std::chrono_literals;
 
 std::string error_of(const std::string& url) {
   try {
@@ -31,6 +34,20 @@ TEST(HostedUrl, ValkeySchemeAndDbParameterReachTheDatabase) {
   RawClient admin(server.unix_url());
   admin.command({"SELECT", "2"});
   EXPECT_TRUE(admin.exists("job"));
+}
+
+// A template such as "redis://:${PASSWORD}@host" gives this URL if the variable is unset.
+TEST(HostedUrl, EmptyPasswordMeansNoLogin) {
+  const RedisServer open;
+  const Result<Unit> pong = Client(fmt::format("redis://:@127.0.0.1:{}", open.port()), {.call_timeout = 30s}).ping();
+  EXPECT_TRUE(pong.has_value()) << pong.error().detail;
+
+  const RedisServer closed({"requirepass secret"});
+  const Result<Unit> refused =
+      Client(fmt::format("redis://:@127.0.0.1:{}", closed.port()), {.call_timeout = 30s}).ping();
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_EQ(refused.error().code, Errc::denied);
+  EXPECT_NE(refused.error().detail.find("NOAUTH"), std::string::npos) << refused.error().detail;
 }
 
 TEST(HostedUrl, ValkeySchemesWorkInEveryTopology) {

@@ -5,6 +5,7 @@
 #include "background/listener.hpp"
 #include "io/fake_system.hpp"
 #include "redlease/detail/resp/connect.hpp"
+#include "redlease/detail/resp/tls_context.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -22,11 +23,13 @@ class DialerTest : public SimulatedLoop {
   }
 
   // The host has an address for each peer.
-  Opened connect_to_any(const std::deque<FakePeer>& peers) {
+  Opened connect_to_any(const std::deque<FakePeer>& peers, const std::string& url = "redis://example.org") {
     system_.upcoming = peers;
-    system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", 0));
-    system_.resolved.addresses.front() = ip_address("::1", 0);
-    const ServerConfig endpoint = parse_server("redis://example.org");
+    system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", port_));
+    system_.resolved.addresses.front() = ip_address("::1", port_);
+    ServerConfig endpoint = parse_server(url);
+    if (endpoint.kind == ServerConfig::Kind::tls)
+      endpoint.tls_context = load_tls_context({.verify = false}, nullptr).value();
     const Cancellation cancellation = timeout(300ms);
     return loop_.run([&] { return connect(loop_, endpoint, cancellation); });
   }
@@ -39,6 +42,8 @@ class DialerTest : public SimulatedLoop {
     EXPECT_EQ(detail.find("s3cret"), detail.npos) << detail;
   }
 
+  static inline std::uint16_t ports_used_ = 0;
+  const std::uint16_t port_{++ports_used_};  // The process remembers failed addresses, so each test has its own.
   const std::string name_and_time_ = "+OK\r\n*2\r\n$10\r\n1700000000\r\n$6\r\n500000\r\n";
   const FakePeer silent_{.room = 0}, refusing_{.connect_error = make_error_code(std::errc::connection_refused)};
 };
@@ -99,6 +104,11 @@ TEST_F(DialerTest, DialErrorListsEachAddressFailure) {
                "cannot connect to redis://example.org:6379/0: ::1: Connection refused; 127.0.0.1: Connection refused; "
                "nothing was sent. Is the server running there?");
   expect_error(connect_to_any({refusing_, silent_}), Errc::timed_out, "::1: Connection refused; 127.0.0.1: no answer");
+}
+
+TEST_F(DialerTest, AddressWhoseTlsHandshakeHasFailedIsTriedLast) {
+  EXPECT_FALSE(connect_to_any({{.hung_up = true}, refusing_}, "rediss://example.org").has_value());
+  expect_error(connect_to_any({refusing_, refusing_}), Errc::connect_failed, "127.0.0.1: Connection refused; ::1:");
 }
 
 }  // namespace

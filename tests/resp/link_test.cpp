@@ -208,6 +208,26 @@ TEST_F(LinkTest, HungConnectIsOvertakenByASecondAttempt) {
   EXPECT_EQ(system_.peers.at(1).received, "ab");
 }
 
+// The first of two addresses never answers, so it uses up half of whatever time an attempt gets.
+TEST_F(LinkTest, HundredthReconnectIsAsQuickAsTheFirst) {
+  system_.resolved.addresses.resize(2);
+  system_.upcoming.assign(100, {.room = 0});
+  for (int i = 0; i < 3; ++i) {  // During this outage, each attempt gets twice the time of the one before.
+    submit("a", {.timeout = 1s});
+    advance(5s);
+  }
+  for (int i = 0; i < 100; ++i) {
+    locked([&] { link_->disconnect(); });
+    advance(ReconnectBackoff::reset_after);
+    system_.upcoming = {{.room = 0}};
+    submit("a", {.timeout = 1s});
+    advance(510ms);
+    const bool is_first_after_outage = i == 0;
+    if (is_first_after_outage) advance(5s);
+    ASSERT_TRUE(link_->is_usable()) << "reconnect " << i;
+  }
+}
+
 TEST_F(LinkTest, RequestsShareTheBackoffFromARefusingServer) {
   system_.upcoming.assign(1'000, {.connect_error = make_error_code(std::errc::connection_refused)});
   const Call& first = submit("a");

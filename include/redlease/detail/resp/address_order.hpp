@@ -1,7 +1,8 @@
 #pragma once
-// Decides in which order connect() tries the addresses of a host name. One name may stand for a primary and its
-// replicas, as a headless service in Kubernetes does. A connection goes to the first address that accepts it, so the
-// addresses that have turned out to be replicas must come last.
+// Decides in which order connect() tries the addresses of a host name. Not all of them need lead to a server that can
+// grant leases. An IPv6 address may drop all packets, a proxy may have no backend, and a headless service in Kubernetes
+// names the replicas as well as the primary. A connection goes to the first address that accepts it, so the addresses
+// that have failed must come last.
 //
 // All threads of the process share this knowledge, so that renewals and subscriptions profit from what a call has found
 // out.
@@ -18,12 +19,11 @@ struct ChosenAddress {
   std::size_t choices{1};  // how many addresses the host name had in all
 };
 
-// Remembers that the server at this address has answered as a replica. Thread-safe.
-void note_replica(const ChosenAddress&);
+// Remembers that this address gave no working connection, or that its server has answered as a replica. Thread-safe.
+void note_failed_address(const ChosenAddress&);
 
-// Moves the addresses of known replicas to the end. Among them, the one that was noted longest ago comes first, since a
-// failover may have promoted it. So if one server after another answers as a replica, all addresses are tried in turn.
-// Thread-safe.
-void put_replicas_last(std::vector<SocketAddress>&);
+// Moves the addresses that have failed to the end. Among them, the one that failed longest ago comes first, since it is
+// the most likely to have recovered. So if one address after another fails, all are tried in turn. Thread-safe.
+void put_failed_addresses_last(std::vector<SocketAddress>&);
 
 }  // namespace redlease::inline v0::detail

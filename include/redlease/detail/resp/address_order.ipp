@@ -9,9 +9,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr std::size_t max_known_replicas = 256;
+constexpr std::size_t max_failed_addresses = 256;
 
-struct KnownReplicas {
+struct FailedAddresses {
   Mutex mutex;
   std::vector<SocketAddress> addresses REDLEASE_GUARDED_BY(mutex);  // the most recently noted address is last
 };
@@ -22,22 +22,22 @@ bool is_same_address(const SocketAddress& one, const SocketAddress& other) noexc
 
 }  // namespace
 
-void note_replica(const ChosenAddress& chosen) {
+void note_failed_address(const ChosenAddress& chosen) {
   if (chosen.choices < 2) return;
-  auto& replicas = process_wide<KnownReplicas>();
-  const MutexLock lock(replicas.mutex);
-  std::erase_if(replicas.addresses, [&](const SocketAddress& each) { return is_same_address(each, chosen.address); });
-  if (replicas.addresses.size() == max_known_replicas) replicas.addresses.erase(replicas.addresses.begin());
-  replicas.addresses.push_back(chosen.address);
+  auto& failed = process_wide<FailedAddresses>();
+  const MutexLock lock(failed.mutex);
+  std::erase_if(failed.addresses, [&](const SocketAddress& each) { return is_same_address(each, chosen.address); });
+  if (failed.addresses.size() == max_failed_addresses) failed.addresses.erase(failed.addresses.begin());
+  failed.addresses.push_back(chosen.address);
 }
 
-void put_replicas_last(std::vector<SocketAddress>& addresses) {
+void put_failed_addresses_last(std::vector<SocketAddress>& addresses) {
   if (addresses.size() < 2) return;
-  auto& replicas = process_wide<KnownReplicas>();
-  const MutexLock lock(replicas.mutex);
-  for (const SocketAddress& replica : replicas.addresses) {
-    const auto is_replica = [&](const SocketAddress& each) { return is_same_address(each, replica); };
-    const auto found = std::ranges::find_if(addresses, is_replica);
+  auto& failed = process_wide<FailedAddresses>();
+  const MutexLock lock(failed.mutex);
+  for (const SocketAddress& address : failed.addresses) {
+    const auto has_failed = [&](const SocketAddress& each) { return is_same_address(each, address); };
+    const auto found = std::ranges::find_if(addresses, has_failed);
     if (found != addresses.end()) std::rotate(found, found + 1, addresses.end());
   }
 }

@@ -67,6 +67,9 @@ Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& end
       co_return std::move(connected);
     }
     if (cancellation.stop.stop_requested()) co_return cancelled(endpoint);
+    // An address that refuses keeps its place. It costs almost no time, and leaves its share to the next address. And
+    // if it is that of a server which is restarting, it should be the first choice again in a moment.
+    if (!error) note_failed_address({addresses[i], addresses.size()});
     if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
     failures += error ? error.message() : "no answer to the connection attempt in time";
   }
@@ -90,7 +93,7 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
     auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, cancellation);
     if (!resolved.has_value()) co_return resolved.error();
     host = std::move(resolved).value();
-    put_replicas_last(host.addresses);
+    put_failed_addresses_last(host.addresses);
   }
   begin_step("no address of the host has accepted a connection");
   auto connected = co_await connect_to_any(loop, endpoint, host.addresses, cancellation);
@@ -101,7 +104,10 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
         "the TLS handshake has not ended. Does the server hang, is the timeout too short, or is this not its TLS "
         "port?");
     auto error = co_await start_tls(loop, stream, endpoint, cancellation);
-    if (error) co_return *std::move(error);
+    if (error) {
+      if (!cancellation.stop.stop_requested()) note_failed_address(connected.value().address);
+      co_return *std::move(error);
+    }
   }
   auto connection = std::make_unique<Connection>(loop, std::move(stream), endpoint.display);
   connection->set_address(connected.value().address);

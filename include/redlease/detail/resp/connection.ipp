@@ -116,7 +116,7 @@ void Connection::set_primary(std::stop_source primary) {
 }
 
 void Connection::on_demoted() noexcept {
-  if (!retired_) note_replica(address_);
+  if (!retired_) note_failed_address(address_);
   retired_ = true;
   primary_.request_stop();
 }

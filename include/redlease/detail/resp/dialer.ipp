@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "redlease/detail/resp/address_order.hpp"
 #include "redlease/detail/resp/connect.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
 #include "redlease/detail/resp/handshake.hpp"
@@ -95,7 +96,7 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
     const LoginTicket& ticket = login.value().ticket;
     ServerConfig target = endpoint;
     if (!credentials.user.empty()) target.user = credentials.user;
-    target.password = credentials.password.empty() ? std::nullopt : std::optional(credentials.password);
+    target.password = credentials.password;
 
     Opened opened = co_await dial_with_login(target, cancellation);
     if (opened.has_value()) {
@@ -137,15 +138,18 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
     if (const std::optional<Error>& risk = handshake.eviction_risk())
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});
 
-    if (!error && !connection.is_open()) co_return connection.error();
-    if (!error && endpoint.asks_for_slots) connection.reader().restore_size_limits();
-    if (!error) co_return std::move(opened);
+    if (!error && connection.is_open()) {
+      if (endpoint.asks_for_slots) connection.reader().restore_size_limits();
+      co_return std::move(opened);
+    }
     if (handshake.closed_on_optional()) {
       minimal = true;
       minimal_until_ = loop_.now() + minimal_handshake_for;
-    } else if (attempt > 1 || error->code != Errc::connection_closed) {
-      co_return *std::move(error);
+      continue;
     }
+    if (!cancellation.stop.stop_requested()) note_failed_address(connection.address());
+    if (!error) co_return connection.error();
+    if (attempt > 1 || error->code != Errc::connection_closed) co_return *std::move(error);
   }
 }
 

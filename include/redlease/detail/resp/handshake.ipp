@@ -11,7 +11,8 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-bool has_login(const ServerConfig& to) noexcept { return to.password || !to.user.empty(); }
+// An empty password without a user is no login. A URL gets one when it is built from a variable that is not set.
+bool has_login(const ServerConfig& to) noexcept { return !to.user.empty() || (to.password && !to.password->empty()); }
 
 // Advice for a connection that was closed before any reply came.
 std::string_view hint(const ServerConfig& to) noexcept {

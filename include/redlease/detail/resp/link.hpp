@@ -138,9 +138,10 @@ class Link final : private Connection::Handler {
   std::array<Backlog, 3> backlogs_;  // indexed by Priority
   Error last_error_;
   ReconnectBackoff backoff_;
-  // How long the last successful attempt to connect took. If a later attempt takes longer and then times out, its
-  // duration is stored instead.
-  LeaseClock::duration connect_time_{};
+  // The duration of the longest attempt to connect that has timed out since the Link last got a connection, or since
+  // its connection recovered. The duration of a successful attempt would say little about the server, because a silent
+  // address uses up its share of any timeout.
+  LeaseClock::duration timed_out_after_{};
   Deadline attempt_starts_at_{};
   // At most two attempts to connect run at once. Each gets the TaskGroup of the other as its parameter `rival`.
   std::array<TaskGroup, 2> attempts_;

@@ -73,7 +73,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   deadline = std::max(deadline, begun + min_connect_timeout);
   // After each timeout the next attempt gets twice the time, until that is enough for a slow server. A second attempt
   // that runs beside a hanging one gets no extra time, since it is only made in case a new connection is quicker.
-  if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * connect_time_});
+  if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * timed_out_after_});
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   Opened opened = co_await dialer_.open(cancellation);
@@ -86,12 +86,12 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
                  .elapsed = elapsed,
                  .error = error});
   if (error == nullptr) {
-    connect_time_ = elapsed;
+    timed_out_after_ = {};
     rival.cancel();
     install(std::move(opened).value());
     co_return;
   }
-  if (error->code == Errc::timed_out) connect_time_ = std::max(connect_time_, elapsed);
+  if (error->code == Errc::timed_out && needs_connection()) timed_out_after_ = std::max(timed_out_after_, elapsed);
   if (is_usable()) co_return;
   last_error_ = *error;
   fail_backlog(deadline, last_error_);
