@@ -116,6 +116,10 @@ class AcquireRound {
   // Returns the fence that this server must now be asked to store, or nothing if no request is needed. The caller must
   // send that request, because the same fence is not returned twice for a server.
   std::optional<FencingToken> raise(std::size_t node) noexcept;
+  // Whether this server has been asked to raise its fence, and has not replied.
+  bool awaits_raise(std::size_t node) const noexcept {
+    return ballot_.vote(node) == Vote::yes && nodes_[node].stored < nodes_[node].wanted;
+  }
 
   // Whether the caller can stop waiting for replies and read outcome().
   bool decided(Deadline now) const noexcept;

@@ -34,6 +34,8 @@ struct FencedRound {
   // on_failure().
   Task<void> run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, Stragglers);
   void on_failure(std::size_t server, Error, bool maybe_executed);
+  // Returns why the round has not got the lease. NodeErrors::all explains the parameter.
+  Error error(std::string_view what_yes_means) const;
   // Returns the servers that have granted the lease or may still do so.
   ServerSet maybe_granted() const noexcept;
 

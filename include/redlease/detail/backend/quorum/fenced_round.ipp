@@ -1,9 +1,11 @@
 #include "redlease/detail/backend/quorum/fenced_round.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <utility>
+#include <vector>
 
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 #include "redlease/detail/base/assertion.hpp"
@@ -25,8 +27,9 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
     if (answers_first_request) {
       const std::size_t server = result->index;
       on_result(*result);
-      // The server has now either voted or been asked again, but not both.
-      REDLEASE_ASSERT(requests.is_pending(server) == (votes.ballot().vote(server) == Ballot::Vote::open));
+      // A server that was asked again must not have voted. The reverse does not hold, because a stop request may have
+      // ended the new request already.
+      REDLEASE_ASSERT(!requests.is_pending(server) || votes.ballot().vote(server) == Ballot::Vote::open);
     } else {
       on_raised(*result);
     }
@@ -69,6 +72,19 @@ void FencedRound::on_raised(FanOut::Result& result) {
 void FencedRound::on_failure(std::size_t server, Error error, bool maybe_executed) {
   errors.set(server, std::move(error));
   votes.on_failure(server, maybe_executed, servers_.loop.cached_now());
+}
+
+Error FencedRound::error(std::string_view what_yes_means) const {
+  Error error = errors.all(votes.ballot(), what_yes_means);
+  if (!votes.ballot().has_majority()) return error;
+  // Enough servers have voted yes, so the round has failed because some of them have not raised their fence.
+  std::vector<std::string_view> unconfirmed;
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    if (votes.awaits_raise(i)) unconfirmed.push_back(servers_.nodes.server(i));
+  }
+  const std::string_view when = requests.is_stopped() ? "before a stop was requested" : "in time";
+  error.detail += fmt::format(". But {} did not confirm the fencing token {}", fmt::join(unconfirmed, " and "), when);
+  return error;
 }
 
 ServerSet FencedRound::maybe_granted() const noexcept {

@@ -79,7 +79,7 @@ class AcquireAttempt {
   }
 
   Error error() const {
-    Error error = named("acquire", request_.key, round.errors.all(round.votes.ballot(), "granted it"));
+    Error error = named("acquire", request_.key, round.error("granted it"));
     if (quarantined_) error.detail += ". Try again when the quarantine (ClientOptions::quarantine) is over";
     return error;
   }
