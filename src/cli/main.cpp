@@ -5,10 +5,12 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cerrno>
 #include <csignal>
 #include <exception>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 
 #include "cli/commands/command_line.hpp"
 #include "cli/input/exit_code.hpp"
@@ -32,6 +34,13 @@ int report_failure(const Context& context, const std::string& code, const std::s
   return exit;
 }
 
+// If std::jthread or std::async cannot start a thread, the text of their exception is only that of EAGAIN.
+std::string system_failure_text(const std::exception& error) {
+  std::string text = error.what();
+  if (text != std::generic_category().message(EAGAIN)) return text;
+  return "could not start a thread (check the limit of processes: ulimit -u, or a container's pids.max): " + text;
+}
+
 int run_tool(int argc, char** argv, const Inherited& inherited) {
   CLI::App app("Leases (distributed locks) on Redis and Valkey.", "redlease");
   Context context(app, inherited);
@@ -47,7 +56,7 @@ int run_tool(int argc, char** argv, const Inherited& inherited) {
     return report_failure(context, std::string(code_name(lost.code())), with_flags(lost.what()), number(Exit::lost));
   } catch (const std::exception& error) {
     // The system could not provide a process, a thread, a file descriptor or memory.
-    return report_failure(context, "system_error", error.what(), number(Exit::unavailable));
+    return report_failure(context, "system_error", system_failure_text(error), number(Exit::unavailable));
   }
 }
 

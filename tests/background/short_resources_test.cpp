@@ -69,6 +69,18 @@ TEST_F(ResourceExhaustion, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
   EXPECT_FALSE(truth.exists(key));
 }
 
+TEST_F(ResourceExhaustion, ErrorSaysThatNoThreadCouldBeStarted) {
+  Client client(server.unix_url());
+  const NoThreads no_threads;
+  try {
+    (void)LeaseGuard(client, key, options);
+    ADD_FAILURE() << "the guard was created";
+  } catch (const std::system_error& error) {
+    EXPECT_EQ(error.code(), std::errc::resource_unavailable_try_again);
+    EXPECT_TRUE(contains(error.what(), "could not start the thread redlease-renew")) << error.what();
+  }
+}
+
 // One thread stands by for losses. The first on_lost keeps it, and no other can be started.
 TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
   PolledClock clock;

@@ -222,6 +222,7 @@ TEST(ToolErrors, SystemErrorsAreReportedAsJson) {
   const auto document = nlohmann::json::parse(result.out, nullptr, false);
   ASSERT_TRUE(document.is_object()) << result.out << result.err;
   EXPECT_EQ(document.at("error").at("code"), "system_error") << result.out;
+  EXPECT_NE(result.err.find("could not start a thread"), std::string::npos) << result.err;
 }
 
 }  // namespace

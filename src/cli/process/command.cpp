@@ -115,7 +115,7 @@ Failure not_run(const std::string& name, int error) {
   return {status_not_executable, "not_executable", message};
 }
 
-std::system_error failed(const char* call) { return {errno, std::generic_category(), call}; }
+std::system_error failed(const char* what) { return {errno, std::generic_category(), what}; }
 
 }  // namespace
 
@@ -143,7 +143,7 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
   if (leader_ < 0) {
     ::close(failure_);
     errno = fork_error;
-    throw failed("fork");
+    throw failed("could not start a process for the command");
   }
   ::setpgid(leader_, leader_);  // the child does this too, since either process may run first
   // The child puts itself in the terminal's foreground, so the parent only records that. If the parent set the

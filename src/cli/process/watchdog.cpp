@@ -153,7 +153,7 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
   ::fcntl(pipe_, F_SETFL, O_WRONLY | O_NONBLOCK);
   if (process_ > 0) return;
   ::close(pipe_);
-  throw std::system_error(error, std::generic_category(), "fork");
+  throw std::system_error(error, std::generic_category(), "could not start a process for the watchdog");
 }
 
 Watchdog::~Watchdog() {

@@ -263,7 +263,7 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   try {
     call_loop_.dispatcher.submit(operation);
   } catch (const std::system_error& error) {
-    co_return Renewal{.error = {Errc::not_ready, fmt::format("no thread could be started for it ({})", error.what())}};
+    co_return Renewal{.error = {Errc::not_ready, error.what()}};
   }
   const Cancellation late{request.late_until, {}};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);

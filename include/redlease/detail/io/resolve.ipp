@@ -140,7 +140,7 @@ std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& 
   try {
     HelperPool::get().submit([this, host, number = host->started + 1] { look_up(*host, number); });
   } catch (const std::system_error& error) {
-    return fmt::format("no thread could be started for it ({})", error.what());
+    return error.what();
   }
   ++running_;
   ++host->started;

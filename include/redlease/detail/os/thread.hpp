@@ -6,6 +6,7 @@
 
 #include <csignal>
 #include <stop_token>
+#include <system_error>
 #include <thread>
 #include <type_traits>
 #include <utility>
@@ -47,15 +48,18 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
+// Returns the exception for a thread that could not be started. That of std::jthread does not say what has failed.
+std::system_error no_thread(const char* name, std::error_code);
+
 // Runs `work` on a new thread that blocks all signals and, where possible, has the priority and processors that the
 // process had at its start. `name` is shown by ps and debuggers, and must be a string literal of up to 15 characters.
 // Throws std::system_error if no thread can be started.
 template <class Work>
-std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
+std::jthread start_thread(const char* name, Work work) {
   const SignalsBlocked blocked;
   Semaphore restored;
   Semaphore* const to_restore = should_restore_scheduling() ? &restored : nullptr;
-  std::jthread thread([=, run = std::move(work)]([[maybe_unused]] const std::stop_token& stop) mutable {
+  auto body = [=, run = std::move(work)]([[maybe_unused]] const std::stop_token& stop) mutable {
 #ifdef __APPLE__
     // On macOS, a thread's name can be set only by the thread itself.
     ::pthread_setname_np(name);
@@ -70,7 +74,13 @@ std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
       run();
     }
     run_thread_cleanup();
-  });
+  };
+  std::jthread thread;
+  try {
+    thread = std::jthread(std::move(body));
+  } catch (const std::system_error& error) {
+    throw no_thread(name, error.code());
+  }
 #if defined(__linux__) || defined(__FreeBSD__)
   ::pthread_setname_np(thread.native_handle(), name);
 #endif

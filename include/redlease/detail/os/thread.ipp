@@ -1,5 +1,7 @@
 #include "redlease/detail/os/thread.hpp"
 
+#include <string>
+
 namespace redlease::inline v0::detail {
 namespace {
 
@@ -11,6 +13,11 @@ void set_thread_cleanup(ThreadCleanup cleanup) noexcept { thread_cleanup = clean
 
 void run_thread_cleanup() noexcept {
   if (thread_cleanup != nullptr) thread_cleanup();
+}
+
+std::system_error no_thread(const char* name, std::error_code code) {
+  return {code, std::string("could not start the thread ") + name +
+                    " (check the limit of processes: ulimit -u, or a container's pids.max)"};
 }
 
 }  // namespace redlease::inline v0::detail

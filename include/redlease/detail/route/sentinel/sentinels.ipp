@@ -83,7 +83,7 @@ Task<Result<Primary>> Sentinels::primary(Loop& loop, const Cancellation& cancell
     }
     start_watchers();
   } catch (const std::system_error& error) {
-    co_return Error{Errc::connect_failed, fmt::format("no thread to ask the sentinels with: {}", error.what())};
+    co_return Error{Errc::connect_failed, fmt::format("the sentinels cannot be asked: {}", error.what())};
   }
   for (;;) {
     Deadline until{};
