@@ -6,7 +6,8 @@ redlease_test(deployment_test
 target_link_libraries(deployment_test PRIVATE redlease_wall_clocks)
 target_compile_definitions(deployment_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(topology_test VIRTUAL_TIME
-  exit_time_test.cpp failover_test.cpp overload_test.cpp rotation_test.cpp sick_connection_test.cpp slow_network_test.cpp)
+  exit_time_test.cpp failover_test.cpp outage_test.cpp overload_test.cpp quorum_round_faults_test.cpp rotation_test.cpp
+  sick_connection_test.cpp slow_network_test.cpp)
 redlease_test(recovery_test
   VIRTUAL_TIME credentials_test.cpp hand_over_test.cpp quorum_test.cpp
   REAL_TIME

@@ -1,0 +1,207 @@
+// Checks that guards outlast the outages which "Choosing a ttl" in docs/usage.md promises, and that a Client is back at
+// once when an outage is over.
+#include <deque>
+#include <string>
+#include <tuple>
+
+#include "deployment/simulated_servers.hpp"
+#include "sim/kernel/network.hpp"
+#include "support/outcome.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+enum class Fault : std::uint8_t { refuses, hangs, drops_packets };
+
+// Makes the server unavailable for this long. It keeps its data.
+void interrupt(sim::Node& server, Fault fault, sim::Duration duration) {
+  sim::Host& host = server.host();
+  if (fault == Fault::refuses) {
+    server.kill();
+    std::this_thread::sleep_for(duration);
+    server.restart(sim::Node::Data::kept);
+  } else if (fault == Fault::hangs) {
+    host.pause();
+    std::this_thread::sleep_for(duration);
+    host.resume();
+  } else {
+    // No packet is ever sent again. That is harsher than a real network, whose retransmissions can only help.
+    const std::string address = std::exchange(host.ip, "10.9.9.9");
+    for (const auto& socket : sim::connections(host)) socket->cut(sim::Socket::Cut::silence);
+    std::this_thread::sleep_for(duration);
+    host.ip = address;
+  }
+}
+
+// Returns how many of 100 guards are asked to stop by one outage. They are acquired one after the other during a whole
+// renewal interval, so the outage begins at another point of that interval for each. Each has a Client of its own,
+// since the renewals of one guard would otherwise reconnect for the others.
+int guards_stopped_by(Fault fault, Millis outage, const LeaseOptions& options) {
+  constexpr int count = 100;
+  SimulatedServers servers(sim::Topology::single);
+  const sim::Duration longest_interval = sim::Duration(options.ttl) * 11 / 30;
+  std::deque<LeaseGuard> guards;
+  for (int i = 0; i < count; ++i) {
+    guards.emplace_back(Client(servers.url()), fresh_key(), options);
+    std::this_thread::sleep_for(longest_interval / count);
+  }
+  std::this_thread::sleep_for(longest_interval);  // Each guard now has a connection for its renewals.
+
+  interrupt(servers.primary(), fault, outage);
+  std::this_thread::sleep_for(options.ttl);
+  const auto is_stopped = [](const LeaseGuard& guard) { return guard.stop_token().stop_requested(); };
+  return static_cast<int>(std::ranges::count_if(guards, is_stopped));
+}
+
+struct GuardSetting {
+  std::string name;
+  LeaseOptions options;
+};
+
+const GuardSetting tool_defaults{"ToolDefaults", {.ttl = 30s, .stop_before = 10s}};
+
+class Outage : public ::testing::TestWithParam<std::tuple<GuardSetting, Fault>> {};
+
+std::string outage_name(const ::testing::TestParamInfo<Outage::ParamType>& test) {
+  const auto& [setting, fault] = test.param;
+  return setting.name + std::array{"Refuses", "Hangs", "DropsPackets"}[static_cast<std::size_t>(fault)];
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Guard, Outage,
+    ::testing::Combine(::testing::Values(GuardSetting{"Plain", {.ttl = 30s}},
+                                         GuardSetting{"Leader", {.ttl = 5s, .stop_before = 1s}},
+                                         GuardSetting{"LongStop", {.ttl = 1min, .stop_before = 30s}}, tool_defaults),
+                       ::testing::Values(Fault::refuses, Fault::hangs, Fault::drops_packets)),
+    outage_name);
+
+TEST_P(Outage, NoWorkIsStoppedByAnOutageThatTheTtlAllows) {
+  const auto& [setting, fault] = GetParam();
+  const LeaseOptions& options = setting.options;
+  const Millis promised = options.ttl * 60 / 100 - options.stop_before - options.op_timeout_or_default();
+  EXPECT_EQ(guards_stopped_by(fault, promised, options), 0);
+}
+
+TEST(Restart, ToolDefaultsOutlastEightSeconds) {
+  EXPECT_EQ(guards_stopped_by(Fault::refuses, 8s, tool_defaults.options), 0);
+}
+
+TEST(Restart, OutageBeyondTheLimitStopsSomeWork) {
+  EXPECT_GT(guards_stopped_by(Fault::refuses, 11s, tool_defaults.options), 0);
+}
+
+TEST(Restart, ReleaseDuringTheOutageFreesTheNameSoonAfterIt) {
+  SimulatedServers servers(sim::Topology::single);
+  sim::Node& server = servers.primary();
+  Client client(servers.url());
+  for (Millis outage = 10s; outage < 20s; outage += 700ms) {
+    Lease lease = taken(client, "job", {.ttl = 10min});
+    server.kill();
+    ASSERT_NE(lease.release(), ReleaseOutcome::released);
+    std::this_thread::sleep_for(outage);
+    server.restart(sim::Node::Data::kept);
+    std::this_thread::sleep_for(1'500ms);
+    ASSERT_EQ(server.redis().find("job"), nullptr) << "after an outage of " << outage.count() << " ms";
+  }
+}
+
+// A Client of a host name, which leads to one server unless a test adds further addresses.
+class NewConnections : public ::testing::Test {
+ protected:
+  NewConnections() { record.ip = server.host().ip; }
+
+  void close_connections() {
+    for (const auto& socket : sim::connections(server.host())) socket->cut(sim::Socket::Cut::close);
+    std::this_thread::sleep_for(5s);
+  }
+  // Returns how long a try takes that needs a new connection. The try must succeed.
+  Millis time_to_reconnect() {
+    close_connections();
+    const Stopwatch watch;
+    const auto result = client.try_acquire<Lease>(fresh_key());
+    EXPECT_TRUE(result) << describe(result);
+    return watch.elapsed_ms();
+  }
+  // Makes the server unavailable while a caller waits for a lease, so that the Client keeps trying to connect.
+  void wait_through(Fault fault, Millis outage) {
+    const std::jthread network([&] { interrupt(server, fault, outage); });
+    std::this_thread::sleep_for(1ms);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = 5min})), AcquireOutcome::acquired);
+  }
+  void expect_server_is_reached_each_time() {
+    for (int i = 0; i < 20; ++i) {
+      close_connections();
+      EXPECT_TRUE(eventually([&] { return client.ping().has_value(); }, 6s)) << "reconnect " << i;
+    }
+  }
+
+  static inline int tests = 0;  // The process remembers names and addresses, so each test has its own.
+  const std::string subnet{fmt::format("10.1.{}.", ++tests)};
+  const std::string name{fmt::format("redis{}.test", tests)};
+  sim::Node server{sim::Host::add(subnet + "1")};
+  sim::DnsRecord& record{sim::dns(name)};
+  Client client{"redis://" + name};
+};
+
+TEST_F(NewConnections, SilentAddressDelaysNoConnectionAfterTheFirst) {
+  record.more_ips = {subnet + "2"};  // No host has this address.
+  int delayed = 0;
+  for (int i = 0; i < 20; ++i) delayed += time_to_reconnect() > 100ms ? 1 : 0;
+  EXPECT_EQ(delayed, 1);
+
+  for (const Fault fault : {Fault::refuses, Fault::hangs, Fault::drops_packets}) {
+    wait_through(fault, 5s);
+    delayed = 0;
+    for (int i = 0; i < 100; ++i) delayed += time_to_reconnect() > 100ms ? 1 : 0;
+    EXPECT_LE(delayed, 1);
+  }
+}
+
+// A proxy without a backend behaves like this.
+TEST_F(NewConnections, AddressThatAcceptsAndClosesIsTriedOnlyOnce) {
+  record.more_ips = {subnet + "2"};
+  int accepted = 0;
+  const auto listener = sim::listen(sim::Host::add(subnet + "2"), 6379, [&](const auto& socket) {
+    ++accepted;
+    socket->close();
+  });
+  for (int i = 0; i < 20; ++i) EXPECT_LE(time_to_reconnect(), 100ms);
+  EXPECT_EQ(accepted, 1);
+  listener->close();
+}
+
+TEST_F(NewConnections, AddressThatAcceptsAndHangsCostsOnlyOneTry) {
+  record.more_ips = {subnet + "2"};
+  const sim::Node hung(sim::Host::add(subnet + "2"));
+  hung.host().pause();
+  int failed = 0;
+  for (int i = 0; i < 20; ++i) {
+    close_connections();
+    if (outcome_of(client.try_acquire<Lease>(fresh_key())) != AcquireOutcome::acquired) ++failed;
+  }
+  EXPECT_EQ(failed, 1);
+}
+
+TEST_F(NewConnections, AddressThatHasFailedIsUsedAgainWhenTheOtherFails) {
+  record.more_ips = {subnet + "2"};
+  for (int i = 0; i < 10; ++i) (void)time_to_reconnect();
+  const sim::Node other(sim::Host::add(subnet + "2"));
+  server.kill();
+  EXPECT_LE(time_to_reconnect(), 100ms);
+}
+
+// A round trip takes 0.8 s, so a connection needs longer than a request may take.
+TEST_F(NewConnections, ServerThatIsSlowToConnectIsReachedEachTime) {
+  server.host().latency = 400ms;
+  expect_server_is_reached_each_time();
+}
+
+// The server takes longer to accept a connection than half of the time of a first attempt.
+TEST_F(NewConnections, SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses) {
+  server.host().latency = 400ms;
+  record.more_ips = {sim::Host::add(subnet + "2").ip};
+  expect_server_is_reached_each_time();
+}
+
+}  // namespace
+}  // namespace redlease::testing_support
