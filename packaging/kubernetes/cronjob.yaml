@@ -8,7 +8,7 @@ spec:
   timeZone: Etc/UTC
   jobTemplate:
     spec:
-      backoffLimit: 0
+      backoffLimit: 6  # a pod that could not log in is tried again; --once-per keeps the job from running twice
       template:
         spec:
           restartPolicy: Never

@@ -120,8 +120,13 @@ TEST(DoctorCluster, DoctorReportsSkippedChecks) {
 
 TEST(DoctorCluster, DefaultTtlIsTooShortForTheDefaultNodeTimeout) {
   const TestCluster slow(1, false, nullptr, {"cluster-node-timeout 15000"});
-  expect_found(examine(slow.url()), "cluster.failover", "warn", "can take 24");
-  expect_found(examine(slow.url(), {"--ttl", "40s"}), "cluster.failover", "ok", "can take 24");
+  expect_found(examine(slow.url()), "cluster.failover", "warn", "can take 25");
+  expect_found(examine(slow.url(), {"--ttl", "45s"}), "cluster.failover", "ok", "can take 25");
+}
+
+TEST(DoctorCluster, ShortNodeTimeoutLeavesTimeForTheElection) {
+  const TestCluster quick(1, false, nullptr, {"cluster-node-timeout 2000"});
+  expect_found(examine(quick.url(), {"--ttl", "10s"}), "cluster.failover", "warn", "can take 6");
 }
 
 TEST(DoctorCluster, PrimaryWithoutAddressIsNamed) {

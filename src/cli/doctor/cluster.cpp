@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr Millis node_query_timeout{5'000};
-constexpr Millis election_time{2'000};
+constexpr Millis election_time{3'000};
 constexpr std::string_view managed_repair =
     "wait for any scaling, failover or maintenance to end, and report it to your provider if this lasts";
 
@@ -312,14 +312,15 @@ Verdict failover(Cluster& cluster) {
   // Nodes suspect that a primary has failed after cluster-node-timeout, and need up to half of that time again to tell
   // each other.
   const Millis ttl = cluster.options.ttl, lasts = longest * 3 / 2 + election_time;
-  // In the worst case, the primary fails just before a renewal. A guard renews after 33 % of the ttl, jitter adds up to
-  // 3 %, and the margin for clock drift takes 1 %. So only about 62 % of the ttl is left for the failover.
-  const Millis needed = lasts * 100 / 62 + 1ms;
+  // This is the rule of "Choosing a ttl" in docs/usage.md, for a guard without stop_before.
+  const Millis op_timeout = std::max(cluster.options.op_timeout, LeaseOptions{}.op_timeout_or_default());
+  const Millis needed = (lasts + op_timeout) * 100 / 60;
   const std::string found =
       fmt::format("can take {} (cluster-node-timeout {}); the ttl is {}", show(lasts), show(longest), show(ttl));
   if (ttl >= needed) return ok(found);
   return warn(found, "leases on a failed primary can expire before its replica takes over",
-              fmt::format("use a ttl of {} or more, or a shorter cluster-node-timeout on every node",
+              fmt::format("use a ttl of {} or more (more still with stop_before, or for redlease run), or a shorter "
+                          "cluster-node-timeout on every node",
                           show(std::chrono::ceil<std::chrono::seconds>(needed))));
 }
 
