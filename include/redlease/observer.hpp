@@ -45,6 +45,9 @@ struct Event {
     run_succeeded,    ///< a run of run_once() has ended with 0
     run_failed,       ///< a run has ended with another code than 0, or has thrown
     run_interrupted,  ///< a run was told to stop or has lost its lease, and has no result
+    /// A guard has reached LeaseOptions::stop_before, so its work is asked to stop, and `stop_cause` says why. It is
+    /// not reported if max_hold ends the turn of work that is healthy.
+    stop_requested,
   };
 
   Kind kind{};                          ///< what has happened
@@ -55,7 +58,8 @@ struct Event {
   std::string_view holder{};
   std::string_view label{};            ///< the LeaseOptions::label of that holder
   std::chrono::nanoseconds elapsed{};  ///< how long the request, the wait or the run took
-  /// For `released`, `release_failed`, `lost` and `abandoned`: how long the lease was held; 0 if it never was.
+  /// For `released`, `release_failed`, `lost`, `abandoned` and `stop_requested`: how long the lease was held; 0 if it
+  /// never was.
   std::chrono::nanoseconds held{};
   /// For `renewed`: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
   std::chrono::nanoseconds slack{};
@@ -79,6 +83,10 @@ struct Event {
   bool standby{};
   /// For the events of a lease that this process holds or has held: its LeaseOptions::long_lived.
   bool long_lived{};
+  /// For `stop_requested`: LossCause::no_progress if the work has not reported any, and LossCause::deadline if the
+  /// lease was not renewed in time. The lease is still held, and is not lost if the work releases it before its
+  /// deadline.
+  std::optional<LossCause> stop_cause{};
 };
 
 /// The enumerator's name, for logs; "?" for any other value.
@@ -100,9 +108,9 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 /// - Events about a connection are reported by the next call that ends. If the connection is the one for renewals, they
 ///   are background events.
 ///
-/// A guard is renewed from the moment of its grant, so a slow observer cannot cost it its lease. If the observer is
-/// slow to get to the `acquired` event, the guard's first renewals may therefore be reported before that event. `lost`
-/// always comes after `acquired`.
+/// A guard is renewed from the moment of its grant, so a slow observer cannot cost it its lease, unless it blocks for
+/// longer than the guard's LeaseOptions::progress_timeout. If the observer is slow to get to the `acquired` event, the
+/// guard's first renewals may be reported before that event. `lost` always comes after `acquired`.
 ///
 /// on_event may destroy guards and Clients, but not the lease or guard whose call has caused the event.
 class REDLEASE_EXPORT Observer {
@@ -123,7 +131,7 @@ class REDLEASE_EXPORT Observer {
 ///     renew_failed server=redis://db:6379/0 repeats=1628 since_last=7012.400ms error="..."
 ///
 /// A Logger has no thread of its own. It writes that line when it next gets an event of any level, or when it is
-/// destroyed before the process has begun to exit. Every lost lease and every run of a job has a line of its own.
+/// destroyed before the process has begun to exit. Each loss, stop request and run of a job has a line of its own.
 ///
 /// Thread-safe. Copies of a Logger share their sink and their counts.
 class REDLEASE_EXPORT Logger final : public Observer {
@@ -132,7 +140,8 @@ class REDLEASE_EXPORT Logger final : public Observer {
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
-    warning,  ///< all failures, a wait that ran out, polling, eviction_risk, tls_reload_failed, stalled and dropped
+    warning,  ///< failures, waits that ran out, stop_requested, polling, eviction_risk, tls_reload_failed, stalled,
+              ///< dropped
     error,    ///< a lease was lost
   };
   /// Writes one line. It is called from several threads at once. Exceptions are ignored. The Logger's destructor may

@@ -75,9 +75,10 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// hangs then loses the lease at its deadline, one ttl after the last renewal, with LossCause::no_progress. If the
   /// work reports again well before that, the renewals go on.
   ///
-  /// The time runs from when the program gets the guard, and not while the library itself waits. No deadline is
-  /// shortened, so a guard that has taken over a longer Lease keeps it for that long. Invalid for a Lease, and with
-  /// `renew = false`.
+  /// The time runs from the grant, and includes that of the observers and of other calls of the library. It is paused
+  /// only while the library waits on behalf of this guard: for its further names, for a job's record or retry_delay, or
+  /// for the program's event loop to take it. No deadline is shortened, so a guard that has taken over a longer Lease
+  /// keeps it for that long. Invalid for a Lease, and with `renew = false`.
   std::optional<Millis> progress_timeout{};
   /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most
   /// 24 h. Use it for a short job that several machines start at the same time, so that a machine whose clock is a

@@ -601,6 +601,16 @@ mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queu
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
   dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
 
+# --- Work that hangs ---
+mutant 'an observer that blocks during a wait counts as a hang' lease/wait.ipp '/ start_progress_timer(/d' \
+  guards_test BlockedLog.EarlierNameIsFreedWhileTheCallWaitsForALaterOne
+mutant 'a report between two withheld renewals counts' background/renewer_requests.ipp 's/has_expired(report_needed_at)/has_expired(now)/' \
+  guards_test ProgressAtServer.NoReportIsOverlookedHoweverShortTheTimeout
+mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_request(entry, now);/d' \
+  guards_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
+mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp '/cause == LossCause::max_hold) return/d' \
+  guards_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
+
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
   protocol_test SlowServer.WindowFollowsTheTimeout
@@ -858,11 +868,10 @@ simulated 'min_hold: a quorum keeps the key' lua/quorum/release.lua '/if min_hol
 simulated 'min_hold: it outlasts a shorter ttl' lease/wait.ipp 's/std::max(context_.ttl, context_.min_hold)/context_.ttl/'
 simulated 'max_hold: it limits the first deadline' plan/renewal_plan.ipp 's/std::min(deadline, config.cap)/deadline/'
 simulated 'max_hold: renew = false is obeyed' plan/renewal_plan.ipp 's/renew_(config.renew)/renew_(true)/'
-simulated 'progress_timeout: work that hangs is not renewed' background/renewer_requests.ipp 's/entry.progress.has_expired(now)/false/'
-simulated 'progress_timeout: it runs for a blocking guard' lease/guard_builder.ipp '/ start_progress_timer(/d'
+simulated 'progress_timeout: work that hangs is not renewed' background/renewer_requests.ipp 's/entry.progress.has_expired(report_needed_at)/false/'
+simulated 'progress_timeout: it runs from the grant' lease/guard_state.hpp '/entry.progress.start(/d'
 simulated 'progress_timeout: it runs for an asynchronous guard' lease/async_acquire.ipp '/ start_progress_timer(/d'
-simulated 'progress_timeout: it runs after a take-over' lease/guard_kinds.ipp '/entry.progress.start(/d'
-simulated "progress_timeout: it runs during a job's work" lease/once.ipp '/ start_progress_timer(/d'
+simulated "progress_timeout: it runs again after the library's own wait" lease/guard_state.hpp '/^  start_progress_timer(guard);/d'
 simulated 'progress_timeout: work that reports is renewed' lease/guard.ipp '/entry.progress.report(now)/d'
 simulated 'progress_timeout: a report counts for all names' lease/guard.ipp 's/name->entry.progress.report/first_->entry.progress.report/'
 simulated 'progress_timeout: renewals go on after a hang' plan/renewal_plan.ipp '/::withheld(/,/^}/s/renew_at(.*);/renew_at(Deadline::max());/'
@@ -892,7 +901,7 @@ simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp
 simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
 simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
 simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, /std::max(Deadline::min(), /'
-simulated 'loss: a hang is named as its cause' background/renewer_requests.ipp '/entry.is_withheld = /d'
+simulated 'loss: a hang is named as its cause' background/renewer_requests.ipp '/entry.withheld_since = report_needed_at/d'
 simulated 'loss: a guard is renewed again and again' plan/renewal_plan.ipp 's/^  schedule(counted_from);/renew_at(Deadline::max());/'
 simulated "loss: a failed renewal does not move a guard's deadline" plan/renewal_plan.ipp \
   's/^  failures_ = std::min.*/& deadline_ = std::min(deadline_ + Millis(10), cap_);/'

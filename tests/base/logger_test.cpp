@@ -93,7 +93,7 @@ TEST_F(LoggerTest, HiddenCharactersBeyondAsciiAreEscaped) {
 
 TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   std::map<Level, std::string> kinds;
-  for (int i = 0; i <= static_cast<int>(Kind::run_interrupted); ++i) {
+  for (int i = 0; i <= static_cast<int>(Kind::stop_requested); ++i) {
     const Level level = level_of({.kind = static_cast<Kind>(i)});
     kinds[level] += lines.back() + " ";
   }
@@ -102,7 +102,7 @@ TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   EXPECT_EQ(kinds[Level::warning],
             "unknown unavailable renew_failed release_failed withdraw_failed connect_failed polling eviction_risk "
             "tls_reload_failed stalled dropped "
-            "run_failed run_interrupted ");
+            "run_failed run_interrupted stop_requested ");
   EXPECT_EQ(kinds[Level::error], "lost ");
 }
 

@@ -137,6 +137,28 @@ TEST_F(ProgressAtServer, MaxHoldEndsWorkThatReportsAndTheTimeoutWorkThatHangs) {
   expect_lost_by_hang(LeaseGuard(client, "b", both));
 }
 
+// The timeout is far below a twentieth of the ttl, which is how often a withheld renewal is due again.
+TEST_F(ProgressAtServer, NoReportIsOverlookedHoweverShortTheTimeout) {
+  std::vector<LeaseGuard> guards;
+  guards.reserve(20);
+  for (int i = 0; i < 20; ++i)
+    guards.push_back(client.acquire(std::to_string(i), {.ttl = 10min, .progress_timeout = 10s}));
+  for (int report = 0; report < 30; ++report) {
+    sleep_for(2min);
+    for (const LeaseGuard& guard : guards) guard.report_progress();
+  }
+  for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
+
+  sleep_for(10min + 30s);
+  for (const LeaseGuard& guard : guards) EXPECT_EQ(guard.loss(), LossCause::no_progress);
+}
+
+TEST_F(ProgressAtServer, WaitOfASecondAcquireCountsAndSoBreaksADeadlock) {
+  const LeaseGuard outer{client, "job", watched};
+  EXPECT_EQ(outcome_of(client.try_acquire("job", {.wait = 1min})), AcquireOutcome::acquired);
+  EXPECT_EQ(outer.loss(), LossCause::no_progress);
+}
+
 TEST_F(ProgressAtServer, OutageIsNotBlamedOnWorkThatReports) {
   const LeaseGuard guard{client, "job", watched};
   sleep_for(timeout + ttl / 2);  // a renewal has been withheld

@@ -1,6 +1,8 @@
-// An observer may block, for example on a log whose pipe is full. That delays calls, but costs no guard its lease.
+// An observer may block, for example on a log whose pipe is full. That delays calls, but costs no guard its lease,
+// unless the guard has a progress_timeout.
 #include <atomic>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "async/event_loop.hpp"
@@ -76,6 +78,72 @@ TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
   giver.abandon();
   const Client observed{url, {.observer = std::make_shared<BlocksOnce>(Event::Kind::renewed)}};
   EXPECT_THROW((void)LeaseGuard(observed, observed.adopt("report", giver.token()), {.ttl = 1s}), LeaseLost);
+}
+
+// Blocks at the first event of one kind for the name "b", for much longer than a watched guard can last. It then notes
+// which names are still held.
+class BlockedLog : public OneServer {
+ protected:
+  struct Log final : Observer {
+    void on_event(const Event& event) noexcept override {
+      const bool is_about_b = event.key == "b" || event.key.empty();
+      if (event.kind != kind || !is_about_b || has_blocked.exchange(true)) return;
+      sleep_for(8s);
+      for (const char* name : {"a", "b"}) {
+        if (test->info(name).held) held += name;
+      }
+    }
+    BlockedLog* test{nullptr};
+    Event::Kind kind{};
+    std::atomic<bool> has_blocked{false};
+    std::string held{"held: "};
+  };
+
+  Client client_that_blocks_at(Event::Kind kind) {
+    log = std::make_shared<Log>();
+    log->test = this;
+    log->kind = kind;
+    return Client(url, {.observer = log});
+  }
+  void expect_still_held(const std::string& names) {
+    EXPECT_TRUE(log->has_blocked) << log->kind;
+    EXPECT_EQ(log->held, "held: " + names) << log->kind;
+  }
+
+  const LeaseOptions watched{.ttl = 1s, .wait = 2s, .progress_timeout = 2s};
+  std::shared_ptr<Log> log;
+};
+
+TEST_F(BlockedLog, WatchedGuardLosesItsLeaseBeforeTheAcquireReturns) {
+  for (const Event::Kind kind : {Event::Kind::connected, Event::Kind::acquired, Event::Kind::wait_ended}) {
+    const LeaseGuard guard{client_that_blocks_at(kind), "b", watched};
+    expect_still_held("");
+    EXPECT_EQ(guard.loss(), LossCause::no_progress);
+  }
+}
+
+TEST_F(BlockedLog, WatchedAsynchronousGuardLosesItsLease) {
+  testing_support::AsyncCaller caller(client_that_blocks_at(Event::Kind::acquired));
+  std::optional<AsyncResult> pending;
+  caller.leases->try_acquire("b", watched, testing_support::into(pending));
+  const AsyncResult result = caller.loop.await(pending);
+  EXPECT_FALSE(result);
+  expect_still_held("");
+}
+
+TEST_F(BlockedLog, EarlierNameIsFreedWhileTheCallWaitsForALaterOne) {
+  const LeaseGuard holder{other, "b"};
+  for (const Event::Kind kind : {Event::Kind::wait_started, Event::Kind::busy, Event::Kind::wait_ended}) {
+    const auto result = client_that_blocks_at(kind).try_acquire(multi_lease("a", "b"), watched);
+    EXPECT_FALSE(result);
+    expect_still_held("b");
+  }
+}
+
+TEST_F(BlockedLog, WatchedJobLosesItsLeaseAfterItsWork) {
+  const Client observed = client_that_blocks_at(Event::Kind::run_succeeded);
+  (void)run_once(observed, "b", {.period_id = "1"}, watched, [] {});
+  expect_still_held("");
 }
 
 }  // namespace

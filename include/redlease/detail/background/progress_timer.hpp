@@ -8,7 +8,7 @@
 
 namespace redlease::inline v0::detail {
 
-// The timer runs only while the program's work can run. So it is paused at first, until the program has its guard.
+// The timer runs from the grant on. It is paused only while the library waits on behalf of this lease's guard.
 class ProgressTimer {
  public:
   // Without a timeout, the timer never expires.

@@ -80,7 +80,7 @@ struct RenewalEntry {
   // Returns why the lease is lost if its deadline passes now. Any thread may call this.
   LossCause cause_at_deadline() const noexcept {
     if (deadline.load() == plan.cap()) return LossCause::max_hold;
-    return is_withheld ? LossCause::no_progress : LossCause::deadline;
+    return withheld_since.load() != Deadline::max() ? LossCause::no_progress : LossCause::deadline;
   }
 
   const std::string_view key;
@@ -93,8 +93,8 @@ struct RenewalEntry {
   // A copy of plan.deadline() that the guard can read without a lock.
   std::atomic<Deadline> deadline;
   ProgressTimer progress;
-  // True if the latest renewal that was due has not been sent, because `progress` had expired.
-  std::atomic<bool> is_withheld{false};
+  // Since when renewals have been withheld because `progress` had expired, or max() if the latest one was sent.
+  std::atomic<Deadline> withheld_since{Deadline::max()};
   const bool long_lived;
   // The Renewer sets this when it finds that the lease is lost.
   AtomicLoss loss;

@@ -135,8 +135,9 @@ class Renewer {
   // These functions handle the timers, and tell holders of a loss. They are defined in renewer_step.ipp.
   Deadline step() noexcept;
   void fire_timers(Deadline now);
-  void signal_holder(RenewalEntry&);
+  void signal_holder(RenewalEntry&, Deadline now);
   void ask_to_stop(RenewalEntry&);
+  void report_stop_request(const RenewalEntry&, Deadline now);
   void lose(RenewalEntry&, LossCause);
   void report_loss(const RenewalEntry&, LossCause);
   void schedule(const RenewalEntry&);

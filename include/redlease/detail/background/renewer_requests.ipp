@@ -124,9 +124,10 @@ Deadline Renewer::window_ends() const noexcept { return window_began_ + window_t
 // Starts a renewal of the lease, or queues the lease in due_ if too many renewals are in flight. If the work has
 // stopped reporting progress, nothing is sent, so that the lease runs out as in an outage.
 void Renewer::send(RenewalEntry& entry, Deadline now) {
-  const bool is_withheld = entry.progress.has_expired(now);
-  entry.is_withheld = is_withheld;
-  if (is_withheld) {
+  // While renewals are withheld, this runs only now and then. So any report since then counts, even an expired one.
+  const Deadline report_needed_at = std::min(now, entry.withheld_since.load());
+  if (entry.progress.has_expired(report_needed_at)) {
+    entry.withheld_since = report_needed_at;
     ++work_done_;
     entry.plan.withheld(now);
     schedule(entry);
@@ -135,6 +136,7 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
   Slot& slot = slots_[entry.slot];
   slot.alarm = entry.plan.signal().at;
   if (window_has_capacity()) {
+    entry.withheld_since = Deadline::max();
     slot.waits_for = WaitsFor::reply;
     entry.renewals.spawn(renew(entry, now));
     // A renewal that ends at once, as with the in-memory backend, is no longer in flight, so window_size does not limit

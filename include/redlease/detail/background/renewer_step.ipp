@@ -45,7 +45,7 @@ void Renewer::fire_timers(Deadline now) {
   while (due_.next() <= now && work_done_ < max_work_per_step) {
     RenewalEntry* entry = entry_of(due_.top(), WaitsFor::capacity);
     due_.pop();
-    if (entry != nullptr) signal_holder(*entry);
+    if (entry != nullptr) signal_holder(*entry, now);
   }
   while (work_done_ < max_work_per_step) {
     const Deadline until = window_has_capacity() ? deadline_after(now, batch_ahead_) : now;
@@ -57,7 +57,7 @@ void Renewer::fire_timers(Deadline now) {
     slots_[entry->slot].alarm = Deadline::max();
 
     if (entry->plan.signal().at <= now) {
-      signal_holder(*entry);
+      signal_holder(*entry, now);
       continue;
     }
     const RenewalPlan::Next next = entry->plan.next();
@@ -84,7 +84,7 @@ void Renewer::fire_timers(Deadline now) {
 
 // Handles a lease that has not been renewed in time. Depending on its plan, this either asks the holder's work to stop
 // or declares the lease lost.
-void Renewer::signal_holder(RenewalEntry& entry) {
+void Renewer::signal_holder(RenewalEntry& entry, Deadline now) {
   ++work_done_;
   if (entry.plan.signal().step == RenewalPlan::Step::lose) {
     // A renewal that is still queued for the connection must not be sent, since it would extend the key of a lost
@@ -96,7 +96,19 @@ void Renewer::signal_holder(RenewalEntry& entry) {
   }
   ask_to_stop(entry);
   entry.plan.asked();
+  if (config_.is_observed) report_stop_request(entry, now);
   schedule(entry);
+}
+
+// Work that obeys its stop token releases the lease in time, so no loss would show that it has been cut short.
+void Renewer::report_stop_request(const RenewalEntry& entry, Deadline now) {
+  if (now >= entry.plan.deadline()) return;  // The loss follows at once, and says the same.
+  const LossCause cause = entry.progress.has_expired(now) ? LossCause::no_progress : entry.cause_at_deadline();
+  if (cause == LossCause::max_hold) return;  // That is how healthy work takes turns.
+  const Error error = asked_to_stop(name_under(config_.prefix, entry.key), backend_.server(), cause,
+                                    entry.failure ? *entry.failure : "");
+  report(entry,
+         {.kind = Event::Kind::stop_requested, .held = now - entry.acquired, .error = &error, .stop_cause = cause});
 }
 
 void Renewer::ask_to_stop(RenewalEntry& entry) {

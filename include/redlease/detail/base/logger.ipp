@@ -56,6 +56,7 @@ constexpr auto event_rows = [] {
       {run_succeeded, "run_succeeded", info},
       {run_failed, "run_failed", warning},
       {run_interrupted, "run_interrupted", warning},
+      {stop_requested, "stop_requested", warning},
   });
 }();
 
@@ -147,6 +148,7 @@ LogLine line_of(const Event& event) {
   if (event.attempts != 0) line.add("attempts", event.attempts);
   if (event.count != 0) line.add("count", event.count);
   if (event.loss) line.add("loss", to_string(*event.loss));
+  if (event.stop_cause) line.add("cause", to_string(*event.stop_cause));
   if (event.error != nullptr) line.add_quoted("error", event.error->detail);
   return line;
 }

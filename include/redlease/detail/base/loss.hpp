@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/error.hpp"
@@ -33,6 +34,17 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
 
 inline Error no_longer_held(std::string_view name, std::string_view server, std::string_view reason) {
   return {Errc::lost, fmt::format("lease {} at {} is no longer held: {}", in_quotes(name), server, reason)};
+}
+
+// Says why the work under a lease is asked to stop at LeaseOptions::stop_before. `cause` is no_progress or deadline.
+inline Error asked_to_stop(std::string_view name, std::string_view server, LossCause cause,
+                           std::string_view last_failure) {
+  const std::string_view reason = cause == LossCause::no_progress
+                                      ? "it did not call report_progress() within progress_timeout"
+                                      : "the lease was not renewed in time";
+  std::string text = fmt::format("the work under lease {} at {} is asked to stop: {}", in_quotes(name), server, reason);
+  if (!last_failure.empty()) text += fmt::format(". The last renewal failed: {}", last_failure);
+  return {Errc::lost, std::move(text)};
 }
 
 }  // namespace redlease::inline v0::detail

@@ -136,6 +136,7 @@ class AcquireOperation final : public Dispatcher::Operation {
  private:
   void post_result(GuardResult result) noexcept {
     const bool granted = static_cast<bool>(result);
+    if (granted) pause_progress_timer(*result);  // until the program's loop takes the guard
     auto posted = std::make_shared<PostedResult>(std::move(result), delivery_ended_);
     if (granted) grant_ = posted;
     completion_.post([owned = std::move(posted)](Receiver<GuardResult>& receiver) { owned->deliver(receiver); });

@@ -53,7 +53,8 @@ GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
 
 GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Millis limit, std::stop_token stop)
     : loss_callback(builder.make_loss_callback()),
-      wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop), builder.need_) {}
+      wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop), builder.need_,
+           &builder.guard_) {}
 
 GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target, const LeaseOptions& options,
                            Millis wait, const std::stop_token& stop, Front front, Need need)
@@ -75,15 +76,14 @@ BasicAcquireResult<Guard> GuardBuilder::block() {
   const LeaseClock::duration no_grace{};
   for (;;) {
     core_->run([&](Backend&) { return run_round(no_grace); });
-    if (auto result = advance()) {
-      if (options_.progress_timeout && *result) start_progress_timer(**result);
-      return *std::move(result);
-    }
+    if (auto result = advance()) return *std::move(result);
   }
 }
 
 Task<Unit> GuardBuilder::run_round(const LeaseClock::duration& grace) {
-  return round_.size() == 1 ? acquire_name(round_.front(), grace) : run_pipeline(grace);
+  Task<Unit> round = round_.size() == 1 ? acquire_name(round_.front(), grace) : run_pipeline(grace);
+  if (index_ == 0) return round;
+  return with_progress_paused(guard_, std::move(round));
 }
 
 Task<Unit> GuardBuilder::run_pipeline(const LeaseClock::duration& grace) {

@@ -79,7 +79,6 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
       new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(loss_callback)));
   name->queues_release = !options.await_release;
   name->entry.plan.take_over(name->lease.now());
-  name->entry.progress.start(name->lease.now());
   name->start_renewals();
   return GuardState::make_guard(std::move(name));
 }

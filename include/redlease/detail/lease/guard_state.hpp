@@ -32,9 +32,12 @@ struct GuardState {
   // Returns an error that tells the user why the lease is no longer held.
   Error not_held_error() const;
 
-  // Hands the lease to the Renewer. Throws std::system_error if no thread can be started; the destructor still releases
-  // the lease then.
-  void start_renewals() { renewer().keep(entry); }
+  // Starts the progress timer, and hands the lease to the Renewer. Throws std::system_error if no thread can be
+  // started; the destructor still releases the lease then.
+  void start_renewals() {
+    if (entry.progress.has_timeout()) entry.progress.start(lease.now());
+    renewer().keep(entry);
+  }
   // Ends the renewals, and copies the current deadline and loss from `entry` into `lease`.
   void unregister() noexcept;
   ReleaseOutcome release(ReleasedBy) noexcept;
@@ -73,8 +76,20 @@ class MissedOnLost {
   LossCause cause_{};
 };
 
-// Lets LeaseOptions::progress_timeout run from now. Call it when the program's work can begin.
+// These functions pause LeaseOptions::progress_timeout, and let it run anew from now.
+void pause_progress_timer(const Guard&) noexcept;
 void start_progress_timer(const Guard&) noexcept;
+
+// Runs a task in which the library waits on behalf of a guard, whose work cannot report progress meanwhile. The pause
+// ends with the task, and so before Loop::run calls the observers. They are the program's code, and may hang like the
+// work itself.
+template <class Value>
+Task<Value> with_progress_paused(const Guard& guard, Task<Value> task) {
+  pause_progress_timer(guard);
+  Value value = co_await task.in_place();
+  start_progress_timer(guard);
+  co_return std::move(value);
+}
 
 // Makes the guard's release free its names at once, whatever LeaseOptions::min_hold says. Use it if the work has not
 // begun, so that another process can do it.

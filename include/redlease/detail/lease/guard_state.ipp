@@ -160,10 +160,17 @@ MissedOnLost::MissedOnLost(const Guard& guard) noexcept {
   }
 }
 
+void pause_progress_timer(const Guard& guard) noexcept {
+  GuardState* const first = GuardState::of(guard);
+  if (first == nullptr || !first->entry.progress.has_timeout()) return;
+  for (GuardState* name = first; name != nullptr; name = name->next.get()) name->entry.progress.pause();
+}
+
 void start_progress_timer(const Guard& guard) noexcept {
-  for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get()) {
-    if (name->entry.progress.has_timeout()) name->entry.progress.start(name->lease.now());
-  }
+  GuardState* const first = GuardState::of(guard);
+  if (first == nullptr || !first->entry.progress.has_timeout()) return;
+  const Deadline now = first->lease.now();
+  for (GuardState* name = first; name != nullptr; name = name->next.get()) name->entry.progress.start(now);
 }
 
 void waive_min_hold(const Guard& guard) noexcept {

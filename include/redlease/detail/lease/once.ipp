@@ -34,16 +34,12 @@ OnceResult detail::run_job(const Client& client, const LeaseKey& key, const Once
     return guard.error();
   };
   if (!call.acquire(wait_left, request, stop)) return call.result();
-  // Only the work has to report progress. begin() may sleep for the retry_delay, and finish() may wait for the server.
-  GuardState& state = *GuardState::of(*guard);
-  state.entry.progress.pause();
   if (!call.begin(*guard, stop)) return call.result();
-  start_progress_timer(*guard);
 
+  GuardState& state = *GuardState::of(*guard);
   std::stop_source stop_work = state.renewer().stop_source(state.entry);
   const std::stop_callback on_stop(stop, [&] { stop_work.request_stop(); });
   const auto end_run = [&](int code) {
-    state.entry.progress.pause();
     if (must_stop(*guard)) {
       call.interrupt();
     } else {

@@ -40,7 +40,7 @@ class REDLEASE_EXPORT OnceRun {
   // Throws std::logic_error before prepare(), and std::system_error if no thread can be started.
   [[nodiscard]] bool acquire(Millis wait, const Request& request, const std::stop_token& = {});
   // Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
-  // guard does not have the lease of `key`.
+  // guard does not have the lease of `key`. The guard must stay where it is until cancel() or finish() has returned.
   [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
   // A temporary guard is refused, because it would release its lease before the work begins.
   bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;

@@ -30,11 +30,6 @@ Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Cancellatio
   co_return !cancellation.stop.stop_requested();
 }
 
-bool sleep_caller(Core& core, LeaseClock::duration time, const Cancellation& cancellation) {
-  Loop& loop = core.backend().loop();
-  return loop.run([&] { return sleep_within(loop, time, cancellation); });
-}
-
 // Whether two period ids may sort differently as text than in time. We trust ids that differ only in their digits, as
 // padded numbers do, unless they differ ahead of their first long number. That number is probably a year, which ought
 // to come first.
@@ -74,6 +69,21 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
   }
 }
 
+// Runs a task on the call loop, and waits for it. If the job has its lease, that time is no lack of progress.
+template <class MakeTask>
+auto OnceRun::State::run(const MakeTask& make_task) {
+  return core_->run([&](Backend& backend) {
+    auto task = make_task(backend);
+    if (guard_ == nullptr) return task;
+    return with_progress_paused(*guard_, std::move(task));
+  });
+}
+
+// Returns false if a stop was requested.
+bool OnceRun::State::sleep(LeaseClock::duration time, const Cancellation& cancellation) {
+  return run([&](Backend& backend) { return sleep_within(backend.loop(), time, cancellation); });
+}
+
 // Reads or replaces the job's record. After a temporary failure it tries again, until the deadline of `retries` or a
 // stop request. The error is `unknown_outcome` if any try may have changed the record, and gives the reason of the
 // first such try.
@@ -84,13 +94,14 @@ Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Can
   const std::stop_token stop_request = only_reads ? retries.stop : std::stop_token();
   std::optional<Error> in_doubt;
   for (Backoff backoff(Millis(10), Millis(250));;) {
-    Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), stop_request});
+    const Cancellation one_try{deadline_in(op_timeout_), stop_request};
+    Result<RecordReply> reply = run([&](Backend& backend) { return backend.swap_record(request, one_try); });
     if (reply.has_value()) return reply;
     Error error = reply.error();
     if (!in_doubt && error.code == Errc::unknown_outcome) in_doubt = error;
     if (!error.is_final() && LeaseClock::now() < retries.deadline) {
       if (on_wait) on_wait("the server: " + error.detail);
-      if (sleep_caller(*core_, backoff.next(), retries)) continue;
+      if (sleep(backoff.next(), retries)) continue;
       error.code = Errc::cancelled;
     }
     return in_doubt.value_or(error);
@@ -189,7 +200,7 @@ bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const On
   const Millis early = period_.start.value_or(found_.now) - found_.now;
   if (early <= Millis(0)) return true;
   if (on_wait) on_wait(fmt::format("period {} to begin", period_.name));
-  if (sleep_caller(*core_, early, {Deadline::max(), stop})) return true;
+  if (sleep(early, {Deadline::max(), stop})) return true;
   return not_started({Errc::cancelled, fmt::format("a stop was requested before period {} began", period_.name)});
 }
 
@@ -206,7 +217,7 @@ bool OnceRun::State::reread_record(const std::stop_token& stop) {
 // run is done.
 bool OnceRun::State::watch_record(const std::stop_token& wait_has_ended) {
   Millis interval = first_reread;
-  while (sleep_caller(*core_, interval, {Deadline::max(), wait_has_ended})) {
+  while (sleep(interval, {Deadline::max(), wait_has_ended})) {
     if (!reread_record(wait_has_ended)) return false;
     interval = std::min(2 * interval, max_reread_interval);
   }
@@ -251,13 +262,14 @@ bool OnceRun::State::await_retry_delay(const Guard& guard, const std::stop_token
   std::stop_source wake;
   const auto end_sleep = [&] { wake.request_stop(); };
   const std::stop_callback on_stop(stop, end_sleep), on_loss(guard.stop_token(), end_sleep);
-  const bool has_slept = sleep_caller(*core_, delay, {Deadline::max(), wake.get_token()});
+  const bool has_slept = sleep(delay, {Deadline::max(), wake.get_token()});
   // If a stop request or a loss has ended the sleep, begin() notices that itself and sets the result.
   if (!has_slept) return true;
   return read_record(few_retries());
 }
 
 bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
+  guard_ = &guard;
   const GuardState* name = GuardState::of(guard);
   while (name != nullptr && name->lease.context.full_key() != key_) name = name->next.get();
   if (name == nullptr || share_of(name->lease.token.str()).kind != Share::Kind::exclusive) {

@@ -33,6 +33,9 @@ struct OnceRun::State {
   bool read_record(const Cancellation& retries, const OnWait& = {});
   bool reread_record(const std::stop_token&);
   bool watch_record(const std::stop_token& wait_has_ended);
+  template <class MakeTask>
+  auto run(const MakeTask&);
+  bool sleep(LeaseClock::duration, const Cancellation&);
   bool on_record(RecordReply);
   bool await_retry_delay(const Guard&, const std::stop_token&, const OnWait&);
   // These four set the result of the call. They always return false, so that a step can end with `return
@@ -50,6 +53,7 @@ struct OnceRun::State {
   const std::string key_, label_;
   const OnceOptions options_;
   const Millis op_timeout_;
+  const Guard* guard_{nullptr};  // the job's lease, from begin() on
   Period period_;
   RecordReply found_;  // the reply to the latest read of the record
   // The latest run that is known. It comes from `found_`, unless the server has forgotten a later run that this caller

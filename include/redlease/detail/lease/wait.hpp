@@ -27,8 +27,9 @@ enum class Need : std::uint8_t {
 class Wait {
  public:
   // The options must be valid and outlive this object. Throws std::invalid_argument if the Client's prefix and the name
-  // together are no valid key.
-  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token, Need);
+  // together are no valid key. `earlier_names` is the guard with the names that the same call has acquired so far.
+  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token, Need,
+       const Guard* earlier_names = nullptr);
   Wait(const Wait&) = delete;
   Wait& operator=(const Wait&) = delete;
   ~Wait();
@@ -72,6 +73,7 @@ class Wait {
   Task<bool> on_not_granted(const Waiter&, WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   const Error* mark_as_stopped(Acquisition&) const noexcept;
   void report_attempt(Acquisition&) const noexcept;
+  void report_attempt_during_run(Acquisition&) const noexcept;
   AcquireFailure latest_failure();
   void report_end(std::optional<AcquireOutcome>, const Error*) noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
@@ -85,6 +87,7 @@ class Wait {
   const LeaseOptions& options_;
   const std::stop_token stop_;
   const Need need_;
+  const Guard* const earlier_names_;
   const Deadline begun_, give_up_;
   Backend& backend_;
   // How many operations the Dispatcher had been given when this acquire began. Any of them may be a release of this

@@ -13,6 +13,7 @@
 
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
+#include "redlease/detail/lease/guard_state.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -43,12 +44,13 @@ std::uint64_t operations_submitted(const Core& core) noexcept {
 }  // namespace
 
 Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, const LeaseOptions& options,
-           Millis limit, std::stop_token stop, Need need)
+           Millis limit, std::stop_token stop, Need need, const Guard* earlier_names)
     : context_(std::move(core), key, options),
       share_(share),
       options_(options),
       stop_(std::move(stop)),
       need_(need),
+      earlier_names_(earlier_names),
       begun_(now()),
       give_up_(deadline_after(begun_, limit)),
       backend_(context_.core->backend()),
@@ -300,7 +302,7 @@ Task<bool> Wait::on_not_granted(const Waiter& waiter, WaitReply& reply, WaitPlan
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
   const auto* const error = std::get_if<Error>(&reply.outcome);
   const bool is_timeout = error != nullptr && (error->code == Errc::timed_out || error->code == Errc::overloaded);
-  const auto report = [&] { report_attempt(reply.outcome); };
+  const auto report = [&] { report_attempt_during_run(reply.outcome); };
   if (context_.core->observer) co_await backend_.loop().on_caller(report);
 
   if (reply.position) {
@@ -354,6 +356,14 @@ void Wait::report_attempt(Acquisition& outcome) const noexcept {
   }
   if (may_wait()) event.outcome.reset();  // only wait_ended knows the final outcome
   context_.core->report(event);
+}
+
+// During run(), the progress timer of the earlier names is paused. But the time of the observers counts, or one that
+// blocks would keep those names held for ever.
+void Wait::report_attempt_during_run(Acquisition& outcome) const noexcept {
+  if (earlier_names_ != nullptr) start_progress_timer(*earlier_names_);
+  report_attempt(outcome);
+  if (earlier_names_ != nullptr) pause_progress_timer(*earlier_names_);
 }
 
 Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
@@ -437,7 +447,7 @@ Task<void> Wait::release_late_grant(Waiter& waiter, LeaseClock::duration grace) 
   if (Error* const error = std::get_if<Error>(&latest_)) {
     error->detail = with_sentence(std::move(error->detail), "It was released");
   }
-  const auto report = [&] { report_attempt(latest_); };
+  const auto report = [&] { report_attempt_during_run(latest_); };
   if (context_.core->observer) co_await backend_.loop().on_caller(report);
 }
 
