@@ -1,5 +1,5 @@
 #pragma once
-// What the benchmarks share. Each starts its own servers. report.py turns their counters into docs/performance.md.
+// What the benchmarks share. Each starts its own servers. report.py turns their counters into the tables of the docs.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 

@@ -1,4 +1,4 @@
-"""report.py RESULTS_FOLDER MACHINE: writes the results of redlease_bench into docs/performance.md, its picture and README."""
+"""report.py RESULTS_FOLDER MACHINE: writes the results of redlease_bench into README and the docs, with their picture."""
 import sys
 from statistics import median
 
@@ -122,8 +122,8 @@ costs = f"""\
 
 for page in "performance.md", "../README.md":
     replace_section(page, "costs", costs)
-replace_section("performance.md", "throughput", throughput)
-replace_section("performance.md", "figures",
+replace_section("internals/benchmarks.md", "throughput", throughput)
+replace_section("internals/benchmarks.md", "figures",
                 "\n\n".join([sys.argv[2], times, rates, semaphore, shares, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
     panel("Leases a second for one core of the server", rate, per_core),

@@ -1,4 +1,4 @@
-"""report_overload.py RESULTS_FOLDER: writes the overload benchmarks into docs/performance.md, with their picture."""
+"""report_overload.py RESULTS_FOLDER: writes the overload benchmarks into docs/internals/benchmarks.md, with their picture."""
 import math
 import sys
 
@@ -112,5 +112,5 @@ distant = table(["healthy, 150 ms away", "tries", "acquired", "refused", "unknow
     *(distant_row(topology) for topology in ("single", "quorum")),
 ])
 draw_picture()
-picture = "![Grants over time and over offered load](images/overload.svg)"
-replace_section("performance.md", "overload", f"{summary}\n\n{distant}\n\n{picture}")
+picture = "![Grants over time and over offered load](../images/overload.svg)"
+replace_section("internals/benchmarks.md", "overload", f"{summary}\n\n{distant}\n\n{picture}")
