@@ -44,7 +44,7 @@ class REDLEASE_EXPORT Client {
   /// Makes a Client for the servers that a URL names. It sends nothing.
   ///
   /// - `redis://[user[:password]@]host[:port][/db]`, or `rediss://…` with TLS. Without a user, write
-  ///   `redis://:password@host`.
+  ///   `redis://:password@host`. `tcp://` and `valkey://` mean the same as `redis://`, and `valkeys://` as `rediss://`.
   /// - `unix://[user[:password]@]/path[?db=n]`: a Unix socket.
   /// - `redis+sentinel://host,host,host/name[/db]`: the primary `name` that these sentinels watch.
   /// - `redis+cluster://host,host`: a cluster, by some of its nodes.

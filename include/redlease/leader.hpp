@@ -32,7 +32,7 @@ REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions,
 /// Who led when the server replied.
 struct Leader {
   std::string label;    ///< the leader's LeaseOptions::label, such as its address
-  std::string holder;   ///< the leader's "host:pid"; empty if its lock has no fence
+  std::string holder;   ///< the leader's "host:pid"; it may be empty if its lock has no fence
   FencingToken term{};  ///< its fence, which is above that of each earlier leader; 0 if it has none
   /// Compares all members.
   friend bool operator==(const Leader&, const Leader&) = default;

@@ -29,11 +29,11 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// Takes over a Lease of this Client, and renews it from now on with these options. Their ttl replaces that of
   /// the Lease, even if it is the default of 30 s.
   ///
-  /// The options apply at once. A lease with more than the new ttl left keeps its deadline, and is renewed as often as
-  /// that ttl demands all the same, so that the guard notices a break. If the options have no min_hold, the lease
-  /// keeps its own. The same goes for op_timeout, unless the ttl changes. The server keeps the grant's label. max_hold
-  /// counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the guard is
-  /// lost from the start.
+  /// - A shorter ttl takes none of the time away that the lease has already.
+  /// - max_hold counts from the grant, so the guard is lost from the start if that time is over. After Client::adopt,
+  ///   it counts from the first renewal.
+  /// - Unless you set them, the lease keeps its min_hold, and also its op_timeout if the ttl stays the same.
+  /// - Other processes go on seeing the label with which the lease was acquired.
   ///
   /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, and
   /// for `fenced = false` or `long_lived` if the Lease does not have them, or a fence_floor that the grant does not

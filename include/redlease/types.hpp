@@ -131,7 +131,7 @@ REDLEASE_EXPORT std::string_view to_string(AcquireOutcome) noexcept;
 REDLEASE_EXPORT std::string_view to_string(RenewOutcome) noexcept;
 /// For logs: "released", "not_held", "unknown" or "unavailable"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(ReleaseOutcome) noexcept;
-/// For logs: "deadline", "gone", "taken" or "max_hold"; "?" for any other value.
+/// For logs: "deadline", "gone", "taken", "max_hold" or "no_progress"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(LossCause) noexcept;
 
 namespace detail {

@@ -194,6 +194,15 @@ TEST_F(ServerState, ServerWithoutEvalIsUnsupportedAndExecutesNothing) {
   }
 }
 
+TEST_F(ServerState, ServerWithoutItsLuaModuleIsUnsupported) {
+  if (!contains(truth.command({"INFO", "modules"}).text, "name=lua")) GTEST_SKIP() << "this server has Lua built in";
+  const RedisServer without_lua({"enable-module-command yes"});
+  ASSERT_EQ(RawClient(without_lua.url()).command({"MODULE", "UNLOAD", "lua"}).text, "OK");
+  const Error error = error_of(Client(without_lua.url()).try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}));
+  EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "Leases need Lua scripts")) << error.detail;
+}
+
 TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
   struct Case {
     const char* command;

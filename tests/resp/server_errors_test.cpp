@@ -82,6 +82,13 @@ TEST(ServerErrors, RenamedCommandIsNotAPermissionError) {
   }
 }
 
+TEST(ServerErrors, ServerWithoutLuaHasRunNoScript) {
+  const std::string text = "ERR Could not find scripting engine 'lua'";
+  EXPECT_EQ(classify(text).code, Errc::unsupported);
+  EXPECT_EQ(classify(text).proof, Proof::not_executed);
+  EXPECT_TRUE(advice(Errc::unsupported, text).starts_with("Leases need Lua scripts"));
+}
+
 TEST(ServerErrors, ArgumentsThatAServerRepeatsAreCutOff) {
   EXPECT_EQ(quotable("ERR unknown command 'AUTH', with args beginning with: 'secret' "), "ERR unknown command 'AUTH'");
   EXPECT_EQ(quotable("OOM no"), "OOM no");

@@ -31,8 +31,8 @@ struct ErrorReply {
 std::string_view quotable(std::string_view error_text) noexcept;
 
 // Returns the code for an error reply, and whether its command may have run. Only the first word is considered, since
-// the rest differs between servers and versions. The exceptions are "ERR unknown command" and "ERR max number of
-// clients", which prove that nothing was executed.
+// the rest differs between servers and versions. The exceptions are "ERR unknown command", "ERR max number of
+// clients" and "ERR Could not find scripting engine", which prove that nothing was executed.
 REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 
 // Describes a script that has ended because the server refused one of the commands that it called.

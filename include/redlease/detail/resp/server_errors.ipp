@@ -95,6 +95,9 @@ std::string_view unknown_command(std::string_view text) noexcept {
   return text.substr(2, text.find(text[1], 2) - 2);
 }
 
+// Valkey 9.1 has Lua in a module, and can run without it.
+bool lacks_lua(std::string_view text) noexcept { return text.starts_with("ERR Could not find scripting engine"); }
+
 // A cluster checks the key of each command in a script again. It refuses a key that the script has just deleted from a
 // migrating slot. Source: scriptVerifyClusterState() in Redis 7.0.
 bool refused_by_cluster(std::string_view text) noexcept {
@@ -148,7 +151,7 @@ std::string_view quotable(std::string_view error_text) noexcept {
 
 ErrorReply classify(std::string_view error_text) noexcept {
   if (const Row* row = find(error_text)) return row->meaning;
-  if (error_text.starts_with(unknown_outside)) return {Errc::unsupported, Proof::not_executed};
+  if (error_text.starts_with(unknown_outside) || lacks_lua(error_text)) return {Errc::unsupported, Proof::not_executed};
   if (is_server_full(error_text)) return {Errc::not_ready, Proof::not_executed};
   return {Errc::server_error, Proof::may_have_run};
 }
@@ -184,6 +187,7 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
   const Row* row = find(bare(error_text));
   if (row != nullptr && !row->advice.empty()) return row->advice;
   if (is_server_full(error_text)) return "Raise the server's maxclients, or close connections that nobody uses";
+  if (lacks_lua(error_text)) return "Leases need Lua scripts. Use a server that has its Lua module loaded";
   if (code == Errc::unsupported && unknown_inside(error_text)) {
     return "The server has this command renamed or disabled (rename-command), or it is a proxy or a sentinel that does "
            "not know it. Leases need it under its own name";
