@@ -1,8 +1,7 @@
-// A service with several replicas, of which only the leader works. If the leader gets SIGTERM, another replica takes
-// over at once. If the leader dies or hangs, another takes over when its lease has run out.
-#include <signal.h>
-
+// One replica of a service. If the leader gets SIGTERM, another replica takes over at once.
+#include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -39,17 +38,15 @@ void end_process_if_hung(redlease::LossCause) {
   std::_Exit(EXIT_FAILURE);  // std::exit runs destructors, which could hang too
 }
 
-// Returns a token that is stopped by SIGTERM or SIGINT. Call this before other threads start. They then inherit the
-// blocked signals, so that only sigwait receives them.
+// Returns a token that is stopped by SIGTERM or SIGINT. A signal handler may only set a flag, so a thread watches that.
+// Blocking the signals for sigwait would also block them in each process that the work starts.
 std::stop_token stop_on_signal() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  static std::atomic<bool> signalled{false};
+  for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { signalled = true; });
   const std::stop_source shutdown;
-  std::thread{[signals, source = shutdown]() mutable {
-    if (int received = 0; sigwait(&signals, &received) == 0) source.request_stop();
+  std::thread{[source = shutdown]() mutable {
+    while (!signalled) std::this_thread::sleep_for(50ms);
+    source.request_stop();
   }}.detach();
   return shutdown.get_token();
 }
