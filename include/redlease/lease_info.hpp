@@ -89,8 +89,10 @@ struct LeaseInfo {
   std::optional<Millis> remaining{};
   FencingToken fence{};           ///< the fence of the last grant, or 0 if the server remembers none
   std::vector<Holder> holders{};  ///< the holders, oldest first; exactly one if an exclusive lease is held
-  std::size_t waiters{};          ///< how many are in the queue; may include some whose process has died
-  std::vector<Waiter> waiting{};  ///< the first 100 waiters, in the order of the queue
+  /// How many wait in the queue. A waiter that has died is left out once it has missed three heartbeats, which takes 3
+  /// to 15 s. Only the first 512 entries of the queue are checked for that.
+  std::size_t waiters{};
+  std::vector<Waiter> waiting{};  ///< the first 100 of those waiters, in the order of the queue
 
   /// The key's value is not an owner token of redlease, so it is another library's lock, or data. Such a key counts as
   /// held.

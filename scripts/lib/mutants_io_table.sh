@@ -245,6 +245,14 @@ script 'an error of ZREM is reported when a waiter leaves the queue' lib/queue "
 script 'a waiter that leaves the queue removes its heartbeat' lib/queue "/'HDEL', seen_key, token)/d" \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 
+# --- Inspecting ---
+script 'inspect leaves out a waiter whose heartbeat has run out' common/inspect 's/ or now_ms > alive_until_ms//' \
+  queue_test QueueDeadWaiters.InspectLeavesOutDeadWaitersAndRemovesNone
+script 'inspect lists a waiter that has no subscription' common/inspect 's/waiter and is_dead(/waiter and not is_alive(/' \
+  queue_test QueueDeadWaiters.InspectListsWaitersWithoutSubscriptionOrFromTheFuture
+script 'inspect hides nobody if it cannot read the heartbeats' common/inspect '/if is_error(heartbeat)/d' \
+  queue_test QueueDeadWaiters.InspectHidesOnlyThoseThatItsUserCanTellAreDead
+
 # --- Shares ---
 script 'shares: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit

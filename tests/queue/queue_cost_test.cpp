@@ -87,8 +87,8 @@ TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
 }
 
 TEST_F(QueueCost, InspectReportsWaitingTimes) {
-  plant(RawAcquire{.token = "x"}.member(), seconds_ago(100));
-  plant(RawAcquire{.token = "y"}.member(), seconds_ago(50));
+  ask({.token = "x", .arrival = seconds_ago(100)});
+  ask({.token = "y", .arrival = seconds_ago(50)});
   const LeaseInfo info = backend.inspect(key, ample()).value();
   ASSERT_EQ(info.waiting.size(), 2U);
   EXPECT_GE(info.waiting[0].waited, 100s);

@@ -23,6 +23,22 @@ class QueueDeadWaiters : public QueueTest {
     truth.command(zadd);
     truth.command({"PEXPIRE", queue, "3600000"});
   }
+
+  // Returns the tokens of the RawAcquires that inspect lists, and checks that it counts as many.
+  Tokens inspected(BlockingBackend& through) {
+    const LeaseInfo info = through.inspect(key, ample()).value();
+    Tokens labels;
+    for (const LeaseInfo::Waiter& waiter : info.waiting) labels.push_back(waiter.label);
+    EXPECT_EQ(info.waiters, labels.size());
+    return labels;
+  }
+  // Inspects as a user who may run only these commands.
+  Tokens inspected_with(std::vector<std::string> rules) {
+    rules.insert(rules.begin(), {"ACL", "SETUSER", "inspector", "reset", "on", ">pw", "~*"});
+    EXPECT_EQ(truth.command(rules).text, "OK");
+    BlockingBackend inspector("redis://inspector:pw@127.0.0.1:" + std::to_string(server.port()));
+    return inspected(inspector);
+  }
 };
 
 TEST_F(QueueDeadWaiters, StaleWaiterIsSkipped) {
@@ -221,6 +237,65 @@ TEST_F(QueueDeadWaiters, FutureEntryCountsOnlyWithHeartbeat) {
   ask(early);  // the clock was set back, and it still asks
   release();
   EXPECT_EQ(holder(), "early");
+}
+
+TEST_F(QueueDeadWaiters, InspectLeavesOutDeadWaitersAndRemovesNone) {
+  hold();
+  plant(stale("silent").member(), seconds_ago(70));
+  ask(stale("stopped"));
+  truth.command({"HSET", seen, "stopped", std::to_string(server_now() / 1000 - 1)});
+  ask(stale("old"));
+  ask({.token = "young"});
+  EXPECT_EQ(inspected(backend), (Tokens{"old", "young"}));
+  EXPECT_EQ(members().size(), 4U);
+  EXPECT_EQ(truth.command({"HLEN", seen}).integer, 2);
+}
+
+// A release would skip both of these waiters, but they are alive, and return with their next request.
+TEST_F(QueueDeadWaiters, InspectListsWaitersWithoutSubscriptionOrFromTheFuture) {
+  hold();
+  ask({.token = "resubscribing", .arrival = seconds_ago(70), .subscription = "lost"});
+  plant(RawAcquire{.token = "early"}.member(), seconds_ago(-3'600));
+  EXPECT_EQ(inspected(backend), (Tokens{"resubscribing", "early"}));
+}
+
+TEST_F(QueueDeadWaiters, InspectHidesOnlyThoseThatItsUserCanTellAreDead) {
+  hold();
+  plant(stale("dead").member(), seconds_ago(70));
+  ask(stale("old"));
+  // This is the rule that acl.md gives for a user who only inspects.
+  EXPECT_EQ(inspected_with({"+eval", "+evalsha", "+get", "+hmget", "+hgetall", "+pttl", "+time", "+zcard", "+zrange"}),
+            Tokens{"old"});
+  EXPECT_EQ(inspected_with({"+@all", "-@hash"}), (Tokens{"dead", "old"}));
+  EXPECT_EQ(inspected_with({"+@all", "-@sortedset"}), Tokens{});
+}
+
+TEST_F(QueueDeadWaiters, ReplicaTellsLiveWaitersFromDeadOnes) {
+  hold();
+  RawClient listener(server.url());
+  listener.command({"SUBSCRIBE", "redlease:notify:primary"});
+  plant(stale("dead").member(), seconds_ago(70));
+  ask({.token = "old", .arrival = seconds_ago(70), .subscription = "primary"});
+  truth.command({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
+  const RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});
+  RawClient at_replica(replica.url());
+  ASSERT_TRUE(eventually([&] { return at_replica.command({"EXISTS", seen}).integer == 1; }, 30s));
+  BlockingBackend through_replica(replica.url());
+  EXPECT_EQ(inspected(through_replica), Tokens{"old"});
+}
+
+TEST_F(QueueDeadWaiters, InspectFindsLiveWaiterBehindMoreDeadOnesThanItLists) {
+  hold();
+  plant_dead(maximum);
+  ask({.token = "young"});
+  EXPECT_EQ(inspected(backend), Tokens{"young"});
+}
+
+TEST_F(QueueDeadWaiters, InspectTakesWaitersBeyondSkipLimitForAlive) {
+  plant_dead(5'000);
+  const LeaseInfo info = backend.inspect(key, ample()).value();
+  EXPECT_EQ(info.waiters, 5'000 - maximum);
+  EXPECT_EQ(info.waiting.size(), 100U);
 }
 
 }  // namespace

@@ -59,6 +59,33 @@ TEST_F(QueueCrashes, CrashedWaiterDoesNotDelayOthers) {
   expect_nothing_left();
 }
 
+TEST_F(QueueCrashes, CrashedWaiterIsNoLongerReportedAfterThreeHeartbeats) {
+  const auto crashed = spawn_waiters(1, 30s);
+  auto next = enqueue(client);
+  std::this_thread::sleep_for(20s);
+  EXPECT_EQ(holder.inspect(key).value().waiters, 2U);
+  process.kill();
+  std::this_thread::sleep_for(15s + at_once);
+  EXPECT_EQ(holder.inspect(key).value().waiters, 1U);
+  lease.release();
+  expect_served(next);
+}
+
+TEST_F(QueueCrashes, WaiterIsReportedWhileItsSubscriptionsFail) {
+  FaultProxy proxy(server.url());
+  const Client cut_off(proxy.url(), {.name = "cut_off"});
+  auto waiter = enqueue(cut_off, fast_heartbeat);
+  proxy.on_new({.down = {.withhold = true}});
+  EXPECT_EQ(kill_named("cut_off", "pubsub"), 1);
+  for (const Deadline end = deadline_in(20s); LeaseClock::now() < end && !HasFailure();) {
+    EXPECT_EQ(holder.inspect(key).value().waiters, 1U);
+    std::this_thread::sleep_for(50ms);
+  }
+  proxy.heal();
+  lease.release();
+  expect_served(waiter, deadline_in(3s));
+}
+
 TEST_F(QueueCrashes, WaiterPausedPastItsLifetimeIsSkippedAndRequeues) {
   auto paused = spawn_waiters(1, 6s);
   auto next = enqueue(client);

@@ -57,6 +57,17 @@ class ToolLs : public ::testing::Test {
   std::vector<Lease> held_;
 };
 
+TEST_F(ToolLs, LsAndShowLeaveOutDeadWaiters) {
+  hold("held");
+  // Each name has one waiter, which arrived in 1970, and has sent no heartbeat.
+  for (const char* queue : {"held:{held}lease:queue", "free:{free}lease:queue"}) {
+    raw_.command({"ZADD", queue, "1", "v1 token 30000 15000 0 - host:1 standby"});
+  }
+  EXPECT_EQ(names({"--all"}), std::vector<std::string>{"held"});
+  EXPECT_EQ(Json::parse(run({"ls", "--json"}).out).at(0).at("waiters"), 0);
+  EXPECT_EQ(Json::parse(run({"show", "held", "--json"}).out).at("queue"), Json::array());
+}
+
 TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
   hold("stock:7");
   hold("nightly");

@@ -176,7 +176,7 @@ void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMod
 void encode_inspect(Encoder& out, std::string_view key, bool large_reply) {
   const HelperNames names(key);
   const Decimal max_shares(large_reply ? largest_number : shares_in_a_small_reply);
-  out.script(Scripts::inspect, 3, {key, names.meta(), names.queue(), max_shares});
+  out.script(Scripts::inspect, 4, {key, names.meta(), names.queue(), names.seen(), max_shares});
 }
 
 void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {

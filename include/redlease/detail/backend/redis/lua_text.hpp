@@ -1048,13 +1048,51 @@ inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what 
 --
 -- The reply is "free", "held" or "shared", and then: now_us, the key's remaining ms, its value, meta, the number of
 -- waiters, the first entries of the queue with their arrivals, and the shares as list_shares returns them.
--- It is too_many_shares if there are more than max_shares.
+-- Dead waiters are neither counted nor listed. The reply is too_many_shares if there are more than max_shares.
 
 )lua" REDLEASE_LUA_LEASE R"lua(
+)lua" REDLEASE_LUA_NOTIFY R"lua(
+)lua" REDLEASE_LUA_QUEUE R"lua(
 )lua" REDLEASE_LUA_SHARES R"lua(
 )lua" REDLEASE_LUA_TOTALS R"lua(
 
 local MAX_LISTED_WAITERS = 100
+local MAX_CHECKED_WAITERS = 512  -- so that a long queue cannot block the server
+
+-- Returns whether a waiter has sent no request for its whole lifetime. In doubt, it counts as alive.
+--
+-- Unlike is_alive, this does not look at the subscription. A live waiter has none while it subscribes again, and a
+-- replica sees none of those at its primary. It uses HMGET, because a user who only inspects may lack HGET.
+local function is_dead(waiter, now_us)
+  local now_ms = now_us / 1000
+  if now_ms <= waiter.arrival_us / 1000 + waiter.lifetime_ms then return false end
+  local heartbeat = redis.pcall('HMGET', seen_key, waiter.token)
+  if is_error(heartbeat) then return false end
+  local alive_until_ms = tonumber(heartbeat[1])
+  return not alive_until_ms or now_ms > alive_until_ms
+end
+
+-- Returns the number of waiters, and the first of their entries, each followed by its arrival. A user who may not read
+-- the queue sees none. The waiters behind the first MAX_CHECKED_WAITERS count as alive.
+local function list_waiters(now_us)
+  local count = tonumber(redis.pcall('ZCARD', queue_key)) or 0
+  if count == 0 then return 0, {} end
+  local stored = redis.pcall('ZRANGE', queue_key, 0, MAX_CHECKED_WAITERS + MAX_LISTED_WAITERS - 1, 'WITHSCORES')
+  if is_error(stored) then return count, {} end
+
+  local listed = {}
+  for position = 1, #stored / 2 do
+    local entry, arrival_us = stored[2 * position - 1], stored[2 * position]
+    local waiter = position <= MAX_CHECKED_WAITERS and parse_entry(entry, arrival_us)
+    if waiter and is_dead(waiter, now_us) then
+      count = count - 1
+    elseif #listed < 2 * MAX_LISTED_WAITERS then
+      listed[#listed + 1] = entry
+      listed[#listed + 1] = arrival_us
+    end
+  end
+  return count, listed
+end
 
 local max_shares, request_id = unpack(ARGV)
 
@@ -1071,16 +1109,11 @@ end
 
 local meta = redis.call('GET', meta_key) or ''
 local remaining_ms = redis.call('PTTL', key)
-
--- This user may not be allowed to see the queue.
-local waiters = tonumber(redis.pcall('ZCARD', queue_key)) or 0
-local entries = {}
-if waiters > 0 then entries = redis.pcall('ZRANGE', queue_key, 0, MAX_LISTED_WAITERS - 1, 'WITHSCORES') end
-if is_error(entries) then entries = {} end
+local waiters, entries = list_waiters(now_us)
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
 )lua";
-inline constexpr std::string_view common_inspect_sha = "30a2eb9db0bbd08c9875155b399134c6108c5b3b";
+inline constexpr std::string_view common_inspect_sha = "14f1c702712808c1a39c902f58132f3bbc6293f7";
 
 inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
 -- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
