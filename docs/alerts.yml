@@ -4,9 +4,12 @@ groups:
     rules:
       # The series of a group appear with its first lease. If that lease is lost before the next scrape, the counter starts at 1,
       # and increase() sees nothing. So the three rules for losses use the time of the last loss, and fire for ten minutes,
-      # even if the process has ended since.
+      # even if the process has ended since. Work that obeys its stop token releases the lease just before it would be lost.
+      # That work was cut short all the same, so a stop request counts like a loss.
       - alert: LeaseLostByDeadline
-        expr: time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="deadline"}[10m])) < 600
+        expr: >-
+          time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="deadline"}[10m])) < 600
+          or time() - max by (job, instance, group) (max_over_time(redlease_last_stop_request_timestamp_seconds{cause="deadline"}[10m])) < 600
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not keep a lease that it was working under{{ with $labels.group }} (group {{ . }}){{ end }}"
@@ -16,10 +19,12 @@ groups:
         annotations:
           summary: "The server no longer had a lease of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }}: evicted, flushed, failed over, or broken by hand"
       - alert: LeaseLostByHang
-        expr: time() - max by (job, instance, group, cause) (max_over_time(redlease_last_loss_timestamp_seconds{cause=~"max_hold|no_progress"}[10m])) < 600
+        expr: >-
+          time() - max by (job, instance, group, cause) (max_over_time(redlease_last_loss_timestamp_seconds{cause=~"max_hold|no_progress"}[10m])) < 600
+          or time() - max by (job, instance, group, cause) (max_over_time(redlease_last_stop_request_timestamp_seconds{cause="no_progress"}[10m])) < 600
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} lost a lease by {{ $labels.cause }}{{ with $labels.group }} (group {{ . }}){{ end }}: its work hangs, or is too slow"
+          summary: "{{ $labels.instance }} could not keep a lease because of {{ $labels.cause }}{{ with $labels.group }} (group {{ . }}){{ end }}: its work hangs, or is too slow"
       - alert: LeaseHeldTooLong
         # Leases with long_lived are not in this gauge. metrics.md shows how to give a group of long jobs another limit.
         expr: max by (job, instance, group) (redlease_oldest_held_seconds) > 300
@@ -27,20 +32,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has held a lease for {{ $value | humanizeDuration }}{{ with $labels.group }} (group {{ . }}){{ end }}. Its work may hang: see `redlease ls --sort age`. If it is a leader, set long_lived"
       - alert: LeaseAcquiresFail
-        # A call that waits without a limit never ends. So the second half looks for attempts that only ever fail.
+        # The first half finds a busy service of whose calls only some fail. The second half finds a process whose attempts all
+        # fail, however seldom it calls, and also if it waits without a limit. A short outage raises neither.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome=~"unknown|unavailable"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
-          or (sum by (job, group) (rate(redlease_acquires_total{outcome=~"unknown|unavailable"}[2m])) > 0
-          unless sum by (job, group) (rate(redlease_acquires_total{outcome=~"acquired|busy"}[2m])) > 0)
+          or max by (job, group) (redlease_acquires_failing_seconds) > 60
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "Acquires of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
       - alert: LeaseWaitsTimeOut
+        # This rule has the same two halves as LeaseAcquiresFail.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome="wait_timed_out"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
+          or max by (job, group) (redlease_waits_failing_seconds) > 60
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -59,20 +66,19 @@ groups:
         annotations:
           summary: "1 % of the renewals of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} come less than 0.5 s before the deadline"
       - alert: LeaseOutcomesUnknown
-        expr: sum by (job, group) (rate(redlease_unknown_outcomes_total[10m])) > 0.01
+        # The window is shorter than `for`, so that one short outage raises no alert.
+        expr: sum by (job, group) (rate(redlease_unknown_outcomes_total[4m])) > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} sends requests that are never answered{{ with $labels.group }} (group {{ . }}){{ end }}"
       - alert: LeaseServerAway
-        # A quorum goes on without it, so nobody else notices.
-        expr: >-
-          sum by (job, instance, server) (increase(redlease_server_connects_total{outcome="failed"}[2m])) > 0
-          unless sum by (job, instance, server) (increase(redlease_server_connects_total{outcome="ok"}[2m])) > 0
-        for: 5m
+        # A quorum goes on without the server, so nobody else notices. A server that has left a cluster is never tried again,
+        # so the alert also ends two hours after the last attempt.
+        expr: redlease_server_failing_seconds > 180 and changes(redlease_server_failing_seconds[2h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not reached {{ $labels.server }} for 5 minutes"
+          summary: "{{ $labels.instance }} has not reached {{ $labels.server }} for {{ $value | humanizeDuration }}"
       - alert: LeaseWaitersNotWoken
         # Each Client counts once, often before the first scrape, and increase() would not see that.
         expr: sum by (job) (redlease_polling_total) > 0

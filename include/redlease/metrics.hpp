@@ -91,6 +91,21 @@ struct LeaseMetrics {
   std::chrono::seconds oldest_held{};
   /// For how long the oldest wait that is in progress has lasted, or 0. Those that only stand by are left out.
   std::chrono::seconds oldest_wait{};
+
+  /// For how long every attempt has been `unknown` or `unavailable`: the time from the first of them to the latest, by
+  /// the real clock. It is 0 once an attempt gets the lease or finds it busy, or run_once() skips its job. It is also 0
+  /// if only one call has failed, unless a wait is in progress.
+  std::chrono::seconds acquires_failing{};
+  /// For how long every wait has timed out or was stopped while the lease was busy: the time from the end of the first
+  /// to the end of the latest. It is 0 once any lease is acquired. Waits that only stand by are left out.
+  std::chrono::seconds waits_failing{};
+
+  /// Leases whose work was asked to stop at LeaseOptions::stop_before, because they were not renewed in time.
+  std::uint64_t stopped_by_deadline{};
+  /// Leases whose work was asked to stop at LeaseOptions::stop_before, because it had reported no progress.
+  std::uint64_t stopped_by_no_progress{};
+  std::chrono::sys_seconds last_stopped_by_deadline{};     ///< when stopped_by_deadline last grew, or the epoch
+  std::chrono::sys_seconds last_stopped_by_no_progress{};  ///< when stopped_by_no_progress last grew, or the epoch
 };
 
 /// What a Metrics has counted so far. The members of LeaseMetrics are the totals over all leases.
@@ -105,6 +120,8 @@ struct MetricsSnapshot : LeaseMetrics {
     std::string server{};       ///< as in Event::server: "redis://host:6379/0"
     std::uint64_t connected{};  ///< attempts that succeeded
     std::uint64_t failed{};     ///< attempts that failed
+    /// The time from the first to the latest of the attempts that have failed since the last success, or 0.
+    std::chrono::seconds failing{};
   };
 
   /// The groups, sorted by name. The list is empty unless the Metrics was constructed with a `group_of` function. If it
@@ -127,8 +144,8 @@ struct MetricsSnapshot : LeaseMetrics {
 /// Thread-safe. A forked child starts from zero.
 class REDLEASE_EXPORT Metrics : public Observer {
  public:
-  /// Counts all leases together. An event then costs a few atomic additions. The start and the end of a hold or a wait
-  /// also take a lock for a moment.
+  /// Counts all leases together. An event then costs a few atomic additions. A failure, and the start and the end of a
+  /// hold or a wait, also take a lock for a moment.
   Metrics();
 
   /// Also counts each group of leases by itself, which to_prometheus() shows with the label `group`:

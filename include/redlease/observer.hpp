@@ -48,6 +48,7 @@ struct Event {
     /// A guard has reached LeaseOptions::stop_before, so its work is asked to stop, and `stop_cause` says why. It is
     /// not reported if max_hold ends the turn of work that is healthy.
     stop_requested,
+    run_skipped,  ///< run_once() has read the job's record, and found that it need not run the job
   };
 
   Kind kind{};                          ///< what has happened
@@ -99,7 +100,7 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 /// **Threads.** on_event is called from several threads at once, with no lock held.
 /// - The events of a blocking call are reported on its thread before it returns, so a slow observer delays the call.
 ///   There is one exception: while run_once() waits for its lease, another thread watches the job's record, and that
-///   thread reports it if the record is malformed.
+///   thread reports it if the record is malformed, or if the run is skipped.
 /// - The events of asynchronous calls are reported on the one thread that serves all such calls, and not on the
 ///   program's loop. Only `wait_started` is reported by the call that starts the wait.
 /// - Background events (renewals, losses, withdrawals) are reported in order by one further thread. Its queue holds up
@@ -138,7 +139,7 @@ class REDLEASE_EXPORT Logger final : public Observer {
  public:
   /// How much an event matters.
   enum class Level : std::uint8_t {
-    debug,    ///< renewals, waits, connections and withdrawals that went well
+    debug,    ///< renewals, waits, connections and withdrawals that went well, and run_skipped
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
     warning,  ///< failures, waits that ran out, stop_requested, polling, eviction_risk, tls_reload_failed, stalled,
               ///< dropped

@@ -1,4 +1,4 @@
-# What docs/alerts.yml makes of some series: `promtool test rules` runs this.
+# What docs/alerts.yml makes of some series: `promtool test rules` runs this. For the rates of calling, see alerts_table.py.
 rule_files: [../../docs/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -57,24 +57,23 @@ tests:
             exp_annotations:
               summary: "A server of shop may evict leases that are held. Run redlease doctor, and set maxmemory-policy to noeviction"
 
-  - name: An instance that connects does not hide one that is cut off.
+  - name: An instance that connects does not hide one that is cut off. A server that is no longer tried is forgotten.
     interval: 1m
     input_series:
-      - series: redlease_server_connects_total{job="shop", instance="cut-off", server="redis://x:6379/0", outcome="ok"}
-        values: 1x60
-      - series: redlease_server_connects_total{job="shop", instance="cut-off", server="redis://x:6379/0", outcome="failed"}
-        values: 0+6x60
-      - series: redlease_server_connects_total{job="shop", instance="well", server="redis://x:6379/0", outcome="ok"}
-        values: 0+1x60
-      - series: redlease_server_connects_total{job="shop", instance="well", server="redis://x:6379/0", outcome="failed"}
-        values: 0+1x60
+      - series: redlease_server_failing_seconds{job="shop", instance="cut-off", server="redis://x:6379/0"}
+        values: 0+60x30 1800x130
+      - series: redlease_server_failing_seconds{job="shop", instance="well", server="redis://x:6379/0"}
+        values: 0x160
     alert_rule_test:
       - eval_time: 30m
         alertname: LeaseServerAway
         exp_alerts:
           - exp_labels: {severity: warning, job: shop, instance: cut-off, server: "redis://x:6379/0"}
             exp_annotations:
-              summary: "cut-off has not reached redis://x:6379/0 for 5 minutes"
+              summary: "cut-off has not reached redis://x:6379/0 for 30m 0s"
+      - eval_time: 151m
+        alertname: LeaseServerAway
+        exp_alerts: []
 
   - name: A late job alerts once for all its monitors, and a server that stays unreachable does not count as fine.
     interval: 1m
@@ -142,10 +141,8 @@ tests:
         values: 0+600x10 6000x20
       - series: redlease_acquire_calls_total{job="replica-and-patient-callers", instance="a", outcome="unavailable"}
         values: 0x30
-      - series: redlease_acquires_total{job="replica-and-patient-callers", instance="a", outcome="acquired"}
-        values: 0+600x10 6000x20
-      - series: redlease_acquires_total{job="replica-and-patient-callers", instance="a", outcome="unavailable"}
-        values: 0x10 240+240x20
+      - series: redlease_acquires_failing_seconds{job="replica-and-patient-callers", instance="a"}
+        values: 0x10 59+60x20
     alert_rule_test:
       - eval_time: 10m
         alertname: LeaseAcquiresFail
@@ -242,18 +239,59 @@ tests:
         exp_alerts: &hangs
           - exp_labels: {severity: critical, job: leader, instance: ended, cause: no_progress}
             exp_annotations:
-              summary: "ended lost a lease by no_progress: its work hangs, or is too slow"
+              summary: "ended could not keep a lease because of no_progress: its work hangs, or is too slow"
           - exp_labels: {severity: critical, job: leader, instance: restarted, cause: no_progress}
             exp_annotations:
-              summary: "restarted lost a lease by no_progress: its work hangs, or is too slow"
+              summary: "restarted could not keep a lease because of no_progress: its work hangs, or is too slow"
           - exp_labels: {severity: critical, job: shop, instance: a, group: backup, cause: max_hold}
             exp_annotations:
-              summary: "a lost a lease by max_hold (group backup): its work hangs, or is too slow"
+              summary: "a could not keep a lease because of max_hold (group backup): its work hangs, or is too slow"
       - eval_time: 29m
         alertname: LeaseLostByHang
         exp_alerts: *hangs
       - eval_time: 30m
         alertname: LeaseLostByHang
+        exp_alerts: []
+
+  - name: Work that stops in time alerts like a loss, and only once if the loss follows.
+    interval: 1m
+    input_series:
+      - series: redlease_last_loss_timestamp_seconds{job="leader", instance="polite", cause="no_progress"}
+        values: 0x40
+      - series: redlease_last_stop_request_timestamp_seconds{job="leader", instance="polite", cause="no_progress"}
+        values: 0x19 1190x20
+      - series: redlease_last_loss_timestamp_seconds{job="leader", instance="deaf", cause="no_progress"}
+        values: 0x19 1191x20
+      - series: redlease_last_stop_request_timestamp_seconds{job="leader", instance="deaf", cause="no_progress"}
+        values: 0x19 1190x20
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="a", group="new", cause="deadline"}
+        values: _x20 0 stale
+      - series: redlease_last_stop_request_timestamp_seconds{job="shop", instance="a", group="new", cause="deadline"}
+        values: _x20 1190 stale
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: LeaseLostByHang
+        exp_alerts: []
+      - eval_time: 29m
+        alertname: LeaseLostByHang
+        exp_alerts:
+          - exp_labels: {severity: critical, job: leader, instance: polite, cause: no_progress}
+            exp_annotations:
+              summary: "polite could not keep a lease because of no_progress: its work hangs, or is too slow"
+          - exp_labels: {severity: critical, job: leader, instance: deaf, cause: no_progress}
+            exp_annotations:
+              summary: "deaf could not keep a lease because of no_progress: its work hangs, or is too slow"
+      - eval_time: 29m
+        alertname: LeaseLostByDeadline
+        exp_alerts:
+          - exp_labels: {severity: critical, job: shop, instance: a, group: new}
+            exp_annotations:
+              summary: "a could not keep a lease that it was working under (group new)"
+      - eval_time: 30m
+        alertname: LeaseLostByHang
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: LeaseLostByDeadline
         exp_alerts: []
 
   - name: A leader and its standbys with long_lived raise no alert, not even in a rolling restart.

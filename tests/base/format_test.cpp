@@ -63,7 +63,7 @@ TEST(Format, EventKindsAndLevelsPrintTheirNames) {
                "acquired busy unknown unavailable wait_started wait_ended renewed renew_failed lost released "
                "release_failed abandoned withdrawn withdraw_failed connected connect_failed polling eviction_risk "
                "tls_reload_failed stalled dropped "
-               "run_succeeded run_failed run_interrupted stop_requested");
+               "run_succeeded run_failed run_interrupted stop_requested run_skipped");
   expect_names(Logger::Level{}, "debug info warning error");
 }
 

@@ -93,11 +93,11 @@ TEST_F(LoggerTest, HiddenCharactersBeyondAsciiAreEscaped) {
 
 TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   std::map<Level, std::string> kinds;
-  for (int i = 0; i <= static_cast<int>(Kind::stop_requested); ++i) {
+  for (int i = 0; i <= static_cast<int>(Kind::run_skipped); ++i) {
     const Level level = level_of({.kind = static_cast<Kind>(i)});
     kinds[level] += lines.back() + " ";
   }
-  EXPECT_EQ(kinds[Level::debug], "wait_started wait_ended renewed withdrawn connected ");
+  EXPECT_EQ(kinds[Level::debug], "wait_started wait_ended renewed withdrawn connected run_skipped ");
   EXPECT_EQ(kinds[Level::info], "acquired busy released abandoned run_succeeded ");
   EXPECT_EQ(kinds[Level::warning],
             "unknown unavailable renew_failed release_failed withdraw_failed connect_failed polling eviction_risk "

@@ -121,6 +121,19 @@ TEST(MetricsText, EachLossShowsOnlyInTheSeriesOfItsCause) {
   }
 }
 
+TEST(MetricsText, EachStopRequestShowsOnlyInTheSeriesOfItsCause) {
+  for (const LossCause cause : {LossCause::deadline, LossCause::no_progress}) {
+    Metrics metrics;
+    metrics.on_event({.kind = Kind::acquired});
+    metrics.on_event({.kind = Kind::stop_requested, .held = 1s, .stop_cause = cause});
+    const std::string text = metrics.to_prometheus();
+    const std::vector<std::string> expected{std::string(to_string(cause))};
+    EXPECT_EQ(all_of(text, R"re(redlease_stop_requests_total\{cause="(\w+)"\} 1\n)re"), expected);
+    EXPECT_EQ(all_of(text, R"re(redlease_last_stop_request_timestamp_seconds\{cause="(\w+)"\} [1-9])re"), expected);
+    EXPECT_EQ(metrics.snapshot().held, 1U) << "the lease is not lost yet";
+  }
+}
+
 // The node exporter drops a number that two files have under the same name and labels.
 TEST(MetricsText, LabelledJobsShareNoSeries) {
   const std::string text = some_text(R"(task="report",of="a")");
@@ -170,6 +183,10 @@ TEST(MetricsText, MetricNamesMatchDocumentation) {
 
 TEST(Promtool, AlertsFireForTheSeriesOfAnOutage) {
   EXPECT_EQ(std::system("promtool test rules " REDLEASE_SOURCE_DIR "/tests/base/alerts_test.yml >&2"), 0);
+}
+
+TEST(Promtool, AlertsFireAtEachRateOfCalling) {
+  EXPECT_EQ(std::system("python3 -B " REDLEASE_SOURCE_DIR "/tests/base/alerts_table.py >&2"), 0);
 }
 
 TEST(Promtool, PromtoolAcceptsAlertAndDashboardQueries) {

@@ -1,5 +1,10 @@
 // A service that has each of the troubles which docs/alerts.yml looks for, for with_prometheus.py. For each line on its
 // standard input, it works for one round and then prints its metrics, followed by an empty line.
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <chrono>
 #include <deque>
 #include <iostream>
@@ -19,8 +24,12 @@ using namespace redlease;
 
 namespace {
 
+const char* const no_server = "redis://127.0.0.1:1";
 const LeaseOptions patient{.ttl = 10min, .op_timeout = 1min};
 const LeaseOptions briefly{.ttl = 10min, .wait = 100ms, .op_timeout = 1min};
+
+// The clock_gettime() at the end of this file adds this to the library's clock, as if the machine had been suspended.
+std::atomic<time_t> skipped_seconds{0};
 
 // Prometheus would have to watch a lease or a wait for five minutes. This observer claims that they began earlier.
 class Backdater : public Observer {
@@ -36,6 +45,18 @@ class Backdater : public Observer {
  private:
   const std::shared_ptr<Observer> target_;
 };
+
+// Two scheduled tasks make two calls each, an hour apart, and then never call again. One cannot reach its server, and
+// the other waits in vain. Call this before there are guards, since they would be lost in that hour.
+void call_hourly(const std::string& url, const std::shared_ptr<Metrics>& metrics) {
+  const Client elsewhere(url);
+  const auto holder = elsewhere.acquire<Lease>("export:1", {.ttl = 2h, .op_timeout = 1min});
+  for (int call = 0; call < 2; ++call) {
+    skipped_seconds += 3600;
+    (void)Client(no_server, {.observer = metrics}).try_acquire<Lease>("import:1");
+    (void)Client(url, {.observer = metrics}).try_acquire<Lease>("export:1", briefly);
+  }
+}
 
 void lose_by_break(const Client& client) {
   const LeaseGuard guard = client.acquire("order:42", patient);
@@ -85,6 +106,14 @@ void hang(const LeaseGuard& lease) {
   while (!lease.stop_token().stop_requested()) std::this_thread::sleep_for(10ms);
 }
 
+// The work ends when stop_before asks it to, and the lease is released long before it would be lost.
+void stop_in_time(const Client& client, const char* name, LeaseOptions options, void (*work)(const LeaseGuard&)) {
+  options.ttl = 10min;
+  options.max_hold = 61s;
+  options.stop_before = 60s;
+  work(client.acquire(name, options));
+}
+
 std::jthread start_replica(const Client& client, const char* name, const LeaseOptions& options,
                            void (*work)(const LeaseGuard&)) {
   return std::jthread([=](const std::stop_token& stop) { run_as_leader(client, name, options, stop, work); });
@@ -95,6 +124,7 @@ class HealthyGroup {
  public:
   explicit HealthyGroup(const Client& backdated) : client_(backdated) {
     for (int i = 0; i < 3; ++i) add_replica();
+    stop_in_time(client_, "invoice:3", {.progress_timeout = 1min, .long_lived = true}, lead_well);  // takes its turn
   }
 
   void run_round() {
@@ -131,14 +161,16 @@ int main() {
   // This server may evict, and it denies the channels by which waiters are woken.
   const RedisServer server(
       {"maxmemory 100mb", "maxmemory-policy volatile-lru", "user default on nopass ~* +@all -@pubsub"});
+  call_hourly(server.url(), metrics);
   FaultProxy proxy(server.url());
   const Client client(server.url(), {.observer = metrics});
   const Client backdated(server.url(), {.observer = std::make_shared<Backdater>(metrics)});
   const Client behind_proxy(proxy.url(), {.observer = metrics});
-  const Client without_server("redis://127.0.0.1:1", {.observer = metrics});
+  const Client without_server(no_server, {.observer = metrics});
 
-  // This happens only once, before the first scrape. So Prometheus never sees that counter at 0.
+  // These two happen only once, before the first scrape. So Prometheus never sees their counters at 0.
   lose_by_break(client);
+  stop_in_time(client, "cleanup:1", {.progress_timeout = 100ms}, hang);
   // All these holders hang. They differ in their options, and in what the other callers do.
   const LeaseGuard cart = client.acquire("cart:1", patient);
   const LeaseGuard upload = client.acquire("upload:1", patient);
@@ -160,4 +192,10 @@ int main() {
     get_no_reply(behind_proxy, proxy);
     std::cout << metrics->to_prometheus() << std::endl;
   }
+}
+
+extern "C" __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  const auto result = static_cast<int>(::syscall(SYS_clock_gettime, clock, time));
+  if (clock == CLOCK_BOOTTIME) time->tv_sec += skipped_seconds;
+  return result;
 }

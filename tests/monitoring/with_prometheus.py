@@ -1,6 +1,7 @@
-"""Lets a real Prometheus scrape troubled_service, with the rules of docs/alerts.yml as they are.
+"""Lets a real Prometheus scrape troubled_service, with the rules of docs/alerts.yml.
 
-Every alert on Metrics must come up and name the right group, and every query of the dashboard must return a number.
+Every alert on Metrics must fire and name the right group, and every query of the dashboard must return a number. To save time, a rule
+that says `for: 3m` is only pending for three seconds. Nothing else in the rules is changed.
 """
 import argparse
 import http.server
@@ -21,11 +22,14 @@ ALERT_OF_GROUP = {
     "report": "LeaseLostByDeadline",
     "order": "LeaseVanished",
     "scheduler": "LeaseLostByHang",
+    "cleanup": "LeaseLostByHang",
     "backup": "LeaseLostByHang",
     "account": "LeaseHeldTooLong",
     "sweep": "LeaseHeldTooLong",
     "stock": "LeaseAcquiresFail",
+    "import": "LeaseAcquiresFail",
     "cart": "LeaseWaitsTimeOut",
+    "export": "LeaseWaitsTimeOut",
     "upload": "LeaseWaitersStuck",
     "leader": "RenewalsComeLate",
     "payment": "LeaseOutcomesUnknown",
@@ -53,11 +57,12 @@ class Exporter(http.server.BaseHTTPRequestHandler):
 class Prometheus:
     """A Prometheus server on a free port, which scrapes one target and evaluates the rules every second."""
 
-    def __init__(self, folder, target_port):
+    def __init__(self, folder, target_port, rules):
+        (folder / "alerts.yml").write_text(rules)
         config = folder / "prometheus.yml"
         config.write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-            "rule_files": [str(DOCS / "alerts.yml")],
+            "rule_files": ["alerts.yml"],
             "scrape_configs": [{"job_name": "shop", "static_configs": [{"targets": [f"127.0.0.1:{target_port}"]}]}],
         }))
         self.log = folder / "log"
@@ -110,12 +115,12 @@ def dashboard_queries(title=None, group=".*"):
     return [target["expr"] for panel in panels for target in panel["targets"]]
 
 
-def find_problems(prometheus, states):
+def find_problems(prometheus):
     problems = []
     without_group = [("", alert) for alert in alert_names() if alert not in ALERT_OF_GROUP.values()]
     for group, alert in [*ALERT_OF_GROUP.items(), *without_group]:
-        if not prometheus.query(f'ALERTS{{alertname="{alert}", group="{group}", alertstate=~"{states}"}}'):
-            problems.append(f'The alert {alert} has not come up with group="{group}".')
+        if not prometheus.query(f'ALERTS{{alertname="{alert}", group="{group}", alertstate="firing"}}'):
+            problems.append(f'The alert {alert} does not fire with group="{group}".')
     for alert in prometheus.query(f'ALERTS{{group="{HEALTHY_GROUP}"}}'):
         problems.append(f"An alert names the healthy group: {alert}")
     for query in dashboard_queries():
@@ -128,7 +133,7 @@ def find_problems(prometheus, states):
     return problems
 
 
-def check(service, prometheus, states):
+def check(service, prometheus):
     Exporter.text = run_round(service)
     prometheus.wait_for_first_scrape()
     # The rule LeaseProcessStalls needs a pause of more than five seconds.
@@ -139,29 +144,30 @@ def check(service, prometheus, states):
         service.send_signal(signal.SIGCONT)
 
     deadline = time.monotonic() + 420
-    while problems := find_problems(prometheus, states):
+    while problems := find_problems(prometheus):
         if time.monotonic() > deadline:
             sys.exit("\n".join(problems))
         Exporter.text = run_round(service)
-    print(f"{len(alert_names())} alerts are {states}, and {len(dashboard_queries())} queries return numbers.")
+    print(f"{len(alert_names())} alerts fire, and {len(dashboard_queries())} queries return numbers.")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("service", help="the path of troubled_service")
-    parser.add_argument("--until-firing", action="store_true",
-                        help="wait the five minutes for which some alerts are only pending")
+    parser.add_argument("--unchanged", action="store_true", help="use the rules exactly as they are, which takes five minutes")
     arguments = parser.parse_args()
-    states = "firing" if arguments.until_firing else "pending|firing"
+    rules = (DOCS / "alerts.yml").read_text()
+    if not arguments.unchanged:
+        rules = re.sub(r"(for: \d+)m", r"\1s", rules)
 
     exporter = http.server.HTTPServer(("127.0.0.1", 0), Exporter)
     threading.Thread(target=exporter.serve_forever, daemon=True).start()
     service = subprocess.Popen([arguments.service], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     # The end of this block closes the service's input, which ends the service and its server.
     with service, tempfile.TemporaryDirectory() as folder:
-        prometheus = Prometheus(pathlib.Path(folder), exporter.server_port)
+        prometheus = Prometheus(pathlib.Path(folder), exporter.server_port, rules)
         try:
-            check(service, prometheus, states)
+            check(service, prometheus)
         finally:
             prometheus.process.kill()
             prometheus.process.wait()

@@ -57,6 +57,7 @@ constexpr auto event_rows = [] {
       {run_failed, "run_failed", warning},
       {run_interrupted, "run_interrupted", warning},
       {stop_requested, "stop_requested", warning},
+      {run_skipped, "run_skipped", debug},
   });
 }();
 

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 
+#include "redlease/detail/base/failure_streak.hpp"
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/base/server_counts.hpp"
 #include "redlease/detail/base/start_times.hpp"
@@ -115,12 +116,72 @@ class CallTally {
   Counter acquired_, busy_, wait_timed_out_, unknown_, unavailable_, cancelled_;
 };
 
+// Counts a rare event, and remembers when it last happened. The alerts need that time, because Prometheus sees no
+// increase of a counter that is already 1 at its first scrape.
+class TimedCounter {
+ public:
+  void add() noexcept {
+    count_.add();
+    last_ = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  }
+  std::uint64_t read() const noexcept { return count_.read(); }
+  std::chrono::sys_seconds last() const noexcept { return last_.load(); }
+
+ private:
+  Counter count_;
+  std::atomic<std::chrono::sys_seconds> last_{};
+};
+
+// Keeps track of the two ways in which calls get nowhere: their attempts fail, or their waits end without the lease.
+class CallStreaks {
+ public:
+  void add(const Event& event) noexcept {
+    using enum Event::Kind;
+    switch (event.kind) {
+      case acquired:
+        attempts_.end();
+        waits_.end();
+        break;
+      case busy:
+      case run_skipped: attempts_.end(); break;
+      case unknown:
+      case unavailable: attempts_.add_failure(); break;
+      case wait_ended:
+        if (has_waited_in_vain(event)) waits_.add_failure();
+        break;
+      default: break;
+    }
+    if (event.outcome && attempts_.is_running()) attempts_.add_call();
+  }
+
+  // A wait without a limit never ends, so its attempts must show while it lasts. But a single call that has given up
+  // is no lasting failure, however often it has tried.
+  std::chrono::seconds acquires_failing(bool has_waits_in_progress) const noexcept {
+    if (attempts_.calls() < 2 && !has_waits_in_progress) return 0s;
+    return attempts_.length();
+  }
+
+  std::chrono::seconds waits_failing() const noexcept { return waits_.length(); }
+
+ private:
+  // A wait that its caller has stopped counts too, because many programs limit their waits with a stop token. But if
+  // its attempts were failing, it was not the holder that it waited for.
+  bool has_waited_in_vain(const Event& event) const noexcept {
+    if (event.standby) return false;
+    if (was_stopped(event)) return event.attempts > 0 && !attempts_.is_running();
+    return event.outcome == AcquireOutcome::busy;
+  }
+
+  FailureStreak attempts_, waits_;
+};
+
 // Counts the events of all leases, or those of one group of leases that the program has defined.
 class LeaseTally {
  public:
   void add(const Event& event) noexcept {
     using enum Event::Kind;
     if (event.outcome) calls_.add(event);
+    streaks_.add(event);
     switch (event.kind) {
       case acquired:
         begin_hold(event);
@@ -143,6 +204,7 @@ class LeaseTally {
         add_loss(event.loss.value_or(LossCause::deadline));
         end_hold(event);
         break;
+      case stop_requested: add_stop_request(event); break;
       case released: add_release(released_, event); break;
       case release_failed:
         add_release(release_failed_, event);
@@ -154,13 +216,13 @@ class LeaseTally {
       case run_succeeded: runs_succeeded_.add(); break;
       case run_failed: runs_failed_.add(); break;
       case run_interrupted: runs_interrupted_.add(); break;
-      default: break;  // the other events belong to no lease, and Metrics::on_event counts them
+      default: break;  // run_skipped has no counter, and Metrics::on_event counts the events that belong to no lease
     }
   }
 
   LeaseMetrics read() const {
     const auto lost = [&](LossCause cause) { return lost_[static_cast<std::size_t>(cause)].read(); };
-    const auto last_lost = [&](LossCause cause) { return last_lost_[static_cast<std::size_t>(cause)].load(); };
+    const auto last_lost = [&](LossCause cause) { return lost_[static_cast<std::size_t>(cause)].last(); };
     return {
         .acquired = acquired_.read(),
         .busy = busy_.read(),
@@ -196,6 +258,12 @@ class LeaseTally {
         .calls = calls_.read(),
         .oldest_held = hold_starts_.oldest_age(),
         .oldest_wait = wait_starts_.oldest_age(),
+        .acquires_failing = streaks_.acquires_failing(waiting_.read() > 0),
+        .waits_failing = streaks_.waits_failing(),
+        .stopped_by_deadline = stopped_by_deadline_.read(),
+        .stopped_by_no_progress = stopped_by_no_progress_.read(),
+        .last_stopped_by_deadline = stopped_by_deadline_.last(),
+        .last_stopped_by_no_progress = stopped_by_no_progress_.last(),
     };
   }
 
@@ -230,9 +298,12 @@ class LeaseTally {
 
   void add_loss(LossCause why) noexcept {
     const auto cause = static_cast<std::size_t>(why);
-    if (cause >= lost_.size()) return;
-    lost_[cause].add();
-    last_lost_[cause] = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+    if (cause < lost_.size()) lost_[cause].add();
+  }
+
+  void add_stop_request(const Event& event) noexcept {
+    TimedCounter& stops = event.stop_cause == LossCause::no_progress ? stopped_by_no_progress_ : stopped_by_deadline_;
+    stops.add();
   }
 
   void begin_hold(const Event& event) noexcept {
@@ -269,13 +340,14 @@ class LeaseTally {
   Histogram hold_time_;
   Counter renewed_, renew_failed_;
   Histogram renew_slack_;
-  std::array<Counter, 5> lost_;  // indexed by LossCause
-  std::array<std::atomic<std::chrono::sys_seconds>, 5> last_lost_{};
+  std::array<TimedCounter, 5> lost_;  // indexed by LossCause
+  TimedCounter stopped_by_deadline_, stopped_by_no_progress_;
   Counter released_, release_failed_;
   Counter unknown_outcomes_;
   Counter withdrawn_, withdraw_failed_;
   Counter runs_succeeded_, runs_failed_, runs_interrupted_;
   CallTally calls_;
+  CallStreaks streaks_;
   StartTimes hold_starts_, wait_starts_;
 };
 

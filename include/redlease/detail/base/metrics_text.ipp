@@ -113,6 +113,9 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::unavailable, "outcome", "unavailable");
   out.family("acquire_duration_seconds", "histogram", "How long each try to acquire took, whatever its outcome.");
   out.by_group(&LeaseMetrics::acquire_time);
+  out.family("acquires_failing_seconds", "gauge",
+             "The time from the first to the latest of the tries that have failed in a row.");
+  out.by_group(&LeaseMetrics::acquires_failing);
 
   out.family("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.");
   out.by_group(&LeaseMetrics::waiting);
@@ -123,6 +126,9 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::wait_time);
   out.family("wait_attempts_total", "counter", "Tries made by acquire() calls that are over.");
   out.by_group(&LeaseMetrics::wait_attempts);
+  out.family("waits_failing_seconds", "gauge",
+             "The time from the first to the latest of the waits that have ended in vain since the last grant.");
+  out.by_group(&LeaseMetrics::waits_failing);
 
   out.family("leases_held", "gauge", "Leases that are held now.");
   out.by_group(&LeaseMetrics::held);
@@ -151,6 +157,13 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::last_lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::last_lost_by_max_hold, "cause", "max_hold");
   out.by_group(&LeaseMetrics::last_lost_by_no_progress, "cause", "no_progress");
+  out.family("stop_requests_total", "counter",
+             "Leases whose work was asked to stop at stop_before, except healthy work that max_hold ends.");
+  out.by_group(&LeaseMetrics::stopped_by_deadline, "cause", "deadline");
+  out.by_group(&LeaseMetrics::stopped_by_no_progress, "cause", "no_progress");
+  out.family("last_stop_request_timestamp_seconds", "gauge", "When work was last asked to stop, or 0 if none was.");
+  out.by_group(&LeaseMetrics::last_stopped_by_deadline, "cause", "deadline");
+  out.by_group(&LeaseMetrics::last_stopped_by_no_progress, "cause", "no_progress");
 
   out.family("releases_total", "counter", "Releases, by their outcome.");
   out.by_group(&LeaseMetrics::released, "outcome", "ok");
@@ -178,6 +191,10 @@ void add_process_metrics(Exposition& out, const MetricsSnapshot& snapshot, std::
     out.sample(with_label(with_server, "outcome", "ok"), each.connected);
     out.sample(with_label(with_server, "outcome", "failed"), each.failed);
   }
+  out.family("server_failing_seconds", "gauge",
+             "The time from the first to the latest of the attempts to connect that have failed in a row.");
+  for (const MetricsSnapshot::ServerConnects& each : snapshot.servers)
+    out.sample(with_label(labels, "server", server_label(each.server)), each.failing);
 
   out.family("polling_total", "counter", "Clients whose waiters cannot be woken by the server, and ask instead.");
   out.sample(labels, snapshot.polling);

@@ -1,6 +1,6 @@
 #pragma once
 // Counts the successful and failed attempts to connect to each server, for Metrics. Any thread that reports an event
-// may add to the counts, which takes no lock and allocates nothing.
+// may add to the counts, which allocates nothing, and takes a lock only for a failure.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/base/failure_streak.hpp"
 #include "redlease/metrics.hpp"
 
 namespace redlease::inline v0::detail {
@@ -31,8 +32,13 @@ class ServerCounts {
         owner = id;
       }
       if (owner != id) continue;
-      std::atomic<std::uint64_t>& counter = connected ? place.connected : place.failed;
-      counter.fetch_add(1, std::memory_order_relaxed);
+      if (connected) {
+        place.connected.fetch_add(1, std::memory_order_relaxed);
+        place.streak.end();
+      } else {
+        place.failed.fetch_add(1, std::memory_order_relaxed);
+        place.streak.add_failure();
+      }
       return;
     }
   }
@@ -43,7 +49,7 @@ class ServerCounts {
       const std::size_t size = place.name_size.load(std::memory_order_acquire);
       if (size == 0) continue;  // the place is free, or its name is still being written
       all.push_back({std::string(place.name.data(), size), place.connected.load(std::memory_order_relaxed),
-                     place.failed.load(std::memory_order_relaxed)});
+                     place.failed.load(std::memory_order_relaxed), place.streak.length()});
     }
     return all;
   }
@@ -56,6 +62,7 @@ class ServerCounts {
   struct Place {
     std::atomic<std::uint64_t> id{0};
     std::atomic<std::uint64_t> connected{0}, failed{0};
+    FailureStreak streak;
     std::atomic<std::size_t> name_size{0};
     std::array<char, max_name_size> name{};
   };

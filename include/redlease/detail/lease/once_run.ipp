@@ -128,6 +128,8 @@ bool OnceRun::State::not_started(const Error& error) {
 }
 
 bool OnceRun::State::skip(OnceOutcome reason) {
+  // Most skipped calls never ask for the lease. Without this event, Metrics would not learn that an outage is over.
+  core_->report({.kind = Event::Kind::run_skipped, .key = name_under(core_->prefix, key_)});
   const std::string last = last_ ? run_text(*last_) : "its record may have expired";
   if (reason != OnceOutcome::superseded) return conclude(reason, "not started again: " + last);
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);

@@ -1,0 +1,311 @@
+"""Tests docs/alerts.yml with a table of failures and rates of calling.
+
+Each row plays one service for some hours, and keeps the numbers that its Metrics would show. promtool then evaluates the rules over
+these series. tests/kinds/failure_streak_test.cpp checks that the real Metrics counts in the same way.
+"""
+import collections
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+
+# All times are in seconds.
+MINUTE = 60
+HOUR = 3600
+SCRAPE_INTERVAL = 30
+# A lasting failure goes from BEGIN to END. Every caller makes a call at both of these times.
+BEGIN = HOUR + 10
+END = BEGIN + 2 * HOUR
+LAST_SCRAPE = 3 * HOUR + 20 * MINUTE
+# An alert must fire this soon after the second call that has failed, and must end this soon after calls work again.
+SOON = 5 * MINUTE
+
+PAUSE_BETWEEN_CALLS = {
+    "ten calls a second": 0.1,
+    "a call a minute": MINUTE,
+    "a call in 150 s": 150,
+    "a call in five minutes": 5 * MINUTE,
+    "a call an hour": HOUR,
+}
+RARE_CALLERS = {rate: pause for rate, pause in PAUSE_BETWEEN_CALLS.items() if pause >= MINUTE}
+
+
+class Streak:
+    """Like FailureStreak in the library."""
+
+    def __init__(self):
+        self.end()
+
+    def end(self):
+        self.first = None
+        self.latest = None
+        self.calls = 0
+
+    def add_failure(self, time):
+        if self.first is None:
+            self.first = time
+        self.latest = time
+
+    def length(self):
+        return 0 if self.first is None else int(self.latest - self.first)
+
+
+class Process:
+    """The Metrics of one process. Each method stands for something that can happen to it."""
+
+    def __init__(self):
+        self.calls = collections.Counter()
+        self.attempt_streak = Streak()
+        self.wait_streak = Streak()
+        self.connect_streak = Streak()
+        self.is_waiting = False
+        self.is_leading = False
+
+    def works(self, time):
+        self.finds_it_busy(time)
+        self.calls["acquired"] += 1
+        self.wait_streak.end()
+        self.is_waiting = False
+
+    def finds_it_busy(self, _):
+        self.attempt_streak.end()
+        self.connect_streak.end()
+
+    def is_refused(self, time, outcome="unavailable"):
+        self.attempt_streak.add_failure(time)
+        self.attempt_streak.calls += 1
+        self.calls[outcome] += 1
+        self.is_waiting = False
+
+    def gets_no_reply(self, time):
+        self.is_refused(time, "unknown")
+
+    def cannot_connect(self, time):
+        self.connect_streak.add_failure(time)
+        self.is_refused(time)
+
+    def works_without_one_server(self, time):
+        self.connect_streak.add_failure(time)
+        self.calls["acquired"] += 1
+
+    def times_out(self, time, outcome="wait_timed_out"):
+        self.finds_it_busy(time)
+        self.calls[outcome] += 1
+        self.wait_streak.add_failure(time)
+
+    def stops_its_wait(self, time):
+        self.times_out(time, "cancelled")
+
+    def stands_by(self, time):
+        self.finds_it_busy(time)
+        self.is_waiting = True
+
+    def is_refused_and_waits_on(self, time):
+        self.attempt_streak.add_failure(time)
+        self.is_waiting = True
+
+    def leads(self, time):
+        self.works(time)
+        self.is_leading = True
+
+    def loses_the_lead(self, _):
+        self.is_leading = False
+
+    def scrape(self):
+        """Returns the value of each series, by its name and its labels."""
+        shows_streak = self.attempt_streak.calls >= 2 or self.is_waiting
+        group = 'group="leader"'
+        values = {
+            ("leases_held", group): int(self.is_leading),
+            ("unknown_outcomes_total", group): self.calls["unknown"],
+            ("acquires_failing_seconds", group): self.attempt_streak.length() if shows_streak else 0,
+            ("waits_failing_seconds", group): self.wait_streak.length(),
+            ("server_failing_seconds", 'server="db"'): self.connect_streak.length(),
+        }
+        for outcome in ["acquired", "wait_timed_out", "unknown", "unavailable", "cancelled"]:
+            values["acquire_calls_total", f'{group}, outcome="{outcome}"'] = self.calls[outcome]
+        return values
+
+
+# The life of a process is a list of events, each of which is a time and a method of Process. EXIT in place of a method ends it.
+EXIT = None
+
+
+def every(pause, method, start, stop):
+    """The events from `start` until just before `stop`, on a schedule that has an event at BEGIN."""
+    first = int((start - BEGIN) // pause)
+    last = int((stop - BEGIN) // pause)
+    times = (round(BEGIN + i * pause, 1) for i in range(first, last + 2))
+    return [(time, method) for time in times if start <= time < stop]
+
+
+def outage(pause, failure, start=BEGIN, stop=END, otherwise=Process.works):
+    """The life of a process that meets a failure from `start` to `stop`."""
+    return every(pause, otherwise, 0, start) + every(pause, failure, start, stop) + every(pause, otherwise, stop, LAST_SCRAPE)
+
+
+def since(start, life):
+    return [(time, method) for time, method in life if time >= start]
+
+
+def until(stop, life):
+    return [(time, method) for time, method in life if time < stop]
+
+
+def one_in(n, failure):
+    """The life of a busy process, of whose calls every nth one fails from BEGIN to END."""
+    life = outage(0.1, failure)
+    return [(time, method if i % n == 0 else Process.works) for i, (time, method) in enumerate(life)]
+
+
+# A row names the alerts that must fire, and all others must stay silent. None may fire before the time `second_call`.
+Row = collections.namedtuple("Row", "name lives alerts second_call delay", defaults=[[], BEGIN, SOON])
+
+
+def failing_rows():
+    failures = [
+        ("the server is down", Process.cannot_connect, ["LeaseAcquiresFail", "LeaseServerAway"]),
+        ("the server is full", Process.is_refused, ["LeaseAcquiresFail"]),
+        ("the server does not reply", Process.gets_no_reply, ["LeaseAcquiresFail"]),
+        ("one server of a quorum is down", Process.works_without_one_server, ["LeaseServerAway"]),
+        ("the holder hangs, and waits time out", Process.times_out, ["LeaseWaitsTimeOut"]),
+        ("the holder hangs, and callers stop their waits", Process.stops_its_wait, ["LeaseWaitsTimeOut"]),
+    ]
+    for name, failure, alerts in failures:
+        for rate, pause in PAUSE_BETWEEN_CALLS.items():
+            life = outage(pause, failure)
+            row = Row(f"{name}: {rate}", [life], alerts, BEGIN + pause)
+            if failure is Process.gets_no_reply and pause <= MINUTE:
+                # This warning adds the cause for frequent callers, and takes longer.
+                row = row._replace(alerts=[*alerts, "LeaseOutcomesUnknown"], delay=8 * MINUTE)
+            yield row
+            yield row._replace(name=f"{name} from the first call on: {rate}", lives=[since(BEGIN, life)])
+
+    standby = outage(2, Process.is_refused_and_waits_on, otherwise=Process.stands_by)
+    yield Row("the attempts of a wait without a limit fail", [standby], ["LeaseAcquiresFail"])
+    yield Row("they fail from the first one on", [since(BEGIN, standby)], ["LeaseAcquiresFail"])
+    yield Row("a tenth of the calls fail", [one_in(10, Process.is_refused)], ["LeaseAcquiresFail"])
+    yield Row("a tenth of the waits time out", [one_in(10, Process.times_out)], ["LeaseWaitsTimeOut"])
+    yield Row("a rare caller fails beside a busy process that works",
+              [outage(HOUR, Process.is_refused), outage(0.1, Process.works)], ["LeaseAcquiresFail"], BEGIN + HOUR)
+
+
+def healthy_rows():
+    for failure in [Process.cannot_connect, Process.gets_no_reply, Process.times_out]:
+        for rate, pause in RARE_CALLERS.items():
+            life = outage(pause, failure, stop=BEGIN + 1)
+            yield Row(f"one call {failure.__name__}: {rate}", [life])
+            yield Row(f"only the first call {failure.__name__}: {rate}", [since(BEGIN, life)])
+        for seconds in [2, 25]:
+            life = outage(0.1, failure, stop=BEGIN + seconds)
+            yield Row(f"in a restart of {seconds} s, each call {failure.__name__}", [life])
+            yield Row(f"no call follows a restart of {seconds} s, in which each call {failure.__name__}", [until(BEGIN + seconds, life)])
+
+    long_call = every(2, Process.is_refused_and_waits_on, BEGIN, BEGIN + 90) + [(BEGIN + 90, Process.is_refused)]
+    yield Row("one call tries for 90 s and fails", [long_call])
+    yield Row("one call in 200 fails", [one_in(200, Process.is_refused)])
+
+    for rate, pause in PAUSE_BETWEEN_CALLS.items():
+        life = outage(pause, Process.works)
+        # An old process may stop a wait when it shuts down, and the server may refuse the first call of a new one.
+        old = [until(time, life) + [(time, Process.stops_its_wait), (time + MINUTE, EXIT)] for time in [BEGIN, BEGIN + MINUTE]]
+        new = [[(time, Process.cannot_connect)] + since(time + 1, life) for time in [BEGIN, BEGIN + MINUTE]]
+        yield Row(f"a rolling restart: {rate}", old + new)
+
+
+def leader_rows():
+    """These rows are also tested with the rule from leader.md."""
+    leader = [(0, Process.leads)]
+    standby = every(2, Process.stands_by, 0, LAST_SCRAPE)
+    yield Row("a leader with standbys", [leader, standby, standby])
+
+    in_restart = outage(2, Process.is_refused_and_waits_on, stop=BEGIN + 25, otherwise=Process.stands_by)
+    yield Row("a leader with standbys, and a short restart of the server", [leader, in_restart, in_restart])
+
+    successor = until(BEGIN + 30, standby) + [(BEGIN + 30, Process.leads)]
+    yield Row("a leader with standbys in a rolling restart", [leader + [(BEGIN, EXIT)], successor, since(BEGIN + MINUTE, standby)])
+
+    yield Row("all replicas have ended", [leader + [(BEGIN, EXIT)], [(END, Process.leads)]], ["NobodyLeads"])
+
+    deposed = leader + [(BEGIN, Process.loses_the_lead)] + every(2, Process.stands_by, BEGIN, END) + [(END, Process.leads)]
+    yield Row("all replicas stand by for a lease that somebody else holds", [deposed, standby], ["NobodyLeads"])
+
+
+def input_series(job, instance, life):
+    """Plays the life of one process. Its series appear with its first event, as those of a group or a server do."""
+    process = Process()
+    events = collections.deque(life)
+    samples = {series: [] for series in process.scrape()}
+    for now in range(0, LAST_SCRAPE + 1, SCRAPE_INTERVAL):
+        while events and events[0][0] <= now and events[0][1] is not EXIT:
+            time, method = events.popleft()
+            method(process, time)
+        has_started = life[0][0] <= now
+        has_exited = bool(events) and events[0][0] <= now
+        for series, value in process.scrape().items():
+            if has_exited:
+                samples[series].append("stale")
+            else:
+                samples[series].append(str(value) if has_started else "_")
+    return [{"series": f'redlease_{name}{{job="{job}", instance="{instance}", {labels}}}', "values": " ".join(values)}
+            for (name, labels), values in samples.items()]
+
+
+def expect(row, selector, start, stop, alerts):
+    """Expects that exactly these alerts fire from `start` to `stop`, each without a break."""
+    # The range begins between two evaluations, since versions of Prometheus differ in whether it includes its first instant.
+    first = -int(-start // SCRAPE_INTERVAL)
+    last = int(stop // SCRAPE_INTERVAL)
+    evaluations = last - first + 1
+    window = f"{evaluations * SCRAPE_INTERVAL - 1}s"
+    return {
+        # The comment makes promtool name the row if the test fails.
+        "expr": f'sum by (alertname) (count_over_time(ALERTS{{alertstate="firing"{selector}}}[{window}]))  # {row.name}',
+        "eval_time": f"{last * SCRAPE_INTERVAL}s",
+        "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": evaluations} for alert in alerts],
+    }
+
+
+def expectations(row, selector):
+    if not row.alerts:
+        return [expect(row, selector, 0, LAST_SCRAPE, [])]
+    return [
+        expect(row, selector, 0, row.second_call - 1, []),
+        expect(row, selector, row.second_call + row.delay, END, row.alerts),
+        expect(row, selector, END + SOON, LAST_SCRAPE, []),
+    ]
+
+
+def series_of(row, job):
+    return [series for instance, life in enumerate(row.lives) for series in input_series(job, instance, life)]
+
+
+def main():
+    # Most rows share one test, in which each is a job of its own, because promtool would otherwise take minutes.
+    rows = [*failing_rows(), *healthy_rows()]
+    tests = [{
+        "input_series": [series for job, row in enumerate(rows) for series in series_of(row, job)],
+        "promql_expr_test": [check for job, row in enumerate(rows) for check in expectations(row, f', job="{job}"')],
+    }]
+    # The rule from leader.md names the job "billing", and the group that all series have.
+    tests += [{"input_series": series_of(row, "billing"), "promql_expr_test": expectations(row, "")} for row in leader_rows()]
+    for test in tests:
+        test["interval"] = f"{SCRAPE_INTERVAL}s"
+
+    leader_rule = re.search(r"```yaml\n(.*?)```", (DOCS / "cookbook/leader.md").read_text(), re.DOTALL).group(1)
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        (folder / "leader.yml").write_text(leader_rule)
+        (folder / "table.yml").write_text(json.dumps({
+            "rule_files": [str(DOCS / "alerts.yml"), "leader.yml"],
+            "evaluation_interval": f"{SCRAPE_INTERVAL}s",
+            "tests": tests,
+        }))
+        sys.exit(subprocess.run(["promtool", "test", "rules", folder / "table.yml"]).returncode)
+
+
+main()

@@ -1,0 +1,183 @@
+// For how long Metrics says that calls have only failed. With these gauges the alerts see callers that seldom call.
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+struct FailureStreaks : BackendUnderTest {
+  using BackendUnderTest::BackendUnderTest;
+
+  double acquires_failing() const { return static_cast<double>(metrics->snapshot().acquires_failing.count()); }
+  double waits_failing() const { return static_cast<double>(metrics->snapshot().waits_failing.count()); }
+  // Returns whether the call has got the lease.
+  bool call(const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
+    const auto result = client.try_acquire("k", options, stop);
+    return result.outcome() == AcquireOutcome::acquired;
+  }
+  // Returns after the wait has been stopped.
+  void wait_and_stop() const {
+    const std::jthread waiter([&](const std::stop_token& stop) { call({.wait = 1h}, stop); });
+    sleep_for(5s);
+  }
+};
+
+struct FailingCalls : ::testing::Test, FailureStreaks {
+  FailingCalls() : FailureStreaks("server") {}
+
+  void stop_server() { servers.primary().kill(); }
+  void start_server() {
+    servers.primary().restart(sim::Node::Data::kept);
+    sleep_for(10s);
+  }
+};
+
+TEST_F(FailingCalls, StreakLastsFromTheFirstFailureToTheLatestUntilACallWorks) {
+  stop_server();
+  EXPECT_FALSE(call());
+  sleep_for(1h);
+  EXPECT_EQ(acquires_failing(), 0);
+  EXPECT_FALSE(call());
+  sleep_for(30min);
+  EXPECT_NEAR(acquires_failing(), 3600, 10);
+  EXPECT_NE(metrics->to_prometheus().find("\nredlease_acquires_failing_seconds 360"), std::string::npos);
+
+  start_server();
+  EXPECT_TRUE(call());
+  EXPECT_EQ(acquires_failing(), 0);
+
+  stop_server();
+  for (int i = 0; i < 20; ++i) EXPECT_FALSE(call());
+  sleep_for(1h);
+  EXPECT_LT(acquires_failing(), 60) << "a short outage has begun a streak of its own";
+}
+
+TEST_F(FailingCalls, CallWithoutAReplyBeginsAStreak) {
+  EXPECT_TRUE(call());
+  servers.primary().host().pause();
+  EXPECT_FALSE(call());
+  EXPECT_EQ(metrics->snapshot().calls.unknown, 1U);
+  sleep_for(5min);
+  EXPECT_FALSE(call());
+  EXPECT_NEAR(acquires_failing(), 300, 15);
+  servers.primary().host().resume();
+}
+
+TEST_F(FailingCalls, OneCallThatHasGivenUpIsNoStreakHoweverLongItTried) {
+  stop_server();
+  EXPECT_FALSE(call());
+  start_server();
+  EXPECT_TRUE(call());
+
+  stop_server();
+  EXPECT_FALSE(call({.wait = 90s}));
+  EXPECT_EQ(acquires_failing(), 0);
+  EXPECT_FALSE(call());
+  EXPECT_NEAR(acquires_failing(), 90, 10);
+}
+
+TEST_F(FailingCalls, StandbyShowsItsAttemptsUntilItFindsTheLeaseBusyAgain) {
+  const auto leader = other.acquire<Lease>("k", {.ttl = 1h});
+  const std::jthread standby(
+      [&](const std::stop_token& stop) { run_as_leader(client, "k", {}, stop, [](const LeaseGuard&) {}); });
+  sleep_for(1min);
+  stop_server();
+  sleep_for(5min);
+  EXPECT_NEAR(acquires_failing(), 300, 15);
+  start_server();
+  EXPECT_EQ(metrics->snapshot().acquired, 0U);
+  EXPECT_EQ(acquires_failing(), 0);
+}
+
+TEST_F(FailingCalls, JobThatIsSkippedEndsTheStreak) {
+  const auto run = [](const Client& caller) { return run_once(caller, "job", {.period_id = "1"}, [] {}).outcome; };
+  ASSERT_EQ(run(other), OnceOutcome::succeeded);
+  stop_server();
+  EXPECT_EQ(run(client), OnceOutcome::unavailable);
+  sleep_for(5min);
+  EXPECT_EQ(run(client), OnceOutcome::unavailable);
+  EXPECT_NEAR(acquires_failing(), 300, 10);
+
+  start_server();
+  EXPECT_EQ(run(client), OnceOutcome::succeeded_earlier);
+  EXPECT_EQ(acquires_failing(), 0);
+}
+
+TEST_F(FailingCalls, WaitsThatAreStoppedInAnOutageDoNotBlameAHolder) {
+  stop_server();
+  wait_and_stop();
+  sleep_for(5min);
+  wait_and_stop();
+  EXPECT_NEAR(acquires_failing(), 310, 10);
+  EXPECT_EQ(waits_failing(), 0);
+}
+
+struct FailingWaits : ::testing::TestWithParam<std::string>, FailureStreaks {
+  FailingWaits() : FailureStreaks(GetParam()) {}
+
+  std::optional<Lease> holder{other.acquire<Lease>("k", {.ttl = 2h})};
+};
+INSTANTIATE_TEST_SUITE_P(, FailingWaits, ::testing::Values("memory", "server", "quorum"), backend_name);
+
+TEST_P(FailingWaits, WaitsThatTimeOutOrAreStoppedFailUntilALeaseIsAcquired) {
+  EXPECT_FALSE(call({.wait = 90s}));
+  EXPECT_EQ(waits_failing(), 0);
+  sleep_for(295s);
+  EXPECT_FALSE(call({.wait = 5s}));
+  EXPECT_NEAR(waits_failing(), 300, 2);
+  sleep_for(295s);
+  wait_and_stop();
+  EXPECT_FALSE(call());
+  EXPECT_NEAR(waits_failing(), 600, 2);
+  EXPECT_EQ(acquires_failing(), 0);
+
+  holder.reset();
+  EXPECT_TRUE(call({.wait = 5s}));
+  EXPECT_EQ(waits_failing(), 0);
+}
+
+TEST_P(FailingWaits, StandbysAndTriesDoNotWaitInVain) {
+  const std::stop_source stopped;
+  stopped.request_stop();
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_FALSE(call());
+    EXPECT_FALSE(call({.wait = 5s, .long_lived = true}));
+    EXPECT_FALSE(call({.wait = 5s}, stopped.get_token()));
+    sleep_for(5min);
+  }
+  EXPECT_EQ(waits_failing(), 0);
+}
+
+struct FailingConnects : ::testing::Test, FailureStreaks {
+  FailingConnects() : FailureStreaks("quorum") {}
+
+  double failing_in_all() const {
+    std::chrono::seconds sum{};
+    for (const MetricsSnapshot::ServerConnects& server : metrics->snapshot().servers) sum += server.failing;
+    return static_cast<double>(sum.count());
+  }
+};
+
+TEST_F(FailingConnects, ServerOfAQuorumFailsAlthoughTheCallsWork) {
+  sim::Node& node = servers.nodes().front();
+  node.kill();
+  EXPECT_TRUE(call());
+  sleep_for(1h);
+  EXPECT_LT(failing_in_all(), 180);
+  EXPECT_TRUE(call());
+  EXPECT_TRUE(call());
+  EXPECT_NEAR(failing_in_all(), 3600, 10);
+  EXPECT_EQ(acquires_failing(), 0);
+
+  node.restart(sim::Node::Data::kept);
+  sleep_for(1min);
+  EXPECT_TRUE(call());
+  EXPECT_TRUE(call());
+  EXPECT_EQ(failing_in_all(), 0);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
