@@ -34,6 +34,7 @@ groups:
       - alert: LeaseAcquiresFail
         # The first half finds a busy service of whose calls only some fail. The second half finds a process whose attempts all
         # fail, however seldom it calls, and also if it waits without a limit. A short outage raises neither.
+        # Nor does one failed call, unless it goes on trying for two minutes or more.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome=~"unknown|unavailable"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
