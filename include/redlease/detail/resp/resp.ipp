@@ -1,7 +1,7 @@
 #include "redlease/detail/resp/resp.hpp"
 
 #include <fmt/format.h>
-#include <hiredis/hiredis.h>
+#include <hiredis/read.h>
 
 #include <algorithm>
 #include <charconv>
