@@ -47,9 +47,13 @@ if(PROJECT_IS_TOP_LEVEL)
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 endif()
 
-list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 find_package(Threads REQUIRED)
-find_package(hiredis 0.14 MODULE REQUIRED)
+include(cmake/use_hiredis.cmake)
+redlease_use_hiredis()
+if(redlease_hiredis_error)
+  message(FATAL_ERROR "${redlease_hiredis_error}")
+endif()
+message(STATUS "redlease uses hiredis ${hiredis_VERSION}")
 if(NOT TARGET fmt::fmt)  # a project around this one may have its own
   find_package(fmt 8 REQUIRED)
 endif()
@@ -88,9 +92,11 @@ target_sources(redlease PRIVATE
   src/io.cpp src/plan.cpp src/os.cpp)
 target_include_directories(redlease PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_compile_features(redlease PUBLIC cxx_std_20)
+# hiredis comes first, because the include folder of fmt or OpenSSL may have the headers of another hiredis.
+target_link_libraries(redlease PRIVATE hiredis::hiredis)
 # cmake/redlease-config.cmake.in defines redlease::fmt.
 target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
-target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
+target_link_libraries(redlease PRIVATE ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
 set_target_properties(redlease PROPERTIES
   CXX_EXTENSIONS OFF
@@ -111,13 +117,13 @@ if(BUILD_SHARED_LIBS AND CMAKE_SYSTEM_NAME MATCHES "Linux|FreeBSD")  # other lin
 endif()
 
 # The library as one file, without the settings above. cmake/redlease-config.cmake.in defines the same for an installation.
-add_library(redlease_header_only STATIC EXCLUDE_FROM_ALL include/redlease/src.cpp)
-add_library(redlease::header_only ALIAS redlease_header_only)
-target_include_directories(redlease_header_only PUBLIC include)
-target_compile_features(redlease_header_only PUBLIC cxx_std_20)
-target_compile_definitions(redlease_header_only PUBLIC ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
-target_link_libraries(redlease_header_only PUBLIC fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
-set_target_properties(redlease_header_only PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
+add_library(redlease_source STATIC EXCLUDE_FROM_ALL include/redlease/src.cpp)
+add_library(redlease::source ALIAS redlease_source)
+target_include_directories(redlease_source PUBLIC include)
+target_compile_features(redlease_source PUBLIC cxx_std_20)
+target_compile_definitions(redlease_source PUBLIC ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
+target_link_libraries(redlease_source PUBLIC hiredis::hiredis fmt::fmt ${tls_libraries} Threads::Threads)
+set_target_properties(redlease_source PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
 
 # The tool and the tests consist of many small files, for which the compiler would mostly read the same headers again. So the
 # targets from here on are compiled in groups, unless the user has chosen otherwise.

@@ -23,7 +23,12 @@ if(fmt_is_installed)
   get_property(fmt_debug_library TARGET fmt::fmt PROPERTY LOCATION_DEBUG)
   get_property(fmt_release_library TARGET fmt::fmt PROPERTY LOCATION_RELEASE)
 endif()
-string(REGEX MATCH "^[0-9]+" hiredis_major "${hiredis_VERSION}")
+# A shared library hides a static hiredis that is linked into it, so the program may then have any other.
+get_target_property(hiredis_type hiredis::hiredis TYPE)
+set(hiredis_is_static FALSE)
+if(hiredis_type STREQUAL "STATIC_LIBRARY" OR hiredis_LIBRARY MATCHES "\\.a$")
+  set(hiredis_is_static TRUE)
+endif()
 configure_package_config_file(cmake/redlease-config.cmake.in ${PROJECT_BINARY_DIR}/redlease-config.cmake
   INSTALL_DESTINATION ${package_dir} NO_SET_AND_CHECK_MACRO)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/redlease-config-version.cmake COMPATIBILITY SameMinorVersion)
@@ -31,11 +36,13 @@ install(FILES
   ${PROJECT_BINARY_DIR}/redlease-config.cmake
   ${PROJECT_BINARY_DIR}/redlease-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Findhiredis.cmake
+  ${PROJECT_SOURCE_DIR}/cmake/use_hiredis.cmake
   DESTINATION ${package_dir} COMPONENT development)
 
 # pkg-config: what the library itself needs is private to a shared one, and part of each program that links a static one.
 set(needs "fmt hiredis")
-if(NOT BUILD_SHARED_LIBS AND hiredis_major EQUAL 0)  # redlease-config.cmake.in says why the major version matters
+string(REGEX MATCH "^[0-9]+" hiredis_major "${hiredis_VERSION}")
+if(NOT BUILD_SHARED_LIBS AND hiredis_major EQUAL 0)  # use_hiredis.cmake says why the major version matters
   string(APPEND needs " < 1")
 elseif(NOT BUILD_SHARED_LIBS AND hiredis_major)
   string(APPEND needs " >= ${hiredis_major}")

@@ -1,2 +1,2 @@
-// The whole library as one source file. The CMake target redlease::header_only compiles it.
+// The whole library as one source file. The CMake target redlease::source compiles it.
 #include "redlease/src.hpp"
