@@ -31,10 +31,17 @@ redlease_script_test(add_subdirectory.static consume -DWAY=add_subdirectory -DKI
 redlease_script_test(FetchContent.static consume -DWAY=FetchContent -DKIND=static)
 # One after the other: ccache has compiled the library for the first already.
 set_tests_properties(package.FetchContent.static PROPERTIES DEPENDS package.add_subdirectory.static)
+cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
+if(distribution STREQUAL "debian")  # they download the sources of a suite of Debian
+  redlease_script_test(FetchContent.dependencies.static fetched -DKIND=static)
+  redlease_script_test(FetchContent.dependencies.shared fetched -DKIND=shared)
+endif()
 redlease_script_test(source source)
 redlease_script_test(headers headers)
-redlease_script_test(hiredis hiredis)
+redlease_script_test(hiredis.subproject hiredis)
 if(REDLEASE_INSTALL AND NOT BUILD_SHARED_LIBS)
+  redlease_script_test(hiredis.installed hiredis -DBUILD=${PROJECT_BINARY_DIR})
+  redlease_script_test(config config -DBUILD=${PROJECT_BINARY_DIR})
   redlease_script_test(hiredis_version hiredis_version -DBUILD=${PROJECT_BINARY_DIR} -DBUILT_WITH=${hiredis_VERSION})
 endif()
 redlease_script_test(layering layering)

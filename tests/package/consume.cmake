@@ -59,15 +59,20 @@ if(WAY STREQUAL find_package)
 endif()
 run(${faults})
 
-# The same package without its library, on a machine without OpenSSL: the program compiles the sources.
+# The same package without its library, on a machine without OpenSSL: the program compiles the sources. It does so with its own
+# flags, which ThreadSanitizer needs.
 if(WAY STREQUAL find_package AND NOT shared)
-  run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/header_only ${settings} ${without_openssl}
-    -DWAY=header_only)
-  run(${CMAKE_COMMAND} --build ${WORK}/header_only --parallel 2)
-  run(${WORK}/header_only/consumer)  # memory:
-  run(${SOURCE}/examples/with_server ${WORK}/header_only/consumer)
-  run(${WORK}/header_only/faults)
-  execute_process(COMMAND ${CMAKE_COMMAND} -E env REDLEASE_URL=rediss://h ${WORK}/header_only/consumer
+  run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/source ${settings} ${without_openssl}
+    -DWAY=source -DCMAKE_CXX_FLAGS=-fsanitize=thread)
+  run(${CMAKE_COMMAND} --build ${WORK}/source --parallel 2)
+  run(${NM} --undefined-only ${WORK}/source/libredlease_source.a)
+  if(NOT output MATCHES "__tsan_")
+    message(FATAL_ERROR "redlease::source was not compiled with the project's -fsanitize=thread")
+  endif()
+  run(${WORK}/source/consumer)  # memory:
+  run(${SOURCE}/examples/with_server ${WORK}/source/consumer)
+  run(${WORK}/source/faults)
+  execute_process(COMMAND ${CMAKE_COMMAND} -E env REDLEASE_URL=rediss://h ${WORK}/source/consumer
     ERROR_VARIABLE error RESULT_VARIABLE result)
   if(result EQUAL 0 OR NOT error MATCHES "tls needs OpenSSL, and this redlease was built without it")
     message(FATAL_ERROR "rediss:// without OpenSSL said '${error}'")
@@ -76,4 +81,13 @@ endif()
 
 if(WAY STREQUAL find_package AND shared)
   include(${CMAKE_CURRENT_LIST_DIR}/shared_library.cmake)
+
+  # The loader would give the shared library the project's hiredis, which is of another major version.
+  foreach(way FetchContent too_late)
+    execute_process(COMMAND ${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/own_hiredis -B ${WORK}/${way} ${settings}
+      -DWAY=${way} -DCOMPONENT=shared OUTPUT_QUIET ERROR_VARIABLE error RESULT_VARIABLE result)
+    if(result EQUAL 0 OR NOT error MATCHES "redlease uses hiredis")
+      message(FATAL_ERROR "With a hiredis of the project's own (${way}), CMake said '${error}'")
+    endif()
+  endforeach()
 endif()

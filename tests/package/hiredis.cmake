@@ -1,43 +1,63 @@
 cmake_minimum_required(VERSION 3.25)
-# `#include <hiredis/hiredis.h>` works
-#   - if hiredis is a part of the project's build: its sources have no folder hiredis/,
-#   - with a target that pkg-config describes, which names that folder and not the one around it,
-#   - with hiredis' own CMake package, also in a project that asks for an old CMake: find_path() then leaves paths as they are,
-#   - with the one that Conan writes, whose folders are generator expressions.
+# However a project gets its hiredis, redlease uses the headers and the library of that one, or CMake fails and says why. The
+# system has another hiredis meanwhile. redlease is a subproject, or is installed from the folder BUILD if that is given.
 file(REMOVE_RECURSE ${WORK})
-file(WRITE ${WORK}/part/hiredis.h "#define HIREDIS_MAJOR 1\n#define HIREDIS_MINOR 9\n#define HIREDIS_PATCH 9\n")
-file(WRITE ${WORK}/part/CMakeLists.txt "add_library(hiredis INTERFACE)\n"
-  "target_include_directories(hiredis INTERFACE $<BUILD_INTERFACE:\${CMAKE_CURRENT_SOURCE_DIR}>)\n")
-file(COPY ${WORK}/part/hiredis.h DESTINATION ${WORK}/prefix/include/hiredis)
-file(WRITE ${WORK}/package/hiredis-config-version.cmake
-  "set(PACKAGE_VERSION 1.9.9)\nset(PACKAGE_VERSION_COMPATIBLE TRUE)\n")
-file(WRITE ${WORK}/package/hiredis-config.cmake "add_library(hiredis::hiredis INTERFACE IMPORTED)\n"
-  "target_include_directories(hiredis::hiredis INTERFACE \${folder})\n")
-file(WRITE ${WORK}/user.cpp "#include <hiredis/hiredis.h>\nstatic_assert(HIREDIS_MINOR == 9);\n")
-file(WRITE ${WORK}/CMakeLists.txt [[
-cmake_minimum_required(VERSION 3.10)
-project(user LANGUAGES CXX)
-if(WAY STREQUAL part)
-  add_subdirectory(part hiredis)
-elseif(WAY STREQUAL pkg-config)
-  add_library(hiredis::hiredis INTERFACE IMPORTED)
-  target_include_directories(hiredis::hiredis INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/prefix/include/hiredis)
+set(project ${CMAKE_CURRENT_LIST_DIR}/own_hiredis)
+set(prefix ${WORK}/hiredis)
+set(settings -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER} -DHIREDIS_PREFIX=${prefix})
+
+if(BUILD)
+  execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${WORK}/redlease --component development
+    OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+  list(APPEND settings -DCMAKE_PREFIX_PATH=${WORK}/redlease -DCOMPONENT=source)
 else()
-  set(hiredis_DIR ${CMAKE_CURRENT_SOURCE_DIR}/package)
-  set(folder ${CMAKE_CURRENT_SOURCE_DIR}/prefix/include)
-  if(WAY STREQUAL conan)
-    set(CMAKE_BUILD_TYPE Release)
-    set(folder $<$<CONFIG:Release>:${folder}>)
-  endif()
+  list(APPEND settings -DREDLEASE_SOURCE=${SOURCE})
 endif()
-find_package(hiredis 1.9 MODULE REQUIRED)
-add_library(user OBJECT user.cpp)
-target_link_libraries(user PRIVATE hiredis::hiredis)
-]])
-foreach(way part pkg-config config conan)
-  foreach(time first second)  # CMake runs again in the same folder
-    execute_process(COMMAND ${CMAKE_COMMAND} -S ${WORK} -B ${WORK}/${way} -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
-      -DCMAKE_MODULE_PATH=${SOURCE}/cmake -DWAY=${way} COMMAND_ERROR_IS_FATAL ANY)
+
+file(COPY ${project}/stand_in/hiredis.h ${project}/stand_in/read.h DESTINATION ${prefix}/include/hiredis)
+file(MAKE_DIRECTORY ${prefix}/lib)
+execute_process(COMMAND ${COMPILER} -c ${project}/stand_in/read.cpp -o ${prefix}/lib/read.o COMMAND_ERROR_IS_FATAL ANY)
+file(WRITE ${prefix}/hiredis-config.cmake "import(hiredis::hiredis \${package_folders})\n")
+file(WRITE ${prefix}/hiredis-config-version.cmake "set(PACKAGE_VERSION 9.9.9)\nset(PACKAGE_VERSION_COMPATIBLE TRUE)\n")
+file(WRITE ${prefix}/old/hiredis/hiredis.h "#define HIREDIS_MAJOR 0\n#define HIREDIS_MINOR 13\n#define HIREDIS_PATCH 3\n")
+file(TOUCH ${prefix}/old/hiredis/read.h)
+
+function(builds way)
+  set(configure -S ${project} -B ${WORK}/${way} ${settings} -DWAY=${way})
+  set(build --build ${WORK}/${way})
+  foreach(step configure build configure build)  # in a fresh folder, and then again in the same one
+    execute_process(COMMAND ${CMAKE_COMMAND} ${${step}} RESULT_VARIABLE result OUTPUT_VARIABLE output ERROR_VARIABLE output)
+    if(NOT result EQUAL 0)
+      message(SEND_ERROR "The way '${way}' failed to ${step}:\n${output}")
+      return()
+    endif()
   endforeach()
-  execute_process(COMMAND ${CMAKE_COMMAND} --build ${WORK}/${way} COMMAND_ERROR_IS_FATAL ANY)
+  if(NOT EXISTS ${WORK}/${way}/with_redlease_source)
+    message(SEND_ERROR "The way '${way}' built no program")
+  endif()
+endfunction()
+
+function(is_refused way reason)
+  execute_process(COMMAND ${CMAKE_COMMAND} -S ${project} -B ${WORK}/${way} ${settings} -DWAY=${way}
+    RESULT_VARIABLE result OUTPUT_QUIET ERROR_VARIABLE error)
+  string(REGEX REPLACE "[ \n]+" " " error "${error}")  # CMake wraps its messages
+  if(result EQUAL 0 OR NOT error MATCHES "${reason}")
+    message(SEND_ERROR "The way '${way}' was not refused with '${reason}':\n${error}")
+  endif()
+endfunction()
+
+foreach(way add_subdirectory override override_on_demand CPM package beside_another)
+  builds(${way})
 endforeach()
+is_refused(no_headers "No include directory of this project's hiredis target has hiredis.h")
+is_refused(too_late "target hiredis is hiredis 9.9.9.* before redlease")
+
+# These ways run the same code whether redlease is installed or not, so one of the two tests is enough.
+if(NOT BUILD)
+  foreach(way FetchContent vendored imported pkg-config wrapper package_1.0 Conan built_later)
+    builds(${way})
+  endforeach()
+  is_refused(no_library "target hiredis is not a library")
+  is_refused(no_target "provides the package hiredis, but no target")
+  is_refused(too_old "needs hiredis 0.14 or newer, but .* has 0.13.3")
+endif()

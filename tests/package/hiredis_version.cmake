@@ -11,8 +11,10 @@ find_package(redlease REQUIRED ${COMPONENT})
 
 function(expect major component pattern)
   file(WRITE ${WORK}/include/hiredis/hiredis.h "#define HIREDIS_MAJOR ${major}\n#define HIREDIS_MINOR 99\n#define HIREDIS_PATCH 0\n")
+  file(TOUCH ${WORK}/include/hiredis/read.h)
   execute_process(COMMAND ${CMAKE_COMMAND} -S ${WORK} -B ${WORK}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
-    -DCMAKE_PREFIX_PATH=${WORK}/prefix -Dhiredis_INCLUDE_DIR=${WORK}/include -DCOMPONENT=${component}
+    -DCMAKE_PREFIX_PATH=${WORK}/prefix -DCOMPONENT=${component}
+    -Dhiredis_INCLUDE_DIR=${WORK}/include -Dhiredis_LIBRARY=${WORK}/libhiredis.so
     OUTPUT_VARIABLE output ERROR_VARIABLE output)
   if(NOT output MATCHES "${pattern}")
     message(FATAL_ERROR "With hiredis ${major}.99 and the component '${component}', CMake did not say '${pattern}':\n${output}")
@@ -23,4 +25,4 @@ string(REGEX MATCH "^[0-9]+" same ${BUILT_WITH})
 math(EXPR other "${same} + 1")
 expect(${same} "" "Generating done")
 expect(${other} "" "was built with hiredis ${BUILT_WITH}")
-expect(${other} header_only "Generating done")
+expect(${other} source "Generating done")

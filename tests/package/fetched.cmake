@@ -1,0 +1,55 @@
+cmake_minimum_required(VERSION 3.25)
+# Builds, installs and runs README's program with the block that docs/install.md shows for a subproject. The sources of fmt and
+# hiredis come from Debian's source packages instead of their repositories. If KIND is shared, the project builds shared
+# libraries, and lets FetchContent answer find_package(hiredis).
+file(REMOVE_RECURSE ${WORK})
+
+function(run)
+  execute_process(COMMAND ${ARGN} RESULT_VARIABLE result OUTPUT_VARIABLE output ERROR_VARIABLE output)
+  if(NOT result EQUAL 0)
+    list(JOIN ARGN " " command)
+    message(FATAL_ERROR "${command}: ${result}\n${output}")
+  endif()
+  set(output "${output}" PARENT_SCOPE)
+endfunction()
+
+# Unpacks the authors' archive from a source package, and sets `out` to its folder.
+function(unpack package out)
+  file(GLOB archive ${WORK}/archives/${package}_*.orig.tar.*)
+  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${WORK}/${package})
+  file(GLOB folder ${WORK}/${package}/*)
+  set(${out} ${folder} PARENT_SCOPE)
+endfunction()
+
+run(bash -c [[. "$0" && download_sources "$1" trixie fmtlib hiredis]] ${SOURCE}/scripts/lib/packages.sh ${WORK}/archives)
+unpack(fmtlib fmt)
+unpack(hiredis hiredis)
+
+# The guide's first block is a whole project, in which the second replaces find_package.
+file(READ ${SOURCE}/docs/install.md guide)
+string(REGEX MATCH "cmake_minimum_required[^`]+" project "${guide}")
+string(REGEX MATCH "include\\(FetchContent\\)[^`]+" block "${guide}")
+string(REGEX REPLACE "find_package[^\n]+\n" "${block}" project "${project}")
+string(APPEND project "install(TARGETS report)\n")
+
+set(settings "")
+if(KIND STREQUAL "shared")
+  string(REGEX REPLACE "(Declare\\(hiredis [^)]+)" "\\1 OVERRIDE_FIND_PACKAGE" project "${project}")
+  set(settings -DBUILD_SHARED_LIBS=ON -DREDLEASE_INSTALL=ON -DFMT_INSTALL=ON
+    -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_INSTALL_RPATH=${WORK}/prefix/lib)
+endif()
+file(WRITE ${WORK}/report/CMakeLists.txt "${project}")
+file(COPY ${SOURCE}/examples/report/report.cpp DESTINATION ${WORK}/report)
+
+# The headers of a fetched hiredis do not count as system headers, so these warnings apply to them too.
+run(${CMAKE_COMMAND} -S ${WORK}/report -B ${WORK}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
+  -DCMAKE_CXX_COMPILER_LAUNCHER=${LAUNCHER} "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Wpedantic -Werror" ${settings}
+  -DFETCHCONTENT_SOURCE_DIR_FMT=${fmt} -DFETCHCONTENT_SOURCE_DIR_HIREDIS=${hiredis} -DFETCHCONTENT_SOURCE_DIR_REDLEASE=${SOURCE})
+run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 2)
+run(${CMAKE_COMMAND} --install ${WORK}/build --prefix ${WORK}/prefix)
+file(REMOVE_RECURSE ${WORK}/build)
+
+run(${SOURCE}/examples/with_server sh -c [["$0" "$REDLEASE_URL"]] ${WORK}/prefix/bin/report)
+if(NOT output MATCHES "page 3 with fence")
+  message(FATAL_ERROR "The installed program printed '${output}'")
+endif()
