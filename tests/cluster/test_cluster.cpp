@@ -75,12 +75,7 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
     }
     well(node.command(slots));
   }
-  for (std::size_t i = 1; i < nodes_.size(); ++i) {
-    RawClient first(nodes_[0].unix_url());
-    const int bus_port = 10'000 + (tls_ ? ports_[i] : nodes_[i].port());
-    well(first.command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(ports_[i]), std::to_string(bus_port)}));
-  }
-  await_service();
+  introduce_nodes();
   for (std::size_t i = primaries; i < nodes_.size(); ++i) {
     RawClient replica(nodes_[i].unix_url());
     well(replica.command({"CLUSTER", "REPLICATE", id(i - primaries)}));
@@ -94,17 +89,23 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
   }
 }
 
-// Until all nodes know each other, and say that all slots are served.
-void TestCluster::await_service() {
+// Returns when all nodes know each other, and say that all slots are served. A node gives up on meeting another after
+// its node timeout, which a busy machine can exceed. So the command is repeated if the cluster does not come up.
+void TestCluster::introduce_nodes() {
   const std::string all = "cluster_known_nodes:" + std::to_string(nodes_.size());
-  for (RedisServer& each : nodes_) {
-    RawClient node(each.unix_url());
-    const auto ready = [&] {
-      const std::string info = node.command({"CLUSTER", "INFO"}).text;
-      return info.find("cluster_state:ok") != info.npos && info.find(all) != info.npos;
-    };
-    if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the cluster does not come up");
+  const auto is_ready = [&](RedisServer& node) {
+    const std::string info = RawClient(node.unix_url()).command({"CLUSTER", "INFO"}).text;
+    return info.find("cluster_state:ok") != info.npos && info.find(all) != info.npos;
+  };
+  for (int attempt = 0; attempt < 6; ++attempt) {
+    RawClient first(nodes_[0].unix_url());
+    for (std::size_t i = 1; i < nodes_.size(); ++i) {
+      const int bus_port = 10'000 + (tls_ ? ports_[i] : nodes_[i].port());
+      well(first.command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(ports_[i]), std::to_string(bus_port)}));
+    }
+    if (eventually([&] { return std::ranges::all_of(nodes_, is_ready); }, cluster_timeout / 3)) return;
   }
+  throw std::runtime_error("the cluster does not come up");
 }
 
 std::string TestCluster::url(std::size_t first) const {

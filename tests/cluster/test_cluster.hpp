@@ -49,7 +49,7 @@ class TestCluster {
   /// The port in answers to connections without TLS.
   std::uint16_t plain_port(std::size_t i) const { return tls_ ? nodes_[i].port() : ports_[i]; }
   std::string id(std::size_t node);
-  void await_service();
+  void introduce_nodes();
 
   std::deque<FaultProxy> proxies_;
   std::deque<RedisServer> nodes_;
