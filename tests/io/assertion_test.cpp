@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+#include "redlease/detail/base/fifo.hpp"
 #include "redlease/detail/io/loop.hpp"
 
 namespace redlease::inline v0::detail {
@@ -66,6 +67,12 @@ TEST_F(AssertionDeathTest, LocksNestOnlyInTheAllowedOrder) {
   }
   const std::scoped_lock inner_lock(inner_);
   EXPECT_DEATH(outer_.lock(), "assertion failed");
+}
+
+TEST_F(AssertionDeathTest, EmptyFifoHasNoFront) {
+  Fifo<int> fifo;
+  EXPECT_DEATH(fifo.pop_front(), "fifo.hpp.*!empty");
+  EXPECT_DEATH((void)fifo.front(), "fifo.hpp.*!empty");
 }
 
 }  // namespace

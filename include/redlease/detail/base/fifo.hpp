@@ -6,6 +6,8 @@
 #include <type_traits>
 #include <vector>
 
+#include "redlease/detail/base/assertion.hpp"
+
 namespace redlease::inline v0::detail {
 
 // A queue that reuses its memory, so that adding an item normally allocates nothing. Creating it, moving it and
@@ -17,7 +19,10 @@ class Fifo {
  public:
   bool empty() const noexcept { return first_ == items_.size(); }
   std::size_t size() const noexcept { return items_.size() - first_; }
-  const T& front() const noexcept { return items_[first_]; }
+  const T& front() const noexcept {
+    REDLEASE_ASSERT(!empty());
+    return items_[first_];
+  }
   std::span<T> all() noexcept { return std::span(items_).subspan(first_); }
   std::span<const T> all() const noexcept { return std::span(items_).subspan(first_); }
 
@@ -30,6 +35,7 @@ class Fifo {
     items_.push_back(item);
   }
   void pop_front() noexcept {
+    REDLEASE_ASSERT(!empty());
     ++first_;
     if (empty()) clear();
   }
