@@ -125,7 +125,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Releases the leases like release(), but ignores LeaseOptions::min_hold. Call it if the work has not begun, so that
   /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
-  /// Why the release did not succeed. The error has no code if it did.
+  /// Why the last release() did not succeed. The error has no code if it did.
   const Error& last_error() const& noexcept;
 
   // A temporary guard releases its lease before the work begins. Give the guard a name.

@@ -58,6 +58,17 @@ TEST_F(LeaseGuards, TryOfAHeldKeyGivesNoGuardAndDoesNotThrow) {
   EXPECT_FALSE(guard);
 }
 
+TEST_F(LeaseGuards, SecondReleaseSaysWhyItFails) {
+  for (const Target<Guard>& target : {Target<Guard>(key), Target<Guard>(multi_lease(key, fresh_key()))}) {
+    Guard guard = client.acquire(target);
+    ASSERT_EQ(guard.release(), ReleaseOutcome::released);
+    EXPECT_FALSE(guard.last_error().code);
+    EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
+    EXPECT_EQ(guard.last_error().code, Errc::lost);
+    EXPECT_TRUE(contains(guard.last_error().detail, "it was released")) << guard.last_error().detail;
+  }
+}
+
 TEST_F(LeaseGuards, GuardOwnsAFreeKeyUntilItsRelease) {
   LeaseGuard guard(client, key, {.ttl = 30s});
   EXPECT_TRUE(guard.owns());

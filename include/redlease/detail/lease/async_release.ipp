@@ -82,11 +82,8 @@ class ReleaseOperation final : public Dispatcher::Operation {
 }  // namespace
 
 void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<ReleaseGroup>& group) noexcept {
-  std::optional<LeaseState::Releasing> releasing;
-  if (!name->released) {
-    name->unregister();
-    releasing = name->lease.begin_release(group ? ReleasedBy::call : ReleasedBy::destructor);
-  }
+  const std::optional<LeaseState::Releasing> releasing =
+      name->begin_release(group ? ReleasedBy::call : ReleasedBy::destructor);
   if (!releasing) {
     if (group) group->add(ReleaseOutcome::not_held);
     return;

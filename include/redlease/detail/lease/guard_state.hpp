@@ -38,8 +38,8 @@ struct GuardState {
     if (entry.progress.has_timeout()) entry.progress.start(lease.now());
     renewer().keep(entry);
   }
-  // Ends the renewals, and copies the current deadline and loss from `entry` into `lease`.
-  void unregister() noexcept;
+  // Ends the renewals, and begins the release. Returns nothing if there is nothing to release.
+  std::optional<LeaseState::Releasing> begin_release(ReleasedBy) noexcept;
   ReleaseOutcome release(ReleasedBy) noexcept;
 
   LeaseState lease;
@@ -49,6 +49,8 @@ struct GuardState {
   bool queues_release{false};  // the guard's destructor does not wait for the server: see queue_release()
 
  private:
+  // Ends the renewals, and copies the current deadline and loss from `entry` into `lease`.
+  void unregister() noexcept;
   bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
 };
 

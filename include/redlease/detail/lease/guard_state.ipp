@@ -101,10 +101,17 @@ void GuardState::unregister() noexcept {
   if (entry.failure) lease.need_extras().last_failure = *entry.failure;
 }
 
+std::optional<LeaseState::Releasing> GuardState::begin_release(ReleasedBy by) noexcept {
+  // A second call of release() gets an error from the lease. A destructor needs none, and would have to allocate it.
+  if (released && by == ReleasedBy::destructor) return std::nullopt;
+  if (!released && !in_forked_child()) unregister();
+  return lease.begin_release(by);
+}
+
 ReleaseOutcome GuardState::release(ReleasedBy by) noexcept {
-  if (released) return ReleaseOutcome::not_held;
-  if (!in_forked_child()) unregister();
-  return lease.release(by);
+  std::optional<LeaseState::Releasing> releasing = begin_release(by);
+  if (!releasing) return ReleaseOutcome::not_held;
+  return lease.await_release(*releasing, by);
 }
 
 ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
@@ -112,11 +119,7 @@ ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
   ReleaseOutcome outcome = ReleaseOutcome::released;
   std::vector<PendingRelease> releases;
   for (GuardState* name = &first; name != nullptr; name = name->next.get()) {
-    std::optional<LeaseState::Releasing> releasing;
-    if (!name->released) {
-      if (!name->in_forked_child()) name->unregister();
-      releasing = name->lease.begin_release(by);
-    }
+    std::optional<LeaseState::Releasing> releasing = name->begin_release(by);
     if (releasing) {
       releases.push_back({&name->lease, *std::move(releasing)});
     } else {

@@ -115,6 +115,8 @@ struct LeaseState {
   std::optional<Releasing> begin_release(ReleasedBy) noexcept;
   Task<Released> send_release(Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
+  // Carries out the second and the third step on this thread.
+  ReleaseOutcome await_release(Releasing&, ReleasedBy) noexcept;
 
   LeaseContext context;
   OwnerToken token;

@@ -173,11 +173,15 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
 ReleaseOutcome LeaseState::release(ReleasedBy by) noexcept {
   std::optional<Releasing> releasing = begin_release(by);
   if (!releasing) return ReleaseOutcome::not_held;
-  releasing->result = core().run([&](Backend&) { return send_release(*releasing); });
-  if (by == ReleasedBy::call || nothing_left(releasing->result.outcome)) return end_release(*releasing);
+  return await_release(*releasing, by);
+}
 
-  const Deadline timeout_ends = deadline_in(context.op_timeout - (now() - releasing->begun));
-  const ReleaseOutcome outcome = end_release(*releasing);
+ReleaseOutcome LeaseState::await_release(Releasing& releasing, ReleasedBy by) noexcept {
+  releasing.result = core().run([&](Backend&) { return send_release(releasing); });
+  if (by == ReleasedBy::call || nothing_left(releasing.result.outcome)) return end_release(releasing);
+
+  const Deadline timeout_ends = deadline_in(context.op_timeout - (now() - releasing.begun));
+  const ReleaseOutcome outcome = end_release(releasing);
   context.drop_handle(timeout_ends);
   return outcome;
 }
