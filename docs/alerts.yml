@@ -44,11 +44,12 @@ groups:
         annotations:
           summary: "Acquires of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
       - alert: LeaseWaitsTimeOut
-        # This rule has the same two halves as LeaseAcquiresFail.
+        # This rule has the same two halves as LeaseAcquiresFail. The second half stays silent while any process that has waited
+        # in the last two hours gets the lease, since replicas may compete for a task that only one of them needs to do.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome="wait_timed_out"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
-          or max by (job, group) (redlease_waits_failing_seconds) > 60
+          or min by (job, group) (redlease_waits_failing_seconds and changes(redlease_wait_duration_seconds_count[2h]) > 0) > 60
         for: 3m
         labels: {severity: critical}
         annotations:

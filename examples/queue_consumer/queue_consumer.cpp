@@ -83,14 +83,16 @@ void consume(const redlease::Client& redis, DataConnection data) {
 
 int main() try {
   std::signal(SIGTERM, [](int) { stopping = 1; });
-  std::signal(SIGPIPE, [](int) {});  // hiredis raises it on a closed connection. Child processes would inherit SIG_IGN.
+  // hiredis raises SIGPIPE on a closed connection. Unlike SIG_IGN, an empty handler is not passed on to child
+  // processes.
+  std::signal(SIGPIPE, [](int) {});
   const char* from_environment = std::getenv("REDLEASE_URL");
   const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
   const redlease::Client redis{url};
   while (stopping == 0) {
     try {
       consume(redis, DataConnection{url});
-    } catch (const std::runtime_error& error) {  // A Redis command or an acquire has failed.
+    } catch (const std::exception& error) {  // A Redis command or an acquire has failed.
       std::cerr << error.what() << '\n';
       std::this_thread::sleep_for(1s);
     }

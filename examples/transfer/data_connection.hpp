@@ -22,7 +22,8 @@ class DataConnection {
     if (!context_ || context_->err != 0) throw std::runtime_error("cannot connect to " + at.display);
     redisSetTimeout(context_.get(), limit);
     if (at.path.empty()) redisEnableKeepAlive(context_.get());  // so that no firewall forgets an idle connection
-    if (at.password && !at.password->empty()) send({"AUTH", at.user.empty() ? "default" : at.user, *at.password});
+    const std::string password = at.password.value_or("");
+    if (!at.user.empty() || !password.empty()) send({"AUTH", at.user.empty() ? "default" : at.user, password});
     if (at.db != 0) send({"SELECT", std::to_string(at.db)});
   }
 

@@ -17,22 +17,23 @@ namespace redlease::inline v0 {
 class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
  public:
   /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws AcquireError if the lease was
-  /// not acquired, and otherwise as the constructor of Guard.
+  /// not acquired. The constructor of Guard lists the other exceptions.
   [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                            const std::stop_token& stop = {})
       : Guard(client, detail::TargetView{&key}, options, stop) {}
 
-  /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
-  /// lease is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
+  /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. A lease
+  /// from Client::adopt is renewed at once. Throws LeaseLost if the lease is not held and cannot be renewed, and
   /// std::invalid_argument for a reader's lease, for permits of a semaphore, and for the lease of another Client.
   [[nodiscard]] LeaseGuard(const Client&, Lease);
   /// Takes over a Lease of this Client, and renews it from now on with these options. Their ttl replaces that of
   /// the Lease, even if it is the default of 30 s.
   ///
-  /// - A shorter ttl takes none of the time away that the lease has already.
+  /// - The lease keeps its current deadline, even if the new ttl is shorter.
   /// - max_hold counts from the grant, so the guard is lost from the start if that time is over. After Client::adopt,
   ///   it counts from the first renewal.
-  /// - Unless you set them, the lease keeps its min_hold, and also its op_timeout if the ttl stays the same.
+  /// - If the options have no min_hold, the lease keeps its own.
+  /// - If they have no op_timeout, the lease keeps its own too. With another ttl, it gets the default instead.
   /// - Other processes go on seeing the label with which the lease was acquired.
   ///
   /// Throws as the constructor without options does. It also throws std::invalid_argument for invalid options, and

@@ -33,7 +33,7 @@ struct Event {
     abandoned,        ///< the program has given up a held lease without releasing it
     withdrawn,        ///< the Client has removed what an unanswered call may have left on the server
     withdraw_failed,  ///< the Client has given up a withdrawal, so the name may be busy until its ttl ends
-    connected,        ///< a connection was made
+    connected,        ///< a connection was made, or an old one works again after `connect_failed`
     connect_failed,   ///< an attempt to connect has failed
     polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once
     eviction_risk,    ///< the server evicts keys when it is full, so two clients could hold a lease; reported once
@@ -46,7 +46,7 @@ struct Event {
     run_failed,       ///< a run has ended with another code than 0, or has thrown
     run_interrupted,  ///< a run was told to stop or has lost its lease, and has no result
     /// A guard has reached LeaseOptions::stop_before, so its work is asked to stop, and `stop_cause` says why. It is
-    /// not reported if max_hold ends the turn of work that is healthy.
+    /// not reported if max_hold or `renew = false` ends the turn of work that is healthy.
     stop_requested,
     run_skipped,  ///< run_once() has read the job's record, and found that it need not run the job
   };
@@ -88,6 +88,8 @@ struct Event {
   /// lease was not renewed in time. The lease is still held, and is not lost if the work releases it before its
   /// deadline.
   std::optional<LossCause> stop_cause{};
+  /// For `acquired`: whether the call needs further names before it has its guard, and so may still fail.
+  bool needs_more_names{};
 };
 
 /// The enumerator's name, for logs; "?" for any other value.

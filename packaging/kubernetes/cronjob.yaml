@@ -15,7 +15,7 @@ spec:
           containers:
             - name: invoices
               image: invoices:1-leased
-              command: [/usr/local/bin/redlease, run, invoices, --once-per, 1d, --wait, 1h, --, send-invoices]
+              command: [/usr/local/bin/redlease, run, invoices, --once-per, 1d, --ttl, 2m, --wait, 1h, --, send-invoices]
               env:
                 - name: REDLEASE_URL  # rediss://user:password@host
                   valueFrom:

@@ -475,7 +475,7 @@ mutant 'the backoff between connection attempts grows' resp/reconnect_backoff.hp
   protocol_test LinkTest.RequestsShareTheBackoffFromARefusingServer
 mutant 'an attempt to connect outlasts its request' resp/link_connect.ipp '/begun + min_connect_timeout/d' \
   protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
-mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* timed_out_after_/timed_out_after_/' \
+mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* may_need/may_need/' \
   topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
@@ -600,10 +600,20 @@ mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/s
   protocol_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
   topology_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
-mutant 'a connection that recovers ends the long attempts to connect' resp/link.ipp '/timed_out_after_ = {};/d' \
+mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
   topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
-mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/timed_out_after_ = {};/timed_out_after_ = elapsed;/' \
+mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
   protocol_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
+mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \
+  topology_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
+mutant 'an address that works again gets its place back' resp/link_connect.ipp '/^  forget_failed_address/d' \
+  topology_test NewConnections.AddressOfAServerThatHasHungGetsItsPlaceBack
+mutant 'a connection that works again is reported' resp/link_connect.ipp '/std::exchange(has_reported_failure_/d' \
+  guards_test FailingCalls.OldConnectionThatWorksAgainEndsTheStreakOfItsServer
+mutant 'a job that waits for its server reports its attempts' lease/once_run.ipp 's/^      if (guard_ == nullptr)$/      if (false)/' \
+  guards_test FailingCalls.JobThatWaitsForTheServerWithoutALimitShowsItsAttempts
+mutant 'the grant of an earlier name ends no streak of failures' base/metrics.ipp '/event.needs_more_names/d' \
+  guards_test FailingWaits.GrantOfAnEarlierNameEndsNoStreak/memory
 mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queue.ipp 's/(pause, max_pause_after_failure)/(pause, pause)/' \
   topology_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
@@ -616,7 +626,7 @@ mutant 'a report between two withheld renewals counts' background/renewer_reques
   guards_test ProgressAtServer.NoReportIsOverlookedHoweverShortTheTimeout
 mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_request(entry, now);/d' \
   guards_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
-mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp '/cause == LossCause::max_hold) return/d' \
+mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp 's/cause == LossCause::max_hold || //' \
   guards_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
 
 # --- Overload and sick connections ---

@@ -124,6 +124,7 @@ class Process:
             ("unknown_outcomes_total", group): self.calls["unknown"],
             ("acquires_failing_seconds", group): self.attempt_streak.length() if shows_streak else 0,
             ("waits_failing_seconds", group): self.wait_streak.length(),
+            ("wait_duration_seconds_count", group): self.calls.total(),
             ("server_failing_seconds", 'server="db"'): self.connect_streak.length(),
         }
         for outcome in ["acquired", "wait_timed_out", "unknown", "unavailable", "cancelled"]:
@@ -192,6 +193,8 @@ def failing_rows():
     yield Row("a tenth of the waits time out", [one_in(10, Process.times_out)], ["LeaseWaitsTimeOut"])
     yield Row("a rare caller fails beside a busy process that works",
               [outage(HOUR, Process.is_refused), outage(0.1, Process.works)], ["LeaseAcquiresFail"], BEGIN + HOUR)
+    yield Row("the waits of a rare caller time out beside a process that never calls",
+              [outage(HOUR, Process.times_out), [(0, Process.loses_the_lead)]], ["LeaseWaitsTimeOut"], BEGIN + HOUR)
 
 
 def healthy_rows():
@@ -207,6 +210,8 @@ def healthy_rows():
 
     long_call = every(2, Process.is_refused_and_waits_on, BEGIN, BEGIN + 90) + [(BEGIN + 90, Process.is_refused)]
     yield Row("one call tries for 90 s and fails", [long_call])
+    yield Row("the same replica wins an hourly task each time",
+              [every(HOUR, Process.works, 0, LAST_SCRAPE), every(HOUR, Process.times_out, 0, LAST_SCRAPE)])
     yield Row("one call in 200 fails", [one_in(200, Process.is_refused)])
 
     for rate, pause in PAUSE_BETWEEN_CALLS.items():

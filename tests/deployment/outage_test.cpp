@@ -196,6 +196,36 @@ TEST_F(NewConnections, ServerThatIsSlowToConnectIsReachedEachTime) {
   expect_server_is_reached_each_time();
 }
 
+TEST_F(NewConnections, SlowServerCostsNoTimeoutOnceItHasBeenReached) {
+  server.host().latency = 400ms;
+  ASSERT_TRUE(reachable(client));
+  for (int i = 0; i < 5; ++i) {
+    close_connections();
+    const Stopwatch watch;
+    ASSERT_TRUE(reachable(client));
+    EXPECT_LT(watch.elapsed_ms(), 3s) << "an attempt that times out would add a second";
+  }
+}
+
+TEST_F(NewConnections, AddressOfAServerThatHasHungGetsItsPlaceBack) {
+  ASSERT_TRUE(reachable(client));
+  sim::Node other(sim::Host::add(subnet + "2"));
+  other.host().pause();
+  record.more_ips = {other.host().ip};
+  for (int i = 0; i < 10; ++i) {
+    close_connections();
+    ASSERT_TRUE(reachable(client));
+  }
+
+  // The second call tries to replace the stalled connection. That attempt fails, and no other follows.
+  server.host().pause();
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(client.ping().has_value());
+  server.host().resume();
+  std::this_thread::sleep_for(1s);
+  EXPECT_TRUE(client.ping().has_value());
+  EXPECT_LE(time_to_reconnect(), 100ms);
+}
+
 // The server takes longer to accept a connection than half of the time of a first attempt.
 TEST_F(NewConnections, SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses) {
   server.host().latency = 400ms;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "fixture.hpp"
+#include "sim/kernel/network.hpp"
 
 namespace redlease::kinds_test {
 namespace {
@@ -106,6 +107,30 @@ TEST_F(FailingCalls, JobThatIsSkippedEndsTheStreak) {
   EXPECT_EQ(acquires_failing(), 0);
 }
 
+TEST_F(FailingCalls, JobThatWaitsForTheServerWithoutALimitShowsItsAttempts) {
+  servers.primary().restart(sim::Node::Data::kept, /*loading=*/10min);
+  const auto job = start([&] { (void)run_once(client, "job", {.period_id = "1"}, {.wait = forever}, [] {}); });
+  sleep_for(5min);
+  EXPECT_NEAR(acquires_failing(), 300, 2);
+  sleep_for(6min);
+  EXPECT_EQ(acquires_failing(), 0);
+  EXPECT_EQ(metrics->snapshot().runs_succeeded, 1U);
+}
+
+TEST_F(FailingCalls, OldConnectionThatWorksAgainEndsTheStreakOfItsServer) {
+  EXPECT_TRUE(call());
+  const sim::Host& server = servers.primary().host();
+  sim::block(sim::Host::current(), server);
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(client.ping().has_value());
+  EXPECT_GT(metrics->snapshot().servers.at(0).failing, 0s);
+  // From now on, only the old connection works.
+  servers.primary().host().ip = "10.9.9.9";
+  sim::unblock(sim::Host::current(), server);
+  sleep_for(10min);
+  EXPECT_TRUE(call());
+  EXPECT_EQ(metrics->snapshot().servers.at(0).failing, 0s);
+}
+
 TEST_F(FailingCalls, WaitsThatAreStoppedInAnOutageDoNotBlameAHolder) {
   stop_server();
   wait_and_stop();
@@ -136,6 +161,19 @@ TEST_P(FailingWaits, WaitsThatTimeOutOrAreStoppedFailUntilALeaseIsAcquired) {
 
   holder.reset();
   EXPECT_TRUE(call({.wait = 5s}));
+  EXPECT_EQ(waits_failing(), 0);
+}
+
+TEST_P(FailingWaits, GrantOfAnEarlierNameEndsNoStreak) {
+  LeaseGuard holder{other, "b"};
+  for (int i = 0; i < 3; ++i) {
+    const auto result = client.try_acquire(multi_lease("a", "b"), {.wait = 1s});
+    EXPECT_FALSE(result);
+    sleep_for(5min);
+  }
+  EXPECT_NEAR(waits_failing(), 600, 10);
+  (void)holder.release();
+  const auto both = client.acquire(multi_lease("a", "b"), {.wait = 1s});
   EXPECT_EQ(waits_failing(), 0);
 }
 

@@ -74,6 +74,12 @@ TEST_F(StopRequest, WorkThatTakesTurnsByMaxHoldStaysSilent) {
   EXPECT_EQ(warnings_with(""), 0);
 }
 
+TEST_F(StopRequest, WorkThatTakesTurnsByALeaseWithoutRenewalsStaysSilent) {
+  const LeaseGuard guard{logged, "job", {.ttl = 5s, .renew = false, .stop_before = 1s}};
+  block_until_stopped(guard.stop_token());
+  EXPECT_EQ(warnings_with(""), 0);
+}
+
 // The first ttl lasts until max_hold, so no renewal is ever withheld.
 TEST_F(StopRequest, HangIsReportedEvenIfMaxHoldEndsIt) {
   const LeaseGuard guard{logged, "job", {.ttl = 30s, .max_hold = 20s, .progress_timeout = 5s, .stop_before = 1s}};

@@ -104,7 +104,8 @@ void Renewer::signal_holder(RenewalEntry& entry, Deadline now) {
 void Renewer::report_stop_request(const RenewalEntry& entry, Deadline now) {
   if (now >= entry.plan.deadline()) return;  // The loss follows at once, and says the same.
   const LossCause cause = entry.progress.has_expired(now) ? LossCause::no_progress : entry.cause_at_deadline();
-  if (cause == LossCause::max_hold) return;  // That is how healthy work takes turns.
+  // Healthy work takes turns by max_hold, or by a lease that is not renewed.
+  if (cause == LossCause::max_hold || !entry.plan.renews()) return;
   const Error error = asked_to_stop(name_under(config_.prefix, entry.key), backend_.server(), cause,
                                     entry.failure ? *entry.failure : "");
   report(entry,

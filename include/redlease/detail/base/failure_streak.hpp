@@ -16,6 +16,7 @@ class FailureStreak {
   void add_failure() noexcept {
     const MutexLock lock(mutex_);
     latest_ = LeaseClock::now();
+    has_failed_since_call_ = true;
     if (is_running()) return;
     first_ = latest_;
     calls_ = 0;
@@ -26,6 +27,7 @@ class FailureStreak {
   void add_call() noexcept {
     const MutexLock lock(mutex_);
     ++calls_;
+    has_failed_since_call_ = false;
   }
 
   // Every success calls this, so it takes no lock, and writes nothing while all is well.
@@ -43,9 +45,10 @@ class FailureStreak {
     return std::chrono::floor<std::chrono::seconds>(latest_ - first_);
   }
 
-  std::uint64_t calls() const noexcept {
+  // Whether all failures belong to a single call, which has ended.
+  bool is_one_finished_call() const noexcept {
     const MutexLock lock(mutex_);
-    return is_running() ? calls_ : 0;
+    return calls_ == 1 && !has_failed_since_call_;
   }
 
  private:
@@ -54,6 +57,7 @@ class FailureStreak {
   Deadline first_ REDLEASE_GUARDED_BY(mutex_){};
   Deadline latest_ REDLEASE_GUARDED_BY(mutex_){};
   std::uint64_t calls_ REDLEASE_GUARDED_BY(mutex_){0};
+  bool has_failed_since_call_ REDLEASE_GUARDED_BY(mutex_){false};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -139,6 +139,7 @@ class CallStreaks {
     using enum Event::Kind;
     switch (event.kind) {
       case acquired:
+        if (event.needs_more_names) return;
         attempts_.end();
         waits_.end();
         break;
@@ -156,8 +157,8 @@ class CallStreaks {
 
   // A wait without a limit never ends, so its attempts must show while it lasts. But a single call that has given up
   // is no lasting failure, however often it has tried.
-  std::chrono::seconds acquires_failing(bool has_waits_in_progress) const noexcept {
-    if (attempts_.calls() < 2 && !has_waits_in_progress) return 0s;
+  std::chrono::seconds acquires_failing() const noexcept {
+    if (attempts_.is_one_finished_call()) return 0s;
     return attempts_.length();
   }
 
@@ -258,7 +259,7 @@ class LeaseTally {
         .calls = calls_.read(),
         .oldest_held = hold_starts_.oldest_age(),
         .oldest_wait = wait_starts_.oldest_age(),
-        .acquires_failing = streaks_.acquires_failing(waiting_.read() > 0),
+        .acquires_failing = streaks_.acquires_failing(),
         .waits_failing = streaks_.waits_failing(),
         .stopped_by_deadline = stopped_by_deadline_.read(),
         .stopped_by_no_progress = stopped_by_no_progress_.read(),

@@ -100,6 +100,9 @@ Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Can
     Error error = reply.error();
     if (!in_doubt && error.code == Errc::unknown_outcome) in_doubt = error;
     if (!error.is_final() && LeaseClock::now() < retries.deadline) {
+      // A job may wait for the server without a limit before it asks for its lease, and must not do so in silence.
+      if (guard_ == nullptr)
+        core_->report({.kind = Event::Kind::unavailable, .key = name_under(core_->prefix, key_), .error = &error});
       if (on_wait) on_wait("the server: " + error.detail);
       if (sleep(backoff.next(), retries)) continue;
       error.code = Errc::cancelled;

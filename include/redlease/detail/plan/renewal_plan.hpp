@@ -28,10 +28,9 @@ struct RenewalConfig {
 // - A renewal is due a third of the ttl after the last successful one was sent, which leaves time for retries. The
 //   interval varies by 10 % either way, so that many clients do not renew at the same time. It is shorter if margin and
 //   stop_before leave the work less than 4/9 of the ttl.
-// - A renewal that fails, or gets no reply within op_timeout, is retried with a backoff. The pauses shrink as the
-// moment
-//   nears when the work is asked to stop, and again before the deadline. A failure never moves the deadline, since the
-//   server may not have extended the key.
+// - A renewal that fails, or gets no reply within op_timeout, is retried with a backoff. The pauses shrink before the
+//   work is asked to stop, and again before the deadline. A failure never moves the deadline, since the server may not
+//   have extended the key.
 // - The new deadline counts from a time before the request was sent. If it counted from the reply, the holder would
 //   believe in more time than the key has.
 // - A reply is ignored if it arrives after the deadline, because the holder may already have seen the lease as lost. It
@@ -63,6 +62,7 @@ class RenewalPlan {
   Next signal() const noexcept;
   Deadline deadline() const noexcept { return deadline_; }
   Deadline cap() const noexcept { return cap_; }
+  bool renews() const noexcept { return renew_; }
   Millis ttl() const noexcept { return Millis(ttl_); }
   Millis op_timeout() const noexcept { return Millis(op_timeout_); }
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }

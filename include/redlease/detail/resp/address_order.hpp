@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <vector>
 
+#include "redlease/clock.hpp"
 #include "redlease/detail/os/socket.hpp"
 
 namespace redlease::inline v0::detail {
@@ -17,10 +18,13 @@ namespace redlease::inline v0::detail {
 struct ChosenAddress {
   SocketAddress address{};
   std::size_t choices{1};  // how many addresses the host name had in all
+  Deadline tried_at{};     // when the attempt to connect got to this address
 };
 
 // Remembers that this address gave no working connection, or that its server has answered as a replica. Thread-safe.
 void note_failed_address(const ChosenAddress&);
+// Gives the address its place back, because its server works again after an outage. Thread-safe.
+void forget_failed_address(const ChosenAddress&);
 
 // Moves the addresses that have failed to the end. Among them, the one that failed longest ago comes first, since it is
 // the most likely to have recovered. So if one address after another fails, all are tried in turn. Thread-safe.

@@ -31,6 +31,13 @@ void note_failed_address(const ChosenAddress& chosen) {
   failed.addresses.push_back(chosen.address);
 }
 
+void forget_failed_address(const ChosenAddress& chosen) {
+  if (chosen.choices < 2) return;
+  auto& failed = process_wide<FailedAddresses>();
+  const MutexLock lock(failed.mutex);
+  std::erase_if(failed.addresses, [&](const SocketAddress& each) { return is_same_address(each, chosen.address); });
+}
+
 void put_failed_addresses_last(std::vector<SocketAddress>& addresses) {
   if (addresses.size() < 2) return;
   auto& failed = process_wide<FailedAddresses>();

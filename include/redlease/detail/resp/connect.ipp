@@ -63,7 +63,7 @@ Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& end
         cancellation.stop};
     std::unique_ptr<Stream> stream = co_await connect_to(loop, addresses[i], share, error);
     if (stream) {
-      ConnectedStream connected{std::move(stream), {addresses[i], addresses.size()}};
+      ConnectedStream connected{std::move(stream), {addresses[i], addresses.size(), now}};
       co_return std::move(connected);
     }
     if (cancellation.stop.stop_requested()) co_return cancelled(endpoint);

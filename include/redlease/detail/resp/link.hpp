@@ -127,6 +127,7 @@ class Link final : private Connection::Handler {
   Task<void> connect(TaskGroup& rival, Deadline);
   Task<void> attempt(TaskGroup& rival, Deadline);
   void install(std::unique_ptr<Connection>);
+  void on_outage_ended() noexcept;
   void retire() noexcept;
   Task<void> replace_before_expiry(LoginTicket);
 
@@ -138,10 +139,12 @@ class Link final : private Connection::Handler {
   std::array<Backlog, 3> backlogs_;  // indexed by Priority
   Error last_error_;
   ReconnectBackoff backoff_;
-  // The duration of the longest attempt to connect that has timed out since the Link last got a connection, or since
-  // its connection recovered. The duration of a successful attempt would say little about the server, because a silent
-  // address uses up its share of any timeout.
+  // How long the last successful attempt to connect took at the address that worked. The time that it spent at silent
+  // addresses says nothing about the server, because such an address uses up its share of any timeout.
+  LeaseClock::duration connect_time_{};
+  // The duration of the longest attempt that has timed out since the Link last had a working connection.
   LeaseClock::duration timed_out_after_{};
+  bool has_reported_failure_{false};  // whether the latest event about this Link was connect_failed
   Deadline attempt_starts_at_{};
   // At most two attempts to connect run at once. Each gets the TaskGroup of the other as its parameter `rival`.
   std::array<TaskGroup, 2> attempts_;

@@ -156,10 +156,7 @@ void Link::update() noexcept {
   if (current_ && current_->is_retired()) retire();
   if (!draining_.empty()) std::erase_if(draining_, [](const auto& each) { return each->is_idle(); });
   if (is_usable()) {
-    if (last_error_.code) {
-      last_error_ = {};
-      timed_out_after_ = {};
-    }
+    if (last_error_.code) on_outage_ended();
     if (has_backlog()) send_backlog();
   } else {
     if (current_ && !last_error_.code) last_error_ = no_reply(server());

@@ -73,7 +73,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   deadline = std::max(deadline, begun + min_connect_timeout);
   // After each timeout the next attempt gets twice the time, until that is enough for a slow server. A second attempt
   // that runs beside a hanging one gets no extra time, since it is only made in case a new connection is quicker.
-  if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * timed_out_after_});
+  const LeaseClock::duration may_need = std::max(connect_time_, timed_out_after_);
+  if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * may_need});
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   Opened opened = co_await dialer_.open(cancellation);
@@ -81,17 +82,20 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
+  if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
+  has_reported_failure_ = error != nullptr;
   loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
                  .server = server(),
                  .elapsed = elapsed,
                  .error = error});
   if (error == nullptr) {
+    connect_time_ = loop().now() - opened.value()->address().tried_at;
     timed_out_after_ = {};
     rival.cancel();
     install(std::move(opened).value());
     co_return;
   }
-  if (error->code == Errc::timed_out && needs_connection()) timed_out_after_ = std::max(timed_out_after_, elapsed);
+  if (error->code == Errc::timed_out) timed_out_after_ = std::max(timed_out_after_, elapsed);
   if (is_usable()) co_return;
   last_error_ = *error;
   fail_backlog(deadline, last_error_);
@@ -113,6 +117,15 @@ void Link::install(std::unique_ptr<Connection> connection) {
   current_->set_handler(*this, /*subscriber=*/options_.on_message != nullptr);
   on_progress();
   if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));
+}
+
+// Forgets what the Link has learned during an outage, which has ended with a new connection or with a reply on the old
+// one. In the second case, the observers have yet to hear that the server is back.
+void Link::on_outage_ended() noexcept {
+  last_error_ = {};
+  timed_out_after_ = {};
+  forget_failed_address(current_->address());
+  if (std::exchange(has_reported_failure_, false)) loop().report({.kind = Event::Kind::connected, .server = server()});
 }
 
 void Link::retire() noexcept {
