@@ -254,6 +254,17 @@ TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
   EXPECT_FALSE(next.subscribed_at_once()) << "the former waiter may still be granted the lease there";
 }
 
+// The request to join the queue is lost with its connection, so it may still arrive after the waiter has left. If the
+// channel had a subscriber then, the server would hand the lease to a waiter that is gone.
+TEST_F(NodeWaiterRules, SubscriptionIsNotReusedWhileARequestToJoinMayStillArrive) {
+  set_replies({closed, gone});
+  ASSERT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(waiter.request(QueueMode::queue, 10s, within(10s)).outcome));
+  ASSERT_EQ(waiter.leave(within(10s)).outcome, ReleaseOutcome::not_held);
+  const BlockingWaiter next(backend, request);
+  EXPECT_FALSE(next.subscribed_at_once());
+}
+
 TEST_F(NodeWaiterRules, WaiterTreatsGrantForOtherKeyAsHint) {
   push({grant_message("17 1700000000000000", "another", waiter.token().str())});
   const Notification hint = notification();

@@ -118,6 +118,25 @@ TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
   EXPECT_EQ(at_replica.get(key), token);
 }
 
+// The message that announces a hand-over does not show whether a replica has the grant.
+TEST_F(Acks, LeaseThatIsHandedOverCountsOnlyOnceAReplicaHasIt) {
+  Client holder = client_with(0), client = client_with(1);
+  Lease first = taken(holder, key);
+  Stopped hung(replica);
+  std::atomic<bool> acquired{false};
+  std::jthread waiter([&] {
+    const auto result = client.try_acquire<Lease>(key, {.wait = 20s});
+    acquired = result.outcome() == AcquireOutcome::acquired;
+  });
+  pause_for(100ms);
+  ASSERT_TRUE(truth.exists(queue_of(key)));
+  ASSERT_EQ(first.release(), ReleaseOutcome::released);
+  EXPECT_FALSE(eventually([&] { return acquired.load(); }, 200ms));
+  hung.go_on();
+  waiter.join();
+  EXPECT_TRUE(acquired);
+}
+
 TEST_F(Acks, WaitEndingWithTooFewAcksReleasesLease) {
   Client client = client_with(2);  // there is one
   const Error error = error_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}));

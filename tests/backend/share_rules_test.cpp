@@ -377,6 +377,22 @@ TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
   EXPECT_GT(truth.pttl(key), 200'000);
 }
 
+// Such a share would never expire, although its caller was told that it got none.
+TEST_F(ShareRules, NoShareIsWrittenIfTheKeyCannotBeGivenAnExpiry) {
+  denied = "PEXPIRE";
+  EXPECT_EQ(grant(reader), "");
+  EXPECT_FALSE(truth.exists(key));
+}
+
+// The key remains for its min_hold after the release. A delayed request of that holder must not get a place in the
+// queue, where it could be handed a lease that nobody wants.
+TEST_F(ShareRules, ReleasedTokenDoesNotJoinTheQueue) {
+  ASSERT_NE(grant(writer), "");
+  ASSERT_EQ(outcome_in(run(Scripts::queue_release, {writer, retention, "", /*min_hold_ms=*/"300000"})), "released");
+  EXPECT_TRUE(std::holds_alternative<Busy>(wait(writer).outcome));
+  EXPECT_TRUE(members().empty());
+}
+
 TEST_F(ShareRules, LostMetaIsWrittenAgainForTheLongestShare) {
   grant(reader, "86400000");
   (void)truth.command({"DEL", meta});

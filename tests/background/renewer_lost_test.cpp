@@ -158,5 +158,16 @@ TEST_F(LostLease, LostLeaseIsReleasedInBackgroundIfHolderHangs) {
   EXPECT_EQ(truth.get(key), "another's");
 }
 
+// The holder's deadline is earlier than the key's expiry by a margin, in which the work has time to stop.
+TEST_F(LostLease, KeyOfALostLeaseIsNotRemovedBeforeItWouldHaveExpired) {
+  Client client(server.url());
+  const LeaseGuard guard = guarded(client, key, watched(60s));
+  const Deadline expiry = deadline_in(Millis(truth.pttl(key)));
+  ASSERT_GT(expiry - guard.deadline(), 100ms);
+  pause_for(expiry - 50ms - LeaseClock::now());
+  ASSERT_FALSE(guard.held());
+  EXPECT_TRUE(truth.exists(key));
+}
+
 }  // namespace
 }  // namespace redlease

@@ -75,5 +75,72 @@ TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
   EXPECT_EQ(executed, 0);
 }
 
+// These tests run in virtual time, where a sleep ends at a known point between two steps of the Renewer.
+using RenewerSteps = RenewerRules;
+
+// Most of the leases are still waiting for their turn to be renewed when all deadlines pass. They are more than one
+// step can declare lost.
+TEST_F(RenewerSteps, NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit) {
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 500; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+  clock.advance(40s);
+  ASSERT_TRUE(eventually([&] { return begun > 0; }));
+  pause_for(1ms);  // The step that has begun them ends, and the next is not due yet.
+  const int begun_in_time = begun;
+  ASSERT_LT(begun_in_time, 200);
+  clock.advance(60s);
+  ASSERT_TRUE(eventually([&] { return events->losses == 500; }));
+  EXPECT_EQ(begun, begun_in_time);
+}
+
+// A guard takes over a lease that is so old that its first renewal is due at once. These tests use the real Clock,
+// because only then does the Renewer work with its loop's cached time.
+class RenewalThread : public ::testing::Test {
+ protected:
+  LeaseGuard guard_with_time_left(Millis left) {
+    Lease lease = taken(client, "lease", {.ttl = 10s});
+    pause_for(lease.deadline() - LeaseClock::now() - left);
+    return {client, std::move(lease)};
+  }
+  // Delays the renewal thread after it has got a reply, and before it has applied that reply to the lease.
+  void delay_after_reply(Millis delay) {
+    spy.behind = [delay](std::string_view verb) {
+      if (verb == "renew") pause_for(delay);
+    };
+  }
+
+  Spy spy;
+  Client client{spy.client("memory:")};
+};
+
+// A thread of the program may have a low priority, and would hold up all renewals while it did the Renewer's work.
+TEST_F(RenewalThread, ThreadThatCreatesAGuardSendsNoRenewal) {
+  std::atomic<std::thread::id> sender{};
+  spy.before = [&](std::string_view verb) {
+    if (verb == "renew") sender = std::this_thread::get_id();
+  };
+  const LeaseGuard keeps_the_renewer_running = guarded(client, "other", {.ttl = 1h});
+  const LeaseGuard guard = guard_with_time_left(2s);
+  ASSERT_TRUE(eventually([&] { return sender.load() != std::thread::id{}; }));
+  EXPECT_NE(sender.load(), std::this_thread::get_id());
+}
+
+TEST_F(RenewalThread, ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing) {
+  delay_after_reply(40ms);
+  const LeaseGuard guard = guard_with_time_left(20ms);
+  pause_for(100ms);
+  EXPECT_EQ(guard.loss(), LossCause::deadline);
+}
+
+// The reply arrives well before the deadline, but the holder asks after the deadline, while the reply is not applied.
+TEST_F(RenewalThread, LeaseThatWasSeenAsLostIsNeverHeldAgain) {
+  delay_after_reply(3s);
+  const LeaseGuard guard = guard_with_time_left(1s);
+  pause_for(2s);
+  const bool was_held = guard.held();
+  pause_for(2s);
+  EXPECT_EQ(guard.held(), was_held);
+}
+
 }  // namespace
 }  // namespace redlease

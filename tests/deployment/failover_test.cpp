@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "deployment/simulated_servers.hpp"
+#include "sim/kernel/network.hpp"
 #include "support/outcome.hpp"
 
 namespace redlease::testing_support {
@@ -93,6 +94,22 @@ TEST_P(Failover, WaiterIsServedAtNewPrimary) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   waiters.clear();
   EXPECT_LE(watch.elapsed_ms(), 100ms);
+}
+
+// The sentinel's name is looked up before each query. A call with a long timeout lets the queries take as long.
+TEST(SentinelFailover, NameServerThatHangsDelaysAFailoverOnlyBriefly) {
+  constexpr Millis hang = 20s;
+  SimulatedServers servers(sim::Topology::sentinel, 1);
+  const sim::Node& sentinel = servers.sentinels().front();
+  sim::DnsRecord& record = sim::dns("sentinel.test") = {.ip = sentinel.host().ip};
+  Client client(fmt::format("redis+sentinel://sentinel.test:{}/mymaster", sentinel.port()));
+  ASSERT_TRUE(servers.grants(client, 1min));
+
+  record.delay = hang;
+  promote_replica(servers);
+  EXPECT_TRUE(eventually([&] { return servers.grants(client, 300ms); }, 3s));
+  record.delay = {};
+  std::this_thread::sleep_for(hang);  // The lookups end, so that they cannot hinder later tests.
 }
 
 // Connecting and asking for the slots takes more than the 300 ms that a node gets at first.

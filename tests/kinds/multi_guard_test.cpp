@@ -154,6 +154,35 @@ TEST(SeveralNamesFaults, LossAtTheEndOfTheWaitBlamesNoStop) {
   backend.servers.primary().host().resume();
 }
 
+// This Clock delays the thread that has created it by two seconds, after that thread has read it so many times.
+struct DelayingClock final : Clock {
+  Deadline now() const noexcept override {
+    if (std::this_thread::get_id() == thread && --readings_left == 0) sleep_for(2s);
+    return LeaseClock::now();
+  }
+  const std::thread::id thread{std::this_thread::get_id()};
+  mutable int readings_left{0};
+};
+
+// The caller is delayed at each point of the acquire in turn, for so long that the names which it has by then are lost.
+// A program that has been told of a loss would take the guard for lost, and would never hear of its real loss.
+TEST(SeveralNamesFaults, NoGuardIsHeldAfterItsOnLostWasCalled) {
+  int calls_with_a_loss = 0;
+  for (int readings = 1;; ++readings) {
+    DelayingClock clock;
+    const Client client("memory:", {.clock = &clock});
+    int losses = 0;
+    const LeaseOptions options{.ttl = 1s, .wait = 1min, .renew = false, .on_lost = [&](LossCause) { ++losses; }};
+    clock.readings_left = readings;
+    const auto result = client.try_acquire(multi_lease("a", "b"), options);
+    if (std::exchange(clock.readings_left, 0) > 0) break;
+    if (losses == 0) continue;
+    ++calls_with_a_loss;
+    EXPECT_FALSE(result && result->held()) << "with a delay at reading " << readings;
+  }
+  EXPECT_GT(calls_with_a_loss, 0);
+}
+
 std::vector<LeaseKey> many_names(int count) {
   std::vector<LeaseKey> names;
   for (int i = 0; i < count; ++i) names.emplace_back(std::to_string(i));

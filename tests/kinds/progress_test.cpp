@@ -221,5 +221,26 @@ TEST(ProgressWithManualClock, StepsWithoutAReportEndTheLease) {
   EXPECT_EQ(guard.loss(), LossCause::no_progress);
 }
 
+// Two threads report progress, and the first is delayed after it has read the clock.
+TEST(ProgressFromTwoThreads, DelayedReportDoesNotUndoALaterOne) {
+  struct : Clock {
+    Deadline now() const noexcept override {
+      const Deadline time = LeaseClock::now();
+      if (std::this_thread::get_id() == delayed_thread) sleep_for(9s);
+      return time;
+    }
+    std::thread::id delayed_thread;
+  } clock;
+  const Client client("memory:", {.clock = &clock});
+  const LeaseGuard guard{client, "job", watched};
+  const std::jthread delayed([&] {
+    clock.delayed_thread = std::this_thread::get_id();
+    guard.report_progress();
+  });
+  sleep_for(8s);
+  guard.report_progress();
+  expect_lost_by_hang(guard);
+}
+
 }  // namespace
 }  // namespace redlease::kinds_test

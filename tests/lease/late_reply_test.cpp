@@ -2,6 +2,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -126,6 +127,22 @@ TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
 
   take_for("acquire", 11s);
   EXPECT_EQ(error_of(client.try_acquire<Lease>("other", {.ttl = 10s, .wait = 30s})).code, Errc::timed_out);
+}
+
+// The wait releases a grant that had expired when it was read, and asks again. A copy of that release arrives late.
+TEST_F(LateLeaseReply, LateReleaseOfAnExpiredGrantDoesNotEndTheNextLease) {
+  RawClient truth(shared_server().url());
+  const std::string key = fresh_key();
+  std::optional<OwnerToken> expired;
+  spy.behind = [&](std::string_view verb) {
+    if (verb != "acquire" || expired) return;
+    expired.emplace(truth.get(key).value());
+    clock.advance(11s);
+  };
+  const Client waiter = spy.client(shared_server().url(), {.clock = &clock});
+  const Lease lease = lease_of(waiter.try_acquire<Lease>(key, {.ttl = 10s, .wait = 1min}));
+  EXPECT_EQ(Client(shared_server().url()).adopt(key, expired.value()).release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(truth.get(key), lease.token().str());
 }
 
 TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {

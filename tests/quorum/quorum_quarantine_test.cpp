@@ -133,6 +133,47 @@ TEST_F(QuorumWrongUptime, ServerMayHaveRestartedSinceReplyThatIsReadLate) {
   EXPECT_FALSE(quarantined_after_a_restart());
 }
 
+// These tests tell the Client's record of its servers what new connections have found, and at which time.
+class QuorumUptime : public ::testing::Test {
+ protected:
+  void connect(const std::string& run_id, Millis uptime, Millis at) {
+    EXPECT_TRUE(nodes.admit(0, {.run_id = run_id, .primary = {}, .uptime = uptime}, start + at).has_value());
+  }
+  bool is_quarantined(Millis at) const { return nodes.quarantined(0, start + at).has_value(); }
+
+  static constexpr Millis quarantine{60'000};
+  const Deadline start{LeaseClock::now()};
+  detail::QuorumNodes nodes{detail::parse_quorum("quorum:redis://a,redis://b,redis://c"), quarantine};
+};
+
+// A server subtracts whole seconds to get its uptime. So it reports one second as soon as its clock's second changes,
+// which may be just after its start.
+TEST_F(QuorumUptime, ServerThatReportsOneSecondGetsTheWholeQuarantine) {
+  connect("first", /*uptime=*/Millis(1'000), /*at=*/Millis(0));
+  EXPECT_TRUE(is_quarantined(quarantine - Millis(1)));
+  EXPECT_FALSE(is_quarantined(quarantine));
+}
+
+// The second reply names no process, so the Client forgets which one it has seen. The third was delayed, and comes from
+// the process that ran before the restart.
+TEST_F(QuorumUptime, ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine) {
+  connect("restarted", /*uptime=*/Millis(0), /*at=*/Millis(0));
+  connect("", /*uptime=*/Millis(0), /*at=*/Millis(1'000));
+  connect("earlier", /*uptime=*/Millis(50'000), /*at=*/Millis(2'000));
+  EXPECT_TRUE(is_quarantined(quarantine - Millis(1)));
+}
+
+// The two event loops may report their replies in any order. The server's clock was set forward at its restart, so only
+// the time of the latest reply shows how young it is.
+TEST_F(QuorumUptime, OlderReplyDoesNotMakeARestartedServerSeemOlder) {
+  const Millis hour{3'600'000};
+  connect("first", /*uptime=*/hour, /*at=*/Millis(0));
+  nodes.on_alive(0, start + Millis(50'000));
+  nodes.on_alive(0, start + Millis(10'000));
+  connect("restarted", /*uptime=*/hour, /*at=*/Millis(51'000));
+  EXPECT_TRUE(is_quarantined(Millis(49'000) + quarantine));
+}
+
 // Two of three servers have the lease, and one of them loses its data.
 class QuorumBareMajorityLease : public ::testing::Test {
  protected:

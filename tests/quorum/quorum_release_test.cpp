@@ -66,6 +66,15 @@ TEST_F(QuorumReleaseRetry, HungServerDoesNotDelayTheRetryAtAnother) {
   servers[4].resume();
 }
 
+TEST_F(QuorumReleaseRetry, ReleaseThatTimesOutAtOneServerIsRepeatedThere) {
+  Lease lease = lease_of(client.try_acquire<Lease>("job", {.ttl = 60s, .op_timeout = 1s}));
+  ASSERT_TRUE(servers.renew_until_all_hold(lease));
+  proxy.withhold_requests();  // New connections still work.
+  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  ASSERT_TRUE(first_server.exists("job"));
+  EXPECT_TRUE(eventually([&] { return !first_server.exists("job"); }, 5s));
+}
+
 TEST_F(QuorumReleaseRetry, KeyThatARenewalRestoresJustAfterTheReleaseIsRemovedAtOnce) {
   // A rival has the first server, so the guard keeps sending renewals to repair its lease. We hold one of them back.
   first_server.set("job", "rival");

@@ -4,7 +4,10 @@
 #include <array>
 #include <cstdint>
 #include <future>
+#include <mutex>
+#include <stop_token>
 #include <string>
+#include <thread>
 #include <variant>
 
 #include "quorum_calls.hpp"
@@ -112,6 +115,39 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
   EXPECT_EQ(renewals.loop().run([&] { return renewals.renew(request, cancellation); }).outcome, RenewOutcome::renewed);
   EXPECT_EQ(servers.holding("job", "mine"), 3U);
+}
+
+// The third server has granted the lease to a rival since, so only a second request would restore our key there. The
+// renewal is stopped, as it is by a release, after that server's reply has arrived and before it is read.
+TEST(QuorumBatch, StoppedRenewalRestoresNoKey) {
+  QuorumServers servers(3);
+  BlockingBackend backend(servers.url(), without_quarantine());
+  ASSERT_TRUE(std::holds_alternative<Granted>(
+      backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, {deadline_in(Millis(5'000)), {}})));
+  ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
+  ASSERT_TRUE(eventually([&] { return servers.holding("job", "mine") == 3; }));
+  RawClient third(servers[2].unix_url());
+  third.del("job");
+  std::this_thread::sleep_for(Millis(100));  // The rival's fence comes from the clock, and must be the higher one.
+  (void)Client(servers[2].unix_url()).acquire<Lease>("job");
+
+  detail::Backend& renewals = backend.renewal_backend();
+  std::stop_source stop;
+  const auto on_majority = [](const Renewal&) {};  // With this callback, the renewal waits for the slower servers too.
+  const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
+  const Cancellation cancellation{deadline_in(Millis(10'000)), stop.get_token()};
+  servers[2].pause();
+  std::jthread renewing([&] { renewals.loop().run([&] { return renewals.renew(request, cancellation); }); });
+  std::this_thread::sleep_for(Millis(10));
+  {
+    // The loop cannot read the reply while we hold its lock.
+    const std::scoped_lock lock(renewals.loop());
+    servers[2].resume();
+    std::this_thread::sleep_for(Millis(10));
+    stop.request_stop();
+  }
+  renewing.join();
+  EXPECT_FALSE(eventually([&] { return third.exists("job"); }, Millis(200)));
 }
 
 // The first server is connected late in the time that a call waits for all of them.

@@ -1,9 +1,11 @@
 // Clients that reach different servers of a quorum.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -15,6 +17,7 @@
 #include "quorum_servers.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/scripted_server.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -95,6 +98,36 @@ TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 1; }));
   EXPECT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 0; }));
+}
+
+// Two rivals have one server each, so the first attempt fails. Its request to the remaining server is delayed on a
+// connection that breaks. The release that ends the attempt is answered on a new connection, which proves nothing about
+// that request. So the Client must remember the request, and remove the key that it creates after the lease has ended.
+TEST_F(QuorumSplit, DelayedRequestOfAFailedAttemptLeavesNoKey) {
+  RawClient first(servers[0].url()), second(servers[1].url()), third(servers[2].url());
+  std::optional<ScriptedServer::Command> delayed;
+  const ScriptedServer relay([&](const ScriptedServer::Command& command) -> std::string {
+    if (command[0] == "SUBSCRIBE") return "-ERR this relay passes on no messages\r\n";
+    if (!delayed && std::ranges::count(command, "job") > 0) {
+      delayed = command;
+      return std::string(hang_up);
+    }
+    return relayed(command, first.command(command));
+  });
+  Client client(quorum_of({relay.url(), servers[1].url(), servers[2].url()}), without_quarantine());
+  (void)lease_of(client.try_acquire<Lease>("loads the scripts"));
+  std::this_thread::sleep_for(1s);  // The Client may now replace a connection without a backoff.
+  second.command({"SET", "job", "a rival that soon leaves", "PX", "2"});
+  third.set("job", "a rival that stays");
+
+  (void)lease_of(client.try_acquire<Lease>("job", {.ttl = 1h, .wait = 10s, .op_timeout = 3s}));
+  std::this_thread::sleep_for(500ms);
+  (void)lease_of(client.try_acquire<Lease>("job"));  // The server forgets which token was released before.
+  std::this_thread::sleep_for(500ms);
+  RawClient truth(servers[0].url());
+  truth.command(delayed.value());
+  ASSERT_TRUE(truth.exists("job"));
+  EXPECT_TRUE(eventually([&] { return !truth.exists("job"); }));
 }
 
 }  // namespace
