@@ -829,6 +829,84 @@ mutant 'the wait for one silent node does not end the silence of another' backen
 mutant 'a renewal that the deadline cut short does not replace the reason of the loss' background/renewer_requests.ipp \
   '/was_cut_short && /d' metrics_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy
 
+# --- Rules that the library's comments state ---
+mutant 'a thread of the program does not run the Renewer' background/renewer.ipp '/< wake_at_)/s/post()/set()/' \
+  renewer_test RenewalThread.ThreadThatCreatesAGuardSendsNoRenewal
+mutant 'near the deadline, a reply is not judged by the cached time' background/renewer_requests.ipp \
+  's/ && before - loop_.cached_now() >= near_the_end//' \
+  renewer_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
+mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
+  renewer_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
+mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/work_done_ < max_work_per_step && !due_/!due_/' \
+  renewer_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
+mutant 'the key of a lost lease remains for the drift margin' background/renewer_requests.ipp \
+  's/lost_at, entry.plan.margin()/lost_at, Millis(0)/' \
+  renewer_test LostLease.KeyOfALostLeaseIsNotRemovedBeforeItWouldHaveExpired
+mutant 'a renewal does not extend a key that remains for its min_hold' background/renewer_requests.ipp \
+  's/adopt = entry.has_min_hold()/adopt = false/' \
+  queue_client_test MinHoldFaults.GuardLosesLeaseReleasedElsewhereWithItsToken
+mutant 'a delayed report of progress does not undo a later one' background/progress_timer.hpp \
+  's/while (known < later /while (known != Deadline::max() /' \
+  guards_test ProgressFromTwoThreads.DelayedReportDoesNotUndoALaterOne
+mutant 'an acquire does not start again after on_lost' lease/guard_builder.ipp '/if (on_lost_was_called)/d' \
+  guards_test SeveralNamesFaults.NoGuardIsHeldAfterItsOnLostWasCalled
+mutant "a stop does not drop a job's result" lease/once_run.ipp 's/only_reads ? retries.stop : std::stop_token()/retries.stop/' \
+  guards_test Jobs.StopDoesNotKeepTheResultFromBeingSent/server
+mutant 'a wait does not use a released token again' lease/wait.ipp '/^  token_ = std::move(next);/d' \
+  lease_test LateLeaseReply.LateReleaseOfAnExpiredGrantDoesNotEndTheNextLease
+mutant 'an acquire does not overtake a queued release' lease/wait.ipp '/dispatcher.await_release(/d' \
+  guards_test QueuedRelease.NextTryOfTheSameClientGoesBehindIt/server
+mutant 'a hung server costs the end of a Client no second timeout' lease/async_release.ipp '/share_timeout_with_shutdown();/d' \
+  topology_test ExitTime.HungServerCostsOneTimeoutWithALocalClient
+mutant 'a channel is not reused while a request to join the queue is in doubt' backend/redis/redis_queue.ipp 's/ && !may_still_join//' \
+  faults_test NodeWaiterRules.SubscriptionIsNotReusedWhileARequestToJoinMayStillArrive
+mutant 'a subscription that cannot be ended is closed with its connection' backend/redis/subscriber.ipp '/^    disconnect();/d' \
+  queue_client_test QueueChannels.UncleanExitClosesConnectionIfUnsubscribeIsDenied
+mutant 'a lease that is handed over needs its acks' backend/redis/redis_queue.ipp 's/acks > 0 || //' \
+  replica_acks_test Acks.LeaseThatIsHandedOverCountsOnlyOnceAReplicaHasIt
+mutant "a release on another connection does not settle a quorum's failed attempt" backend/quorum/quorum_acquire.ipp \
+  's/ || result->connection != round.requests.connection(result->index)//' \
+  quorum_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
+mutant 'each request of a waiter at a quorum has a new token' backend/quorum/quorum_acquire.ipp '/if (waiter.has_requested) waiter.token = /d' \
+  quorum_test QuorumLimits.WaiterUsesFreshTokenForEachRequest
+mutant "a quorum's lease is not used before a server's clock has reached its fence" backend/quorum/quorum_acquire.ipp \
+  '/sleep_until(attempt.fence_reached_at()/d' \
+  recovery_test QuorumFence.FenceGrowsAfterDataLossDespiteSlowConnect
+mutant "a server's uptime is never overestimated" backend/quorum/quorum_nodes.ipp 's/who.uptime - Millis(1.000)/who.uptime/' \
+  quorum_test QuorumUptime.ServerThatReportsOneSecondGetsTheWholeQuarantine
+mutant 'a running quarantine is never shortened' backend/quorum/quorum_nodes.ipp 's/own.quarantined_until.load()/Deadline::min()/' \
+  quorum_test QuorumUptime.ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine
+mutant 'the time at which a server was last seen never moves back' backend/quorum/quorum_nodes.ipp 's/while (known < at)/while (known != at)/' \
+  quorum_test QuorumUptime.OlderReplyDoesNotMakeARestartedServerSeemOlder
+mutant 'quarantined servers do not decide a release on their own' backend/quorum/quorum_release.ipp \
+  's/const bool minority = .*/const bool minority = true;/' \
+  quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterMajorityRestarts
+mutant 'a release that times out at one server of a quorum is repeated there' backend/quorum/quorum_release.ipp '/^  queue_retries(/d' \
+  quorum_test QuorumReleaseRetry.ReleaseThatTimesOutAtOneServerIsRepeatedThere
+mutant 'a server at which a renewal has restored the key does not confirm the lease' backend/quorum/quorum_renew.ipp \
+  's/return quarantined ? Ballot::Vote::yes : Ballot::Vote::no/return Ballot::Vote::yes/' \
+  quorum_test QuorumGuard.LeaseForgottenByMajorityIsLostAndNotRestored
+mutant 'a renewal that was stopped restores no key' backend/quorum/quorum_renew.ipp '/if (cancellation.stop.stop_requested()) return;/d' \
+  quorum_test QuorumBatch.StoppedRenewalRestoresNoKey
+mutant 'a name server that hangs does not hide a failover' route/sentinel/sentinels.ipp 's/watcher.address ? dns_refresh_timeout : //' \
+  topology_test SentinelFailover.NameServerThatHangsDelaysAFailoverOnlyBriefly
+mutant 'an error does not quote a parameter that may be part of a password' base/endpoint.ipp 's/if (may_be_password(url, parameter))/if (false)/' \
+  deployment_test HostedUrl.UnknownParameterIsNamedUnlessItMayBePartOfAPassword
+mutant 'a URL is refused if a password has slipped into a part that is shown' base/endpoint.ipp 's/if (!may_hold_password(text)) return;/return;/' \
+  wire_test Endpoint.PasswordInAPartThatIsShownIsRefused
+mutant 'no socket takes the place of a closed standard stream' os/fork.ipp '/fd = above_standard_streams(fd)/d' \
+  process_test ClosedStandardStreams.NoDescriptorTakesTheirPlace
+script "a full server records a job's result" common/record "/redis.pcall('PEXPIRE'/d" \
+  guards_test JobFaults.WaitersAtAFullServerLearnOfTheSuccess
+script 'a waiter keeps its position at a full server' lib/join '/^  if knows_arrival then/d' \
+  queue_test QueueRequestFaults.PollingWaiterStaysAliveWhenServerIsOutOfMemory
+script 'a released token does not join the queue' queue/acquire "/reason == 'revoked'/d" \
+  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+script 'shares: a released token does not join the queue' shares/acquire "/^  return {'busy', {'free'}/d" \
+  script_rules_test ShareRules.ReleasedTokenDoesNotJoinTheQueue
+script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.call('PEXPIRE'/  redis.pcall('PEXPIRE'/" \
+  script_rules_test ShareRules.NoShareIsWrittenIfTheKeyCannotBeGivenAnExpiry
+
 # --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
 simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not is_held(.*) then/if false then/'
