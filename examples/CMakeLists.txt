@@ -69,7 +69,7 @@ redlease_recipe(several_names)
 redlease_recipe(thread_pool)
 redlease_recipe(transfer data_connection)
 redlease_recipe(without_redis)
-add_subdirectory(cpp17)  # tests/package builds it too, as a part of another project
+add_subdirectory(cpp17)  # tests/e2e/package builds it too, as a part of another project
 add_test(NAME cookbook.cpp17 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_server $<TARGET_FILE:cpp17>)
 redlease_example(lease_mutex_test lease_mutex_test.cpp)
 target_link_libraries(lease_mutex_test PRIVATE lease_mutex data_connection)

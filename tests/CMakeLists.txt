@@ -16,7 +16,6 @@ foreach(linker mold lld gold)
     break()
   endif()
 endforeach()
-add_subdirectory(package)
 
 set(left_out "")
 if(NOT REDLEASE_TEST_ALL)
@@ -45,88 +44,17 @@ if(library_type STREQUAL "SHARED_LIBRARY")
 else()
   add_library(redlease::under_test ALIAS redlease)
 endif()
-add_subdirectory(support)
 
-# The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
-# A test includes what it uses all the same.
-add_library(redlease_test_main OBJECT support/main.cpp)
-target_include_directories(redlease_test_main PRIVATE .)
-target_link_libraries(redlease_test_main PRIVATE redlease::under_test fmt::fmt GTest::gtest)
-target_precompile_headers(redlease_test_main PRIVATE
-  <fmt/format.h> <gtest/gtest.h> <redlease/redlease.hpp> <future> <map> <set> <sstream>
-  <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
-  <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
-
-# redlease_test(name source...): one GoogleTest program.
-# redlease_test(name VIRTUAL_TIME source... [REAL_TIME pattern...]): it runs on the simulated kernel, where RedisServer is
-# simulated too (see sim/). The tests that match a pattern run in real time instead, in name_real, which links the same objects.
-function(redlease_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "VIRTUAL_TIME;REAL_TIME")
-  if(NOT arg_VIRTUAL_TIME)
-    add_executable(${name} ${ARGN})
-    compile_as_test(${name})
-    register_tests(${name})
-    return()
-  endif()
-  add_library(${name}_objects OBJECT EXCLUDE_FROM_ALL ${arg_VIRTUAL_TIME})
-  compile_as_test(${name}_objects)
-  list(JOIN arg_REAL_TIME ":" real)
-  if(TARGET redlease_virtual_time)
-    link_tests(${name} "*-${real}" ${name}_objects redlease_virtual_time)
-  endif()
-  if(real)
-    link_tests(${name}_real "${real}" ${name}_objects)
-  endif()
-endfunction()
-
-function(compile_as_test target)
-  target_precompile_headers(${target} REUSE_FROM redlease_test_main)
-  target_link_libraries(${target} PUBLIC
-    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
-endfunction()
-
-# link_tests(name filter library...): a program that runs the tests which match the filter, unless it is given another.
-function(link_tests name filter)
-  set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}_filter.cpp)
-  file(CONFIGURE OUTPUT ${source} CONTENT "const char* default_test_filter() { return \"${filter}\"; }\n")
-  add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE ${ARGN})
-  register_tests(${name})
-endfunction()
-
-function(register_tests name)
-  target_link_libraries(${name} PRIVATE redlease_test_main)
-  # A sanitizer's report or a failed assertion counts also if it comes from a forked child, whose exit status the test may not see.
-  set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer|redlease assertion failed" ${test_properties})
-  if(test_in_one_process)  # for tests that share something which takes long to start
-    add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES ${properties} COST 100)
-    return()
-  endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES PROPERTIES ${properties})
-  set(labels ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
-  file(WRITE ${labels} "include([[${CMAKE_CURRENT_FUNCTION_LIST_DIR}/labels.cmake]])\n"
-    "label_tests(\"\${${name}_TESTS}\" ${REDLEASE_TEST_ALL})\n")
-  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labels})
-endfunction()
-
-redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
-  support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan resp backend sentinel cluster quorum queue background lease kinds async compile safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
-add_subdirectory(sim)  # the other folders link its libraries
+set(REDLEASE_TEST_FOLDERS "" CACHE STRING "The folders below tests to build, such as unit/io;integration. Empty: all of them")
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
-  if(NOT folder STREQUAL "sim")
-    add_subdirectory(${folder})
+  if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
+    message(FATAL_ERROR "REDLEASE_TEST_FOLDERS names tests/${folder}, but there is no such folder.")
   endif()
 endforeach()
+
+include(functions.cmake)
+add_subdirectory(framework)  # the other folders link its libraries, so it is always added
+add_test_folders()
 if(REDLEASE_TEST_ASAN)
   include(asan.cmake)
-endif()
-if(TARGET redlease_tool)
-  add_subdirectory(tool)
-  if(REDLEASE_TEST_ALL)
-    add_subdirectory(peers)
-    add_subdirectory(chaos)
-    add_subdirectory(monitoring)
-  endif()
 endif()

@@ -1,9 +1,14 @@
 # g++ 12 miscompiles some coroutines into a double free, which a sanitizer build by clang++ cannot show. So these programs,
 # which cover every topology, link a copy of the library that has AddressSanitizer. No test is compiled or run twice.
-# None of them may depend on support/sanitized.hpp, since their own sources have no sanitizer.
+# Their own sources have no sanitizer, so `sanitized` in framework/process/sanitized.hpp is false in them.
 set(asan_programs
-  cluster_move_test cluster_test faults_test front_contract_test guards_test lease_test queue_test
-  quorum_test redis_backend_test replica_acks_test sentinel_suite_test sentinel_test topology_test)
+  async_contract_test async_virtual_test cluster_nodes_test cluster_virtual_test compatibility_test compatibility_virtual_test
+  connections_test connections_virtual_test credentials_test credentials_virtual_test failover_test failover_virtual_test
+  fencing_test fencing_virtual_test guards_test guards_virtual_test jobs_virtual_test leader_virtual_test
+  leases_test leases_virtual_test memory_backend_test memory_backend_virtual_test observers_virtual_test process_virtual_test
+  quorum_test quorum_virtual_test renewal_virtual_test scripts_test semaphores_virtual_test
+  sentinel_backend_suite_test sentinel_test sentinel_virtual_test server_faults_test server_faults_virtual_test tls_test
+  waiting_test waiting_virtual_test)
 
 get_target_property(sources redlease SOURCES)
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
@@ -18,15 +23,13 @@ target_link_options(redlease_asan INTERFACE
   -fsanitize=address LINKER:--whole-archive $<TARGET_FILE:redlease_asan> LINKER:--no-whole-archive)
 
 foreach(program IN LISTS asan_programs)
-  foreach(target ${program} ${program}_real)
-    if(TARGET ${target})
-      target_link_libraries(${target} PRIVATE redlease_asan)
-    endif()
-  endforeach()
+  if(TARGET ${program})
+    target_link_libraries(${program} PRIVATE redlease_asan)
+  endif()
 endforeach()
 
 # The asynchronous front is partly compiled into its users' coroutines, so these programs have the sanitizer themselves.
-foreach(program async_test asio_test boost_asio_test)
+foreach(program async_test async_asio_test async_asio_boost_test)
   if(TARGET ${program} OR REDLEASE_TEST_ALL)  # then a missing Asio is an error
     target_compile_options(${program} PRIVATE -fsanitize=address -fno-omit-frame-pointer)
     set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

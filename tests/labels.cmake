@@ -5,7 +5,7 @@ set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
   "^Safety(AmongProcesses|OnABadNetwork)\\." "^PowerCuts\\." "^HungLeader\\." "^(Quorum|Sentinel)Contention\\."
-  "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
+  "^ServerConformance\\." "^SimulatedReplies\\." "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster|quorum)$"
   "^Simulation\\.(quorum|sentinel)$|/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"

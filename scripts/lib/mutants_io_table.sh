@@ -5,401 +5,401 @@ script() { mutant "$1" "lua/$2.lua" "${@:3}"; }
 
 # --- Acquiring ---
 script 'an error of GET is reported and not taken for a free key' lib/shares "s/if is_refusal(owner) then redis.call('GET', key) end/if is_refusal(owner) then return {type = 'none'} end/" \
-  script_rules_test ScriptRules.ARefusedGetIsNoFreeKey
+  scripts_test ScriptRules.ARefusedGetIsNoFreeKey
 script 'a lease is busy for another token' queue/acquire 's/^if owner == token then/if owner then/' \
-  queue_test QueueOrder.WaitersAreOrderedByFirstRequest
+  waiting_test QueueOrder.WaitersAreOrderedByFirstRequest
 script 'the last request leaves the queue' queue/acquire "/^if action == 'leave' then leave_queue/d" \
-  queue_test QueueLeave.LastRequestLeavesQueue
+  waiting_test QueueLeave.LastRequestLeavesQueue
 script 'the queue entry of a waiter without a subscription names none' lib/join '/then entry, other_form =/d' \
-  script_rules_test ScriptRules.ReservingWaiterIsQueuedWithoutChannel
+  scripts_test ScriptRules.ReservingWaiterIsQueuedWithoutChannel
 script 'a waiter that polls again keeps its position' lib/join "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
-  queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
+  waiting_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
 script 'a waiter whose queue entry was lost gets its old position back' lib/join 's/local arrival_us = waiter.arrival_us/local arrival_us = now_us/' \
-  queue_test QueueOrder.WaiterRegainsPositionAfterQueueDeletion
+  waiting_test QueueOrder.WaiterRegainsPositionAfterQueueDeletion
 script 'a waiter is told if the server refuses it a position in the queue' lib/join "s/redis.call('ZADD'/redis.pcall('ZADD'/" \
-  queue_test QueueReserve.UserDeniedEnqueuePollsAndIsNotifiedOnce
+  waiting_test QueueReserve.UserDeniedEnqueuePollsAndIsNotifiedOnce
 script 'a token has one position' lib/join '/if other_score then/d' \
-  queue_test QueueLeave.UnreachableWaiterHasOneEntryAndRemovesItOnLeave
+  waiting_test QueueLeave.UnreachableWaiterHasOneEntryAndRemovesItOnLeave
 script 'the queue expires' lib/join "s/if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms))/if false/" \
-  queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
+  waiting_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
 script 'nobody gets a position in a queue that cannot expire' lib/join "/redis.pcall('ZREM'/d" \
-  script_rules_test ScriptRules.WaiterIsNotQueuedIfQueueCannotExpire
+  scripts_test ScriptRules.WaiterIsNotQueuedIfQueueCannotExpire
 script 'a repeated first request is told its old arrival' lib/join '/if added == 0/d' \
-  queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
+  waiting_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
 script 'a repeated first request keeps its position if the waiter has lost its subscription since' lib/join 's/tonumber(other_score) or now_us/now_us/' \
-  queue_test QueueOrder.RepeatedFirstRequestKeepsPositionWithoutSubscription
+  waiting_test QueueOrder.RepeatedFirstRequestKeepsPositionWithoutSubscription
 script 'a waiter that has waited for one interval writes a heartbeat' lib/join 's/if knows_arrival and needs_heartbeat.*/if false then/' \
-  queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
+  waiting_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
 script 'a waiter writes no heartbeat before it has waited for one interval' lib/join 's/ and needs_heartbeat(.*) then/ then/' \
-  queue_test QueueDeadWaiters.NewWaiterWritesNoHeartbeat
+  waiting_test QueueDeadWaiters.NewWaiterWritesNoHeartbeat
 script 'a waiter whose arrival is in the future writes a heartbeat' lib/join 's/and needs_heartbeat/and arrival_us <= now_us and needs_heartbeat/' \
-  queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
+  waiting_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
 script 'heartbeats expire' lib/join '/if not is_error(written)/d' \
-  queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
+  waiting_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
 script 'a waiter is told its position' lib/join "s/tonumber(redis.pcall('ZRANK'.*/0/" \
-  queue_test QueueOrder.WaitersAreOrderedByFirstRequest
+  waiting_test QueueOrder.WaitersAreOrderedByFirstRequest
 script 'a waiter is told that its subscription cannot be reached' lib/join "/return 'unsubscribed'/d" \
-  queue_test QueueReserve.WaiterDetectsLostSubscriptionOnNextRequest
+  waiting_test QueueReserve.WaiterDetectsLostSubscriptionOnNextRequest
 script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join "/return 'unknown'/d" \
-  queue_test QueueReserve.UnverifiableSubscriptionIsReportedOnceAndWaitContinues
+  waiting_test QueueReserve.UnverifiableSubscriptionIsReportedOnceAndWaitContinues
 mutant 'a holder of another library has no name' backend/redis/holders.ipp '/if (!meta.starts_with(value))/d' \
-  script_rules_test ScriptRules.AHolderOfAnotherLibraryHasNoName
+  scripts_test ScriptRules.AHolderOfAnotherLibraryHasNoName
 script 'a late request is granted nothing' queue/acquire "/return {'late'/d" \
-  queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
+  waiting_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
 script 'a released token gets nothing' lib/extend '/if meta.is_revoked/d' \
-  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  waiting_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the holder gets its fence again' lib/extend 's/if not meta.granted_us then/if true then/' \
-  queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
+  waiting_test QueueOrder.RequestRacingWithGrantReturnsSameFence
 script 'a free lease goes to the first waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" \
-  queue_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
+  waiting_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
 script 'the first waiter takes the free lease when it polls' queue/acquire 's/if first and first.token ~= token and/if first and/' \
-  queue_test QueueOrder.FirstWaiterTakesFreeLeaseAndOthersStayQueued
+  waiting_test QueueOrder.FirstWaiterTakesFreeLeaseAndOthersStayQueued
 script 'a later waiter that finds the lease free takes a position in the queue' queue/acquire "s/^if action == 'try' or action == 'leave'/if action == 'try' or entries_left < 512/" \
-  queue_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
+  waiting_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
 script 'nobody overtakes waiters that one call of the script did not look at' queue/acquire 's/elseif not gave_up then/else/' \
-  queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
+  waiting_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
 script 'a waiter behind more dead ones than one call skips asks again at once' lib/busy "s/return {'free'}/return {'newer_format', 1000}/" \
-  queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
+  waiting_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
 script 'a waiter that is granted the lease leaves the queue' queue/acquire "/if may_have_entry and/d" \
-  queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
+  waiting_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 script 'an error of SET is reported and not taken for a grant' acquire "s/redis.call('SET', key,/select(2, pcall(redis.call, 'SET', key,/; s/'PX', ttl_ms) then/'PX', ttl_ms)) then/" \
-  script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
+  scripts_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
 script 'acquire.lua grants nothing to a late request' acquire "/return {'late'/d" \
-  script_rules_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
+  scripts_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
 script 'the fence of acquire.lua is above the floor' acquire 's/tonumber(fence_floor) + 1, //' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'the fence of acquire.lua is above the last one' acquire 's/last_fence + 1, /last_fence, /' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'acquire.lua grants nothing if its fence cannot be stored' acquire "s/^redis.call('SET', meta_key/pcall(redis.call, 'SET', meta_key/" \
-  script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
+  scripts_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
 script 'a repeated grant never shortens' lib/extend 's/math.max(remaining_ms, ttl_ms)/ttl_ms/' \
-  script_rules_test ScriptRules.AGrantThatIsRepeatedNeverShortens
+  scripts_test ScriptRules.AGrantThatIsRepeatedNeverShortens
 script 'a busy reply carries no large value' acquire 's/string.sub(stored_token, 1, MAX_VALUE_IN_REPLY)/stored_token/' \
-  script_rules_test ScriptRules.BusyReplyCarriesNoLargeValue
+  scripts_test ScriptRules.BusyReplyCarriesNoLargeValue
 script 'acquire.lua does not overwrite a newer meta' acquire "s/return {'unknown_meta', request_id}/last_fence = 0/" \
-  script_rules_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
+  scripts_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
 script 'an exclusive release leaves a waiter for a share to the other script' queue/release "/is_share_token/d" \
-  script_rules_test ScriptRules.ExclusiveScriptsLeaveAWaiterForASharePending
+  scripts_test ScriptRules.ExclusiveScriptsLeaveAWaiterForASharePending
 
 # --- Fences ---
 script 'the fence of acquire.lua is no lower than the clock' acquire 's/, clock_fence)$/)/' \
-  script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
+  scripts_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
 script 'acquire.lua keeps a fence that is ahead of the clock for longer' acquire 's/^if fence > clock_fence/if false/' \
-  script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
+  scripts_test GrantRules.FenceAheadOfClockIsKeptLonger
 script 'a release without a fence leaves meta alone' release "s/^if meta_expiry_ms ~= 'keep' then/meta_expiry_ms = tonumber(meta_expiry_ms) or 0 do/" \
-  deployment_test SingleServerFenceRetention.LeaseWithoutAFenceLeavesTheLastFenceAlone
+  fencing_test SingleServerFenceRetention.LeaseWithoutAFenceLeavesTheLastFenceAlone
 script 'a fence is above the last one' lib/meta 's/last_fence + 1, //' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a fence is no lower than the clock' lib/meta 's/, clock_fence(time_us))/)/' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a fence is above the floor' lib/meta 's/fence_floor + 1, //' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a fence ahead of the clock is remembered for longer' lib/meta 's/ + ms_until_fence(grant.fence, now_us)//' \
-  script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
+  scripts_test GrantRules.FenceAheadOfClockIsKeptLonger
 script 'a last fence equal to the clock is exceeded' lib/meta 's/last_fence + 1,/last_fence,/' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a floor equal to the next fence is exceeded' lib/meta 's/fence_floor + 1,/fence_floor,/' \
-  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+  scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
-  script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
+  scripts_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
 script 'a release shortens the life of meta' lib/ending "/'PEXPIRE', meta_key/d" \
-  deployment_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
+  fencing_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
 script 'meta outlasts a fence that is ahead of the clock' lib/ending 's/ms_until_fence(meta.fence, now_us)/0/' \
-  deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackBeforeABreak/1
+  fencing_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackBeforeABreak/1
 script 'release.lua shortens the life of meta' release "/'PEXPIREAT'/d" \
-  script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
+  scripts_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
 script 'only the holder is released by release.lua' release "/return {'taken'/d" \
-  script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
+  scripts_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
 script 'release.lua leaves a lease with waiters alone' release "/return {'waiters'/d" \
-  script_rules_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
+  scripts_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
 script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_ttl_ms then/d' \
-  guards_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
+  leases_virtual_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
 mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/ && !granted.handed_over//' \
-  guards_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
+  leases_virtual_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
 mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
-  guards_test PausedWaiter.LongTtlDoesNotBlockTheName/server
+  waiting_virtual_test PausedWaiter.LongTtlDoesNotBlockTheName/server
 mutant 'a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d' \
-  guards_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
+  guards_virtual_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
-  lease_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
+  leases_virtual_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
 script 'if_held compares the token' if_held '/~= owner_token then/d' \
-  data_key_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
+  fencing_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
 script 'if_held compares the fence' if_held 's/return not meta or/return true or/' \
-  data_key_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
+  fencing_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
 script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 1/' \
-  data_key_test IfHeld.EachOfSeveralNamesMustBeHeld
+  fencing_test IfHeld.EachOfSeveralNamesMustBeHeld
 script 'a fenced read stores its fence' fenced/get "/'HSET'/d" \
-  guards_test FencedRead.FormerHolderCannotWriteAfterTheRead/server
+  fencing_virtual_test FencedRead.FormerHolderCannotWriteAfterTheRead/server
 script 'a fenced read refuses a stale fence' fenced/get "/'stale'/d" \
-  guards_test FencedRead.StaleFenceIsAnErrorAndLowersNothing/server
+  fencing_virtual_test FencedRead.StaleFenceIsAnErrorAndLowersNothing/server
 script 'renewals keep meta alive' common/keep_meta "/'PEXPIRE'/d" \
-  deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
+  fencing_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
 script 'no fence above 2^53 - 2 is granted' acquire '/if fence > MAX_FENCE/d' \
-  script_rules_test ScriptRules.AFenceThatCannotGrowIsNotGranted
+  scripts_test ScriptRules.AFenceThatCannotGrowIsNotGranted
 script 'no fence above 2^53 - 2 is issued' lib/meta '/if fence > MAX_FENCE/d' \
-  script_rules_test GrantRules.HighestFenceIsGrantedOnce
+  scripts_test GrantRules.HighestFenceIsGrantedOnce
 
 # --- Renewing ---
 script 'a renewal never shortens' renew '/^if remaining_ms >/d' \
-  script_rules_test ScriptRules.ARenewalNeverShortens
+  scripts_test ScriptRules.ARenewalNeverShortens
 script 'a renewal extends' renew 's/^if remaining_ms > tonumber(ttl_ms)/if true/' \
-  script_rules_test ScriptRules.ARenewalNeverShortens
+  scripts_test ScriptRules.ARenewalNeverShortens
 script 'a renewal that does not extend writes too' renew "s/then ttl_ms = remaining_ms end/then return {'renewed', request_id} end/" \
-  script_rules_test ScriptRules.ARenewalAlwaysWrites
+  scripts_test ScriptRules.ARenewalAlwaysWrites
 script 'an error of PEXPIRE is reported and not taken for a renewal' renew "s/redis.call('PEXPIRE'/redis.pcall('PEXPIRE'/" \
-  script_rules_test ScriptRules.ARefusedRenewalIsNoRenewal
+  scripts_test ScriptRules.ARefusedRenewalIsNoRenewal
 script 'only the holder renews' renew "/return {'taken'/d" \
-  script_rules_test ScriptRules.OnlyTheHolderRenews
+  scripts_test ScriptRules.OnlyTheHolderRenews
 script 'a refused renewal says whether the lease is gone or taken' renew "/return {'gone'/d" \
-  script_rules_test ScriptRules.OnlyTheHolderRenews
+  scripts_test ScriptRules.OnlyTheHolderRenews
 script 'only the holder adopts' exclusive/adopt "/return {'taken'/d" \
-  script_rules_test ScriptRules.OnlyTheHolderAdopts
+  scripts_test ScriptRules.OnlyTheHolderAdopts
 script 'nobody adopts what was released' lib/extend '/if meta.is_revoked/d' \
-  script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
+  scripts_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'an adopter gets a new fence if that of the grant is lost' lib/extend '/if not meta.granted_us/d' \
-  script_rules_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
+  scripts_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
 script 'the expiry is written again as it is' exclusive/touch "s/string.format('%.0f', remaining_ms)/1/" \
-  script_rules_test ScriptRules.TouchingChangesNothing
+  scripts_test ScriptRules.TouchingChangesNothing
 script 'the expiry is written again only for the holder' exclusive/touch "/return {'not_held'/d" \
-  script_rules_test ScriptRules.TouchingChangesNothing
+  scripts_test ScriptRules.TouchingChangesNothing
 
 # --- Releasing ---
 script 'only the holder releases' queue/release "/return 'taken'/d" \
-  queue_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
+  waiting_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
 script 'a release without waiters frees the key' queue/release "/redis.call('DEL'/d" \
-  queue_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
+  waiting_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
 script 'a release with waiters does not free the key' queue/release "/if outcome == 'notified'/d" \
-  queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
+  waiting_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
 script 'a waiter that leaves takes its entry out' shares/release 's/ or pcall(leave_queue, token, entry)/ or true/' \
-  queue_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
+  waiting_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
 script 'a release reports that the next holder could not be notified' queue/release "s/'not_notified' then return 'released_unannounced'/'not_notified' then return 'released'/" \
-  script_rules_test ScriptRules.ReleaseReportsFailedNotification
+  scripts_test ScriptRules.ReleaseReportsFailedNotification
 script 'a refused release says whether the lease is gone or taken' queue/release "/return 'gone'/d" \
-  script_rules_test ScriptRules.OnlyTheHolderReleases
+  scripts_test ScriptRules.OnlyTheHolderReleases
 script 'a lease that is released early stays for its min_hold' lib/ending 's/if remaining_ms <= 0/if true/' \
-  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  waiting_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the token of a lease that stays for its min_hold is marked' queue/release '/then revoke_token/d' \
-  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  waiting_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the key of a lease that stays for its min_hold expires with the min_hold' lib/ending "/redis.call('PEXPIRE', key/d" \
-  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  waiting_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the min_hold counts from the grant' lib/ending 's/(granted_us or now_us)/now_us/' \
-  script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
+  scripts_test ScriptRules.AMinHoldCountsFromTheGrant
 script 'the min_hold counts from now if the grant is forgotten' lib/ending 's/(granted_us or now_us)/(granted_us or 0)/' \
-  queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
+  waiting_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
 script 'a second release is told that it was released' queue/release "s/return 'released_before'/return 'released'/" \
-  script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
+  scripts_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'the first waiters are told that a min_hold ends the lease sooner' lib/queue "s/publish(waiter.channel_id, 'ask')/0/" \
-  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  waiting_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/queue '/if woken >= 3/d' \
-  queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
+  waiting_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
 script 'only the holder frees' exclusive/free "/return {'taken'/d" \
-  script_rules_test ScriptRules.OnlyTheHolderFrees
+  scripts_test ScriptRules.OnlyTheHolderFrees
 script 'a break does not delete a key that is no lease' common/break "/return {'wrong_size'/d" \
-  script_rules_test ScriptRules.BreakLeavesNonLeaseKey
+  scripts_test ScriptRules.BreakLeavesNonLeaseKey
 script 'a break deletes a foreign value only if it is forced' common/break "/return {'foreign'/d" \
-  data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/0
+  leases_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/0
 script 'quorum: a break deletes a foreign value only if it is forced' quorum/break "/return {'foreign'/d" \
-  data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/1
+  leases_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/1
 script 'a break hands the lease to the first waiter' common/break "s/^pass_on(.*/redis.call('DEL', key)/" \
-  queue_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
+  waiting_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
 
 # --- Handing over ---
 script 'a waiter that no longer polls is skipped' lib/queue 's/waiter.arrival_us . 1000 + waiter.lifetime_ms/math.huge/' \
-  queue_test QueueDeadWaiters.StaleWaiterIsSkipped
+  waiting_test QueueDeadWaiters.StaleWaiterIsSkipped
 script 'waiters whose arrival is in the future are skipped' lib/queue '/if waiter.arrival_us > now_us/d' \
-  queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
+  waiting_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
 script 'a waiter with a heartbeat is alive' lib/queue 's/if not alive_until_ms then/if true then/' \
-  queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
+  waiting_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
 script 'a heartbeat counts until its time' lib/queue 's/if now_us . 1000 > alive_until_ms/& and not waiter.has_heartbeat/' \
-  queue_test QueueDeadWaiters.WaiterThatStoppedPollingIsSkipped
+  waiting_test QueueDeadWaiters.WaiterThatStoppedPollingIsSkipped
 script 'the heartbeat of a waiter that is served is removed' lib/hand_over '/forget_heartbeat/d' \
-  script_rules_test ScriptRules.ServedWaitersHeartbeatIsRemoved
+  scripts_test ScriptRules.ServedWaitersHeartbeatIsRemoved
 script 'an entry of the releasing token is dropped' queue/release 's/waiter.token ~= token and //' \
-  queue_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
+  waiting_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
 script 'an unreachable waiter is skipped' lib/queue 's/return subscribers ~= 0/return true/' \
-  queue_test QueueDeadWaiters.UnreachableWaiterIsSkipped
+  waiting_test QueueDeadWaiters.UnreachableWaiterIsSkipped
 script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/hand_over '/then waiter.ttl_ms = reservation_ms/d' \
-  queue_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
+  waiting_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
 script 'whoever finds the lease reserved for a waiter is told for how long' lib/hand_over '/pcall(set_ttl/d' \
-  script_rules_test ScriptRules.UnannouncedTurnReportsItsReservationTime
+  scripts_test ScriptRules.UnannouncedTurnReportsItsReservationTime
 script 'no fence above 2^53 - 2 is handed over' lib/hand_over 's/if not has_finished or not fence/if not has_finished/' \
-  queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
+  waiting_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
 script 'the fence is stored before the key' lib/meta '/^  write_meta(/d' \
-  queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
+  waiting_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
 script 'a waiter that cannot be served keeps its position' lib/hand_over "/redis.pcall('ZADD'/d" \
-  queue_test QueueReserve.UserDeniedWritesFreesLeaseAndKeepsWaiterOrder
+  waiting_test QueueReserve.UserDeniedWritesFreesLeaseAndKeepsWaiterOrder
 script 'the queue of a waiter that cannot be served expires' lib/hand_over "/'PEXPIRE', queue_key/d" \
-  queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
+  waiting_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
 script 'a waiter keeps its position if the server refuses to tell the time' queue/release 's/has_time and first_waiter/first_waiter/' \
-  queue_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
+  waiting_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
 script 'a waiter is told its grant' lib/hand_over 's/if publish(waiter.channel_id, message) then/if true then/' \
-  queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
+  waiting_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
 script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/hand_over "/redis.call('PEXPIRE', key,/d" \
-  queue_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
+  waiting_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
 script 'if the server does not count subscribers, the waiter is told to poll' lib/hand_over '/^    publish(/d' \
-  queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
+  waiting_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
 script 'a waiter leaves the queue whether or not its entry names a subscription' lib/queue 's/entry, without_channel(entry))) then/entry)) then/' \
-  queue_test QueueLeave.LeaveRemovesEntryInEitherForm
+  waiting_test QueueLeave.LeaveRemovesEntryInEitherForm
 script 'an error of ZREM is reported when a waiter leaves the queue' lib/queue "/redis.call('ZREM'/d" \
-  queue_test QueueLeave.RejectedLeaveIsNotTreatedAsDone
+  waiting_test QueueLeave.RejectedLeaveIsNotTreatedAsDone
 script 'a waiter that leaves the queue removes its heartbeat' lib/queue "/'HDEL', seen_key, token)/d" \
-  queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
+  waiting_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 
 # --- Inspecting ---
 script 'inspect leaves out a waiter whose heartbeat has run out' common/inspect 's/ or now_ms > alive_until_ms//' \
-  queue_test QueueDeadWaiters.InspectLeavesOutDeadWaitersAndRemovesNone
+  waiting_test QueueDeadWaiters.InspectLeavesOutDeadWaitersAndRemovesNone
 script 'inspect lists a waiter that has no subscription' common/inspect 's/waiter and is_dead(/waiter and not is_alive(/' \
-  queue_test QueueDeadWaiters.InspectListsWaitersWithoutSubscriptionOrFromTheFuture
+  waiting_test QueueDeadWaiters.InspectListsWaitersWithoutSubscriptionOrFromTheFuture
 script 'inspect hides nobody if it cannot read the heartbeats' common/inspect '/if is_error(heartbeat)/d' \
-  queue_test QueueDeadWaiters.InspectHidesOnlyThoseThatItsUserCanTellAreDead
+  waiting_test QueueDeadWaiters.InspectHidesOnlyThoseThatItsUserCanTellAreDead
 
 # --- Shares ---
 script 'shares: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
-  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+  semaphores_test ShareRules.PermitsFitIntoTheLowestLimit
 script 'shares: the lowest limit binds' lib/grant_share 's/math.min(limit, totals.limit)/limit/' \
-  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+  semaphores_test ShareRules.PermitsFitIntoTheLowestLimit
 script 'shares: the holders are of one kind' lib/grant_share 's/kind == totals.kind and //' \
-  script_rules_test ShareRules.ReadersAndASemaphoreExcludeEachOther
+  semaphores_test ShareRules.ReadersAndASemaphoreExcludeEachOther
 mutant 'shares: a waiter is told when enough has expired' backend/redis/holders.ipp '/ranges::sort(holders, std::greater/d' \
-  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+  semaphores_test ShareRules.PermitsFitIntoTheLowestLimit
 script 'shares: a waiter behind a blocked one does not poll' shares/acquire "s/head and head.token or ''/''/" \
-  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+  semaphores_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: no slot is held twice' lib/totals "s/with_digit(block, index, '1')/with_digit(block, index, '0')/" \
-  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+  semaphores_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: fences grow if meta is lost' lib/grant_share 's/now_us, totals.fence,/now_us, nil,/' \
-  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+  semaphores_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: meta outlives the longest share' lib/grant_share 's/issue_fence(request, key_ttl_ms/issue_fence(request, request.ttl_ms/' \
-  script_rules_test ShareRules.LostMetaIsWrittenAgainForTheLongestShare
+  semaphores_test ShareRules.LostMetaIsWrittenAgainForTheLongestShare
 script 'shares: the last release shortens the life of meta' lib/vacate 's/expire_meta(expected_in_meta/expire_meta(token/' \
-  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+  semaphores_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
 script 'shares: the last release deletes the key' shares/release_uncontended "/redis.call('DEL'/d" \
-  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+  semaphores_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
 script 'shares: each expires on its own' lib/totals 's/if remaining_ms < 0 then/if false then/' \
-  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+  semaphores_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a sweep runs only when it is due' lib/totals 's/ms_until_sweep(totals, now_us) < 0/true/' \
-  script_rules_test ShareRules.SweepOfManyHoldersWaitsALittle
+  semaphores_test ShareRules.SweepOfManyHoldersWaitsALittle
 script 'shares: the key lasts as long as the longest' lib/grant_share '/key_ttl_ms = covering_ttl_ms/d' \
-  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+  semaphores_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a renewal revives nothing' lib/extend_share '/if remaining_ms < 0/d' \
-  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+  semaphores_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a renewal never shortens' lib/extend_share 's/math.max(remaining_ms, ttl_ms)/ttl_ms/' \
-  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+  semaphores_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
 script 'shares: a renewal extends the key' lib/extend_share "/redis.call('PEXPIRE'/d" \
-  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+  semaphores_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
 script 'shares: a key that persists gets the longest expiry' lib/shares '/then remaining_ms = MAX_TTL_MS/d' \
-  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+  semaphores_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
 script 'shares: a release deletes the share' lib/totals "/redis.call('HDEL'/d" \
-  script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
+  semaphores_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
 script 'shares: nobody passes a waiter that does not fit' lib/admit 's/waiter.token) then break end/waiter.token) then result.is_open = true break end/' \
-  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+  semaphores_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: a waiter that does not fit keeps its position' lib/admit 's/waiter.token) then break end/waiter.token) then pop_entry() break end/' \
-  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+  semaphores_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit 's/waiter.token) then break end/waiter.token) then forget_heartbeat(waiter) break end/' \
-  script_rules_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
+  semaphores_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
 script 'shares: a waiter gets only one' lib/admit "/redis.pcall('HGET', key/d" \
-  script_rules_test ShareRules.WaiterWithTwoEntriesGetsOneShare
+  semaphores_test ShareRules.WaiterWithTwoEntriesGetsOneShare
 script 'shares: a withdrawal admits those behind' shares/release "s/pass_on(lease, token, retention_ms, now_us)/'released'/" \
-  script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
+  semaphores_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
 script 'shares: a last request admits those behind' shares/acquire '/^  if head then admit_waiters/d' \
-  script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
+  semaphores_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
 script 'shares: a lost entry keeps its position' shares/acquire 's/admission.is_open or (.*/admission.is_open/' \
-  script_rules_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
+  semaphores_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
 script 'shares: a full block is passed over' lib/totals '/if first_zero(block) == SLOTS_IN_BLOCK/d' \
-  script_rules_test ShareRules.SlotIsTheLowestFreeOneAcrossBlocks
+  semaphores_test ShareRules.SlotIsTheLowestFreeOneAcrossBlocks
 script 'shares: a release returns its permits' lib/totals 's/totals.permits - permits/totals.permits/' \
-  script_rules_test ShareRules.ReleaseReturnsItsPermits
+  semaphores_test ShareRules.ReleaseReturnsItsPermits
 script 'shares: a released slot is free again' lib/totals '/if slot then free_slot/d' \
-  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+  semaphores_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: a limit goes with its last holder' lib/totals '/if totals.at_limit == 0/d' \
-  script_rules_test ShareRules.LimitRisesWhenItsLastHolderLeaves
+  semaphores_test ShareRules.LimitRisesWhenItsLastHolderLeaves
 script 'shares: a brief share makes the sweep due sooner' lib/totals 's/ or expiry_ms < totals.sweep_ms//' \
-  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+  semaphores_test ShareRules.EachShareExpiresOnItsOwn
 script 'shares: a sweep cuts the expiry of the key' lib/totals "/redis.call('PEXPIRE'/d" \
-  script_rules_test ShareRules.SweepLetsTheKeyEndWithItsLastShare
+  semaphores_test ShareRules.SweepLetsTheKeyEndWithItsLastShare
 script 'shares: an expired share is not released' lib/totals 's/was_held = remaining_ms >= 0/was_held = true/' \
-  script_rules_test ShareRules.ExpiredShareIsNeitherReleasedNorCountedTwice
+  semaphores_test ShareRules.ExpiredShareIsNeitherReleasedNorCountedTwice
 script 'shares: waiters beyond one call are told to ask' lib/admit '/then wake_first_waiters/d' \
-  script_rules_test ShareRules.WaitersBeyondOneCallAreToldToAsk
+  semaphores_test ShareRules.WaitersBeyondOneCallAreToldToAsk
 script 'shares: many holders are not read for a busy reply' lib/grant_share 's/totals.holders <= MAX_LISTED_SHARES/true/' \
-  script_rules_test ShareRules.CommandsDoNotDependOnTheNumberOfHolders
+  semaphores_test ShareRules.CommandsDoNotDependOnTheNumberOfHolders
 script 'shares: the uncontended script keeps the limit' shares/acquire_uncontended '/if not fits/d' \
-  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+  semaphores_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
 script "shares: a request's own limit binds" lib/grant_share 's/math.min(limit, totals.limit)/totals.limit/' \
-  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+  semaphores_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
 script 'shares: the uncontended script is not for a repeated request' shares/acquire_uncontended 's/if lease.own_share or /if /' \
-  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+  semaphores_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
 script 'shares: a grant extends the key' lib/grant_share "/^  redis.call('PEXPIRE'/d" \
-  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+  semaphores_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
 script 'shares: the uncontended release leaves waiters to the other script' shares/release_uncontended "/return {'waiters'/d" \
-  script_rules_test ShareRules.UncontendedReleaseLeavesAShareWithWaitersUntouched
+  semaphores_test ShareRules.UncontendedReleaseLeavesAShareWithWaitersUntouched
 script 'shares: the uncontended script passes no waiter' shares/acquire_uncontended "/'EXISTS'/d" \
-  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+  semaphores_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
 script "shares: another library's hash is not free" lib/shares "s/{type = 'foreign_lock', owner = ''}/{type = 'none'}/" \
-  script_rules_test ShareRules.OtherHashesAndSortedSetsAreBusyAndLeftAlone
+  semaphores_test ShareRules.OtherHashesAndSortedSetsAreBusyAndLeftAlone
 script 'shares: no other field passes for one' lib/shares 's/is_share and fields/fields/' \
-  script_rules_test ShareRules.FenceIsNoToken
+  semaphores_test ShareRules.FenceIsNoToken
 script 'shares: only our tokens have one' lib/totals "s/string.find(token, '.', 1, true) == 17/true/" \
-  script_rules_test ShareRules.NothingElsePassesForAShare
+  semaphores_test ShareRules.NothingElsePassesForAShare
 script 'shares: a break by fence spares other grants' common/break '/meta.fence ~= target_fence/d' \
-  script_rules_test ShareRules.BreakEndsOneHolderOrAll
+  semaphores_test ShareRules.BreakEndsOneHolderOrAll
 
 # --- Fenced values ---
 script 'an older fence is refused' fenced/set "/return {'stale'/d" \
-  script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
+  scripts_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 script 'what is no fenced value is left alone' fenced/set "s/redis.call('EXISTS', key) == 1/false/" \
-  script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
+  scripts_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 script 'a value whose fence is no number is left alone' fenced/set 's/ or not string.match(highest, [^)]*)//' \
-  script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
+  scripts_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 
 # --- Formats of a later release ---
 script 'a newer meta grants nothing' lib/meta "/return nil, 'newer_format'/d" \
-  deployment_test NewerFormat.MetaMakesAFreeNameBusyForEveryKind
+  compatibility_test NewerFormat.MetaMakesAFreeNameBusyForEveryKind
 script 'a newer meta grants nothing in a quorum' lib/meta 's/local is_newer = .*/local is_newer = false/' \
-  deployment_test NewerFormat.MetaMakesAServerOfAQuorumBusy
+  compatibility_test NewerFormat.MetaMakesAServerOfAQuorumBusy
 script 'a newer waiter is granted nothing' lib/queue "s/is_newer = version ~= '1'/is_newer = false/" \
-  deployment_test NewerFormat.LiveWaiterKeepsItsTurnButIsGrantedNothing
+  compatibility_test NewerFormat.LiveWaiterKeepsItsTurnButIsGrantedNothing
 script 'a newer waiter that is dead is dropped' lib/queue 's/if waiter and is_waiting(waiter)/if waiter and (waiter.is_newer or is_waiting(waiter))/' \
-  deployment_test NewerFormat.DeadWaiterHoldsUpNobody
+  compatibility_test NewerFormat.DeadWaiterHoldsUpNobody
 script 'a newer fenced value is not replaced' fenced/set "s/version ~= '1' or //" \
-  deployment_test NewerFormat.FencedValueIsNeitherReadNorReplaced
+  compatibility_test NewerFormat.FencedValueIsNeitherReadNorReplaced
 
 # --- Quorums ---
 script 'quorum: a late request is granted nothing' quorum/acquire "/return {'late'/d" \
-  script_rules_test QuorumScripts.LateAcquireIsNotGranted
+  scripts_test QuorumScripts.LateAcquireIsNotGranted
 script 'quorum: a released token is granted nothing' quorum/acquire '/^if meta.is_revoked/d' \
-  script_rules_test QuorumScripts.ReleasedTokenIsNotGranted
+  scripts_test QuorumScripts.ReleasedTokenIsNotGranted
 script 'quorum: the holder gets its fence again' quorum/acquire '/if meta.granted_us/d' \
-  script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
+  scripts_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
 script 'quorum: a fence is made of the common time' quorum/acquire 's/(fence_floor), proposed_us)/(fence_floor), now_us)/' \
-  script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
+  scripts_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
 script 'quorum: a time that is far ahead makes no fence' quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
-  script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
+  scripts_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
 script 'quorum: only the holder is raised' quorum/raise "/return {'taken'/d" \
-  script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
+  scripts_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
 script 'quorum: no fence is lowered' quorum/raise '/^if old_fence >= fence/d' \
-  script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
+  scripts_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
 script 'quorum: a raised fence is kept for longer' quorum/raise 's/remaining_ms + catch_up_ms/remaining_ms/' \
-  script_rules_test GrantRules.RaisedFenceIsKeptLonger
+  scripts_test GrantRules.RaisedFenceIsKeptLonger
 script 'quorum: a release notifies the waiters' lib/announce 's/channel, subscribers)/channel, 0)/' \
-  script_rules_test QuorumScripts.NotificationCarriesWaiterCount
+  scripts_test QuorumScripts.NotificationCarriesWaiterCount
 script 'quorum: only the holder releases' quorum/release "/return {'taken'/d" \
-  script_rules_test QuorumScripts.OnlyHolderReleases
+  scripts_test QuorumScripts.OnlyHolderReleases
 script 'quorum: a lost lease is restored' quorum/renew "/redis.call('SET'/d" \
-  script_rules_test QuorumScripts.RenewalRestoresLostLeaseWithItsFence
+  scripts_test QuorumScripts.RenewalRestoresLostLeaseWithItsFence
 script 'quorum: a lease is not restored without a fence' quorum/renew '/^if fence == 0/d' \
-  script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
+  scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a lease is not restored after a release or break' quorum/renew '/^if meta.is_revoked/d' \
-  script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
+  scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a lease is not restored after a newer grant' quorum/renew "/return {'granted_since'/d" \
-  script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
+  scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a lease is not restored too late' quorum/renew "/return {'late'/d" \
-  script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
+  scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a break revokes the token' quorum/break '/^revoke_token/d' \
-  script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
+  scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 
 # --- The loop ---
 mutant 'a reply that has arrived wins over a timeout' resp/connection.ipp 's/max_reads_per_turn = 32/max_reads_per_turn = 1/' \
-  protocol_test ConnectionTest.PausedProcessReadsAWholeWindowOfRepliesBeforeTimingOut
+  resp_test ConnectionTest.PausedProcessReadsAWholeWindowOfRepliesBeforeTimingOut
 mutant 'an earlier timer interrupts the poll' io/loop_driver.ipp 's/ || timers_.next() < poll_until_//' \
   io_test LoopThreads.EarlierTimerInterruptsAnotherThreadsPoll
 mutant 'background tasks get a driver when the last caller leaves' io/loop_driver.ipp '/if (has_work()) find_driver();/d' \
@@ -412,162 +412,162 @@ mutant 'a signal ends only one wait' io/signal.ipp 's/return std::exchange(set_,
 # --- Connections ---
 mutant 'a late reply is not matched to a later request' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
-  protocol_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
+  resp_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
 mutant 'a late reply completes its abandoned request' resp/connection.ipp \
   's/if (entry.replies > 0)/if (request == nullptr || entry.replies > 0)/' \
-  protocol_test ConnectionTest.ConnectionSettlesWhenPendingRepliesArrive
+  resp_test ConnectionTest.ConnectionSettlesWhenPendingRepliesArrive
 mutant 'an unsolicited reply closes the connection' resp/connection.ipp 's/if (is_idle() && !subscriber_)/if (false)/' \
-  protocol_test ConnectionTest.UnsolicitedReplyMatchesNoRequest
+  resp_test ConnectionTest.UnsolicitedReplyMatchesNoRequest
 mutant 'an unsolicited reply closes a connection with subscriptions' resp/connection.ipp '/::on_reply/,/^}/{/on_unexpected_reply/d}' \
-  protocol_test SubscriberLink.ReplyOrConfirmationThatNobodyAskedForClosesTheConnection
+  resp_test SubscriberLink.ReplyOrConfirmationThatNobodyAskedForClosesTheConnection
 mutant 'a confirmation must name its command and channel' resp/connection.ipp 's/return reply.is_error() || due/return true || due/' \
-  protocol_test SubscriberLink.ConfirmationOfAnotherCommandOrChannelIsNoReply
+  resp_test SubscriberLink.ConfirmationOfAnotherCommandOrChannelIsNoReply
 mutant 'trickling bytes do not extend a timeout' io/loop.ipp \
   's/while (timers_.next() <= /while (descriptors_[0].revents == 0 \&\& timers_.next() <= /' \
-  protocol_test ConnectionTest.TricklingBytesDoNotExtendTimeout
+  resp_test ConnectionTest.TricklingBytesDoNotExtendTimeout
 mutant 'a sample of the server clock counts from before its request' resp/server_clock.hpp 's/{sent, micros/{received, micros/' \
-  faults_test NodeAcquireRules.AcquireCutoffIsNeverBeforeTheDeadline
+  leases_virtual_test NodeAcquireRules.AcquireCutoffIsNeverBeforeTheDeadline
 mutant 'a sent request is in doubt when its connection breaks' resp/connection.ipp \
   's/entry.in_doubt_from <= bytes_sent_ ?/entry.in_doubt_from < bytes_sent_ ?/' \
-  protocol_test ConnectionTest.AReplyCutAnywhereIsInDoubt
+  resp_test ConnectionTest.AReplyCutAnywhereIsInDoubt
 mutant 'a command with an unsent byte was not executed' resp/connection.ipp \
   's/entry.in_doubt_from <= bytes_sent_ ?/true ?/' \
-  protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
+  resp_test ConnectionTest.AnyUnsentByteProvesNonExecution
 mutant 'a request is in doubt once its first command was sent' resp/connection.ipp \
   's/std::min(encoder.first_command_end, output_.size())/output_.size()/' \
-  protocol_test ConnectionTest.ARequestIsInDoubtOnceItsFirstCommandWasSent
+  resp_test ConnectionTest.ARequestIsInDoubtOnceItsFirstCommandWasSent
 mutant 'a caller that gives up does not close a shared connection' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  return close(no_reply(server_, stopped));/' \
-  faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
+  connections_virtual_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
 mutant 'an abandoned request keeps its connection open' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  if (in_flight_.size() == 1) return close(no_reply(server_, stopped));&/' \
-  faults_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
+  leases_virtual_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' resp/connection.ipp 's/ || output_.size() - output_sent_ >= max_output//' \
-  protocol_test LinkTest.UnsentOutputFillsTheWindow
+  resp_test LinkTest.UnsentOutputFillsTheWindow
 mutant 'a pushed message is not a reply' resp/connection.ipp 's/if (subscriber_)/if (false)/' \
-  protocol_test LinkTest.PushedMessageIsNotTakenForAReply
+  resp_test LinkTest.PushedMessageIsNotTakenForAReply
 
 # --- Links ---
 mutant 'a stalled connection is replaced' resp/connection.ipp 's/return now >= overdue_at_/return false/' \
-  protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
+  resp_test LinkTest.StalledConnectionIsReplacedAndDrains
 mutant 'a connection that gets replies is not stalled' resp/connection.ipp 's/progress_at_ = replied_at_ =/replied_at_ =/' \
-  protocol_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
+  resp_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
 mutant 'a replaced connection stays open until its replies have come' resp/link.ipp 's/return each->is_idle();/return true;/' \
-  protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
+  resp_test LinkTest.StalledConnectionIsReplacedAndDrains
 mutant 'the number of draining connections is bounded' resp/link_connect.ipp 's/draining_.size() > capacity/false/' \
-  protocol_test LinkTest.DrainingConnectionsAreBounded
+  resp_test LinkTest.DrainingConnectionsAreBounded
 mutant 'a draining connection that a caller waits for is not dropped' resp/link_connect.ipp 's/unused != draining_.end() ? unused : //' \
-  protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
+  resp_test LinkTest.AwaitedConnectionOutlastsManyReplacements
 mutant 'requests fail when their connection is dropped' resp/connection.ipp '/::~Connection/,/^}/s/if (is_idle())/if (true)/' \
-  protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
+  resp_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
 mutant 'the backlog gets a new connection when one breaks' resp/link.ipp '/start_attempt(Deadline::min())/d' \
-  protocol_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
+  resp_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
 mutant 'a reply makes room for the backlog' resp/connection.ipp '/handler_->on_progress();/d' \
-  protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
+  resp_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
 mutant 'releases leave the backlog before acquires' resp/link.ipp \
   's/backlogs_\[static_cast<std::size_t>(priority)\]/backlogs_[0]/' \
-  protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
+  resp_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
 mutant 'the backlog is bounded' resp/link.ipp 's/backlog.size == max_backlog/false/' \
-  protocol_test LinkTest.FullBacklogRefusesAcquiresButNotReleases
+  resp_test LinkTest.FullBacklogRefusesAcquiresButNotReleases
 mutant 'a request that expired in the backlog is not sent' resp/link.ipp 's/loop().cached_now() < request->time_.deadline/true/' \
-  protocol_test LinkTest.ReleaseThatExpiredInTheBacklogIsNotSentWhenRoomComes
+  resp_test LinkTest.ReleaseThatExpiredInTheBacklogIsNotSentWhenRoomComes
 mutant 'the backoff between connection attempts grows' resp/reconnect_backoff.hpp 's/delay_ \* 3 \/ 2/delay_/' \
-  protocol_test LinkTest.RequestsShareTheBackoffFromARefusingServer
+  resp_test LinkTest.RequestsShareTheBackoffFromARefusingServer
 mutant 'an attempt to connect outlasts its request' resp/link_connect.ipp '/begun + min_connect_timeout/d' \
-  protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
+  resp_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
 mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* timed_out_after_/timed_out_after_/' \
-  topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
+  connections_virtual_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
 mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (late_replies < max_late_acquires /d' \
-  faults_test NodeAcquireRules.LateAcquireIsResentOnce
+  leases_virtual_test NodeAcquireRules.LateAcquireIsResentOnce
 mutant 'the cutoff of a request allows for the error of the server clock' resp/server_clock.hpp 's/sample_->round_trip + //' \
-  faults_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
+  leases_virtual_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
 mutant 'a request tries at most three connections' backend/redis/execute.ipp 's/connections_tried_ < /connections_tried_ <= /' \
-  faults_test Retry.RenewalTriesThreeConnectionsAtMost
+  leases_virtual_test Retry.RenewalTriesThreeConnectionsAtMost
 mutant 'a request in doubt is resent only if it is idempotent' backend/redis/execute.ipp \
   '/if (in_doubt && !command_.idempotent)/d' \
-  faults_test Retry.AcquireAndBreakInDoubtAreNotResent
+  leases_virtual_test Retry.AcquireAndBreakInDoubtAreNotResent
 mutant 'a refused retry leaves the first attempt in doubt' backend/redis/execute.ipp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
-  faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
+  leases_virtual_test Retry.RefusedResendLeavesFirstAttemptInDoubt
 mutant 'a request is resent after NOSCRIPT' backend/redis/execute.ipp 's/noscript_replies_ <= 2/false/' \
-  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+  leases_virtual_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/execute.ipp '/out.by_text = noscript/d' \
-  faults_test ForgottenScript.SecondNoscriptIsAnsweredWithTheText
+  leases_virtual_test ForgottenScript.SecondNoscriptIsAnsweredWithTheText
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' backend/in_doubt_requests.hpp \
   '/void add(/,/^  }/s/std::max(refused_after_, refused_after)/refused_after/' \
-  faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
+  leases_virtual_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
 mutant 'a withdrawal that was refused at once keeps its error' backend/redis/execute.ipp '/if (!request.is_pending()) co_return true;/d' \
-  command_test ExecuteTest.RefusedWithdrawalKeepsItsErrorIfTheProcessIsPaused
+  backend_test ExecuteTest.RefusedWithdrawalKeepsItsErrorIfTheProcessIsPaused
 mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.in_doubt_requests/d' \
-  faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
+  leases_virtual_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' backend/withdrawal_queue.ipp 's/|| sent >= refused_after ||/|| true ||/' \
-  faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
+  leases_virtual_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
 mutant 'a withdrawal of several requests is repeated until their cutoff' backend/withdrawal_queue.ipp \
   's/(is_unbounded && found_lease)/found_lease/' \
-  command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
+  backend_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
 
 # --- Waiting ---
 mutant 'a request does not follow another onto a closed connection' resp/link.ipp '/earlier->catch_up();/d' \
-  faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
+  leases_virtual_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
 mutant 'a waiter keeps the latest cutoff of its lost requests' backend/in_doubt_requests.hpp \
   '/if (connection != connection_) unordered_until_ = refused_after_;/d' \
-  faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
+  leases_virtual_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' backend/redis/redis_backend.ipp \
   '/command.behind = request.in_doubt_requests->connection_for_withdrawal();/d' \
-  faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
+  leases_virtual_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
 mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = in_doubt_requests.connection();/d' \
-  faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
+  leases_virtual_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
 mutant 'a grant for another key or waiter is only a hint' backend/redis/queue_entry.hpp '/if (!std::ranges::equal(/s/if (/if (false \&\& /' \
-  faults_test NodeWaiterRules.WaiterTreatsGrantForAnotherWaiterAsHint
+  leases_virtual_test NodeWaiterRules.WaiterTreatsGrantForAnotherWaiterAsHint
 mutant 'the channel of a waiter that is still queued is not reused' backend/redis/redis_queue.ipp 's/ && !waiter_.in_queue//' \
-  faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
+  leases_virtual_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d' \
-  queue_test QueueLeave.UnusedSubscriptionIsClosed
+  waiting_test QueueLeave.UnusedSubscriptionIsClosed
 mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.channel_, ChannelReuse::forbidden)/d' \
-  queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
+  waiting_virtual_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 mutant 'only its own token proves a plain acquire' backend/redis/replies.ipp 's/response.reply.text != token/token.empty()/' \
-  guards_test Unfenced.FencedAndUnfencedCallersExcludeEachOtherAndHandOver/server
+  fencing_virtual_test Unfenced.FencedAndUnfencedCallersExcludeEachOtherAndHandOver/server
 mutant 'SET NX is sent only once, whatever error it gets' backend/redis/redis_queue.ipp 's/if (attempt.was_sent)/if (error_in(outcome) == nullptr)/' \
-  guards_test UnfencedRetry.DeadlineIsBeforeTheExpiryIfOnlySetSucceeded
+  fencing_virtual_test UnfencedRetry.DeadlineIsBeforeTheExpiryIfOnlySetSucceeded
 mutant 'a SET with an ambiguous error is withdrawn' backend/redis/redis_backend.ipp '/if (reply.is_error()) return classify/d' \
-  guards_test UnfencedBehindProxy.SetIsWithdrawn
+  fencing_virtual_test UnfencedBehindProxy.SetIsWithdrawn
 mutant 'a plain acquire reads no large value' backend/redis/commands.ipp 's/"0", last_offset/"0", "9999999"/' \
-  guards_test UnfencedRequests.LargeValueAtTheKeyDoesNotDisturbOtherCalls
+  fencing_virtual_test UnfencedRequests.LargeValueAtTheKeyDoesNotDisturbOtherCalls
 mutant 'an idle shard channel serves only its own name' backend/redis/subscriber.ipp 's/shard_suffix() == shard_suffix/shard_suffix().ends_with(shard_suffix)/' \
-  cluster_move_test ClusterWaiter.DoesNotTakeTheIdleChannelOfALongerName
+  cluster_virtual_test ClusterWaiter.DoesNotTakeTheIdleChannelOfALongerName
 mutant 'the WRONGTYPE of Kvrocks is understood' resp/server_errors.ipp '/if (text.starts_with(prefix))/d' \
-  guards_test KvrocksErrors.HashOfAnApplicationIsNoLease
+  compatibility_virtual_test KvrocksErrors.HashOfAnApplicationIsNoLease
 mutant 'max_hold is reported as the cause if it ended the lease' background/renewal_entry.hpp '/return LossCause::max_hold;/d' \
-  lease_test LeaseGuards.DeadlineNeverExceedsMaxHold
+  guards_virtual_test LeaseGuards.DeadlineNeverExceedsMaxHold
 mutant 'a loss is reported after its grant' background/renewer_step.ipp 's/ && entry.is_announced//' \
-  guards_test SlowObserverAtOneServer.LossWhileItBlocksIsReportedAfterTheGrant
+  observers_virtual_test SlowObserverAtOneServer.LossWhileItBlocksIsReportedAfterTheGrant
 mutant 'a waiter follows its slot at once' backend/redis/subscriber.ipp '/subscription.active_ = false;/d' \
-  cluster_move_test ClusterSlotMigration.WaiterFollowsItsSlotAtOnce
+  cluster_virtual_test ClusterSlotMigration.WaiterFollowsItsSlotAtOnce
 
 # --- The Renewer ---
 mutant 'the renewals of an ended lease are cancelled' background/renewer.ipp '/entry.renewals.cancel();/d' \
-  renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
+  renewal_test RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' background/renewer_requests.ipp \
   '/= can_use_cached_time/s/config_.clock.now()/renewal.counted_from/' \
-  renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
+  renewal_test RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
 mutant 'a queued renewal is not sent once its lease is lost' background/renewer_step.ipp '/entry.renewals.cancel();/d' \
-  renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
+  renewal_test RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
-  lease_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
+  leases_virtual_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
 mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp 's/if (answered >= deadline) {/if (false) {/' \
-  lease_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
+  leases_virtual_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
 mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.ipp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
-  lease_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
+  leases_virtual_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
 mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.ipp \
   's/const bool may_overtake = .*/const bool may_overtake = false;/' \
-  lease_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
+  leases_virtual_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
 
 # --- Fork ---
 mutant 'a forked child knows that it was forked' os/fork.ipp 's/^  forks.fetch_add(1);//' \
@@ -587,149 +587,149 @@ mutant 'a child does not release the lease of its parent' lease/lease_state.ipp 
 
 # --- A server that hangs, or is a replica now ---
 mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.ipp 's/ && releasing.may_defer)/ \&\& false)/' \
-  renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
+  renewal_virtual_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/::on_demoted/,/^}/s/retired_ = true;//' \
-  faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
+  server_faults_virtual_test ServerByHostname.ClientLeavesServerDemotedToReplica
 mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_failed_addresses_last/d' \
-  dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
+  connections_dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
 mutant 'a silent address is tried last' resp/connect.ipp '/if (!error) note_failed_address/d' \
-  topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+  server_faults_virtual_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
 mutant 'an address that refuses keeps its place' resp/connect.ipp 's/if (!error) note_failed_address/note_failed_address/' \
-  topology_test NewConnections.SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses
+  server_faults_virtual_test NewConnections.SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses
 mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/stop_requested()) note_failed_address/d' \
-  protocol_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
+  resp_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
-  topology_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
+  server_faults_virtual_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
 mutant 'a connection that recovers ends the long attempts to connect' resp/link.ipp '/timed_out_after_ = {};/d' \
-  topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+  server_faults_virtual_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
 mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/timed_out_after_ = {};/timed_out_after_ = elapsed;/' \
-  protocol_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
+  resp_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
 mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queue.ipp 's/(pause, max_pause_after_failure)/(pause, pause)/' \
-  topology_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
+  server_faults_virtual_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
-  dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
+  connections_dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
 
 # --- Work that hangs ---
 mutant 'an observer that blocks during a wait counts as a hang' lease/wait.ipp '/ start_progress_timer(/d' \
-  guards_test BlockedLog.EarlierNameIsFreedWhileTheCallWaitsForALaterOne
+  observers_virtual_test BlockedLog.EarlierNameIsFreedWhileTheCallWaitsForALaterOne
 mutant 'a report between two withheld renewals counts' background/renewer_requests.ipp 's/has_expired(report_needed_at)/has_expired(now)/' \
-  guards_test ProgressAtServer.NoReportIsOverlookedHoweverShortTheTimeout
+  renewal_virtual_test ProgressAtServer.NoReportIsOverlookedHoweverShortTheTimeout
 mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_request(entry, now);/d' \
-  guards_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
+  observers_virtual_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
 mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp '/cause == LossCause::max_hold) return/d' \
-  guards_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
+  observers_virtual_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
 
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
-  protocol_test SlowServer.WindowFollowsTheTimeout
+  resp_test SlowServer.WindowFollowsTheTimeout
 mutant 'distance is not load' resp/admission.hpp 's/trusts_optimistic(in_flight, left) ?/false ?/' \
-  topology_test Topology/DistantServers.BurstIsGranted/quorum
+  server_faults_virtual_test Topology/DistantServers.BurstIsGranted/quorum
 mutant 'the distance is measured anew' resp/admission.hpp 's/is_first || has_expired/is_first/' \
-  topology_test Topology/DistantServers.BurstIsGrantedAfterTheRoundTripHasGrown/quorum
+  server_faults_virtual_test Topology/DistantServers.BurstIsGrantedAfterTheRoundTripHasGrown/quorum
 mutant 'a slow request for the slots goes on' route/cluster/slot_refresher.ipp 's/min_request_time{900}/min_request_time{0}/' \
-  topology_test SlowNetwork.FirstTryAtADistantClusterNeedsOnlyOneSeed
+  connections_virtual_test SlowNetwork.FirstTryAtADistantClusterNeedsOnlyOneSeed
 mutant 'exit waits for the releases of static destructors' background/exit_delay.ipp '/delays.needs_handler = true/d' \
-  topology_test ExitTime.ReleaseThatAStaticDestructorQueuesIsAwaitedToo
+  process_virtual_test ExitTime.ReleaseThatAStaticDestructorQueuesIsAwaitedToo
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
-  topology_test Topology/DistantServers.RealOverloadIsStillShed/quorum
+  server_faults_virtual_test Topology/DistantServers.RealOverloadIsStillShed/quorum
 mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
-  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum
+  server_faults_virtual_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum
 mutant 'a request that cannot wait for the next step is sent' resp/admission.hpp 's/ || left < 2 \* distance_//' \
-  topology_test Topology/DistantServers.BurstWithAShortTtlIsGranted/quorum
+  server_faults_virtual_test Topology/DistantServers.BurstWithAShortTtlIsGranted/quorum
 mutant 'under overload the newest request goes first' resp/admission.hpp 's/waiting.back()/waiting.front()/g' \
-  protocol_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
+  resp_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
 mutant 'a quorum admits a call as a whole' backend/quorum/quorum_admission.ipp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \
-  topology_test OverloadedQuorum.ServersOfUnequalSpeedWorkOnTheSameCalls
+  server_faults_virtual_test OverloadedQuorum.ServersOfUnequalSpeedWorkOnTheSameCalls
 mutant 'one text serves all requests that got NOSCRIPT' resp/connection.ipp 's/ & ~texts_in_flight_//' \
-  faults_test ForgottenScript.TextInFlightServesALaterNoscript
+  leases_virtual_test ForgottenScript.TextInFlightServesALaterNoscript
 mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= withdrawal.expires_by}/= Deadline::min()}/' \
-  topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
+  server_faults_virtual_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
 mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
-  command_test WithdrawalQueueTest.WithdrawalCostsOneRequestAndFewAreInFlight
+  backend_test WithdrawalQueueTest.WithdrawalCostsOneRequestAndFewAreInFlight
 mutant 'withdrawals that fail are repeated one at a time' backend/withdrawal_queue.ipp 's/is_throttled = .*/is_throttled = false;/' \
-  command_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
+  backend_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
 mutant 'a withdrawal that may have overtaken is not final' backend/withdrawal_queue.ipp 's/sent >= refused_after/true/' \
-  command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
+  backend_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
 mutant 'a renewal that finds no connection uses that of the calls' background/renewer_requests.ipp '/entry.use_call_loop = true/d' \
-  topology_test Topology/FullServer.GuardIsRenewedOverTheConnectionOfTheCalls/single
+  connections_virtual_test Topology/FullServer.GuardIsRenewedOverTheConnectionOfTheCalls/single
 mutant 'a connection that refuses requests is replaced' resp/link_connect.ipp '/is_outdated_ = true/d' \
-  topology_test Balancer.GuardFindsTheNewPrimary
+  connections_virtual_test Balancer.GuardFindsTheNewPrimary
 mutant 'a silent subscriber connection is replaced' backend/redis/subscriber.ipp '/!link_.is_usable()) disconnect/d' \
-  topology_test SilentSubscriber.IsReplacedForTheOtherWaitersToo
+  connections_virtual_test SilentSubscriber.IsReplacedForTheOtherWaitersToo
 mutant "a quorum's release is repeated after an unanswered renewal" backend/quorum/quorum_renew.ipp 's/if (servers != 0)/if (false)/' \
-  topology_test QuorumRepair.RepairThatIsDelayedPastTheReleaseIsUndone
+  connections_virtual_test QuorumRepair.RepairThatIsDelayedPastTheReleaseIsUndone
 
 # --- Replica acknowledgements ---
 mutant 'a renewal counts once enough replicas have it' backend/redis/redis_backend.ipp \
   's/if (config_.acks > 0 && renewal/if (false \&\& renewal/' \
-  replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
+  failover_virtual_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' backend/redis/ack_group.ipp 's/if (word == "MOVED".*/if (false) {/' \
-  faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
+  failover_virtual_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
 mutant 'a grant whose WAIT fails is too_few_acks' backend/redis/redis_queue.ipp '/if (!error->is_final() /d' \
-  faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
+  failover_virtual_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' backend/redis/ack_group.ipp \
   's/!matches(reply, "touched", remaining_ms) ||/(!matches(reply, "touched", remaining_ms) \&\& false) || false \&\&/' \
-  faults_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
+  failover_virtual_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
 mutant 'a late refusal withdraws nothing after a later renewal' backend/quorum/quorum_renew.ipp 's/ && !superseded//' \
-  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
+  quorum_virtual_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
 mutant 'a late refusal withdraws the lease from the minority' backend/quorum/quorum_renew.ipp \
   's/ && grants_.may_be_renewed_after(.*)//' \
-  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
+  quorum_virtual_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
 mutant 'a lease is restored where others have requested it' backend/quorum/quorum_renew.ipp '/connection->post(encode_repair/d' \
-  quorum_test QuorumGuard.LeaseIsRestoredDespiteWaiter
+  quorum_virtual_test QuorumGuard.LeaseIsRestoredDespiteWaiter
 mutant 'a lease restored at a quarantined server counts at once' backend/quorum/quorum_renew.ipp \
   's/return quarantined ? Ballot::Vote::yes : /return /' \
-  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
+  quorum_virtual_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
 mutant 'a stale lease at a quarantined server does not end a renewed one' backend/quorum/quorum_renew.ipp \
   's/ || !quarantined) return/ || true) return/' \
-  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
+  quorum_virtual_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
 mutant 'a quarantined server does not refuse a release' backend/quorum/quorum_release.ipp \
   's/const bool minority = .*/const bool minority = false;/' \
-  quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
+  quorum_virtual_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
 mutant 'a hung server does not delay the retry of a release at another' backend/quorum/quorum_release.ipp '/^    queue_retries(/d' \
-  quorum_test QuorumReleaseRetry.HungServerDoesNotDelayTheRetryAtAnother
+  quorum_virtual_test QuorumReleaseRetry.HungServerDoesNotDelayTheRetryAtAnother
 mutant 'a quorum retries a release that may have overtaken a renewal' backend/quorum/quorum_release.ipp '/if (may_have_overtaken(/d' \
-  quorum_test QuorumReleaseRetry.KeyThatARenewalRestoresJustAfterTheReleaseIsRemovedAtOnce
+  quorum_virtual_test QuorumReleaseRetry.KeyThatARenewalRestoresJustAfterTheReleaseIsRemovedAtOnce
 mutant 'a quorum repeats a release once no earlier request can arrive' backend/quorum/quorum_release.ipp '/if (may_overtake)/d' \
-  quorum_test QuorumSplit.AcquireThatArrivesAfterItsReleaseIsReleasedAgain
+  quorum_virtual_test QuorumSplit.AcquireThatArrivesAfterItsReleaseIsReleasedAgain
 mutant 'a quorum reads the fence of a lease that another Client acquired' backend/quorum/quorum_renew.ipp \
   '/co_return co_await adopt(/d' \
-  quorum_test_real QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
+  quorum_test QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
 mutant 'the first renewal of a quorum reaches all servers' backend/quorum/quorum_renew.ipp \
   's/requests.send_all(encode);/requests.send_all(encode, only(0) | only(1));/' \
-  quorum_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
+  quorum_virtual_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
 mutant 'a server restarted after the last reply of its previous run' backend/quorum/fan_out.ipp '/nodes.on_alive(/d' \
-  quorum_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
+  quorum_virtual_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
 mutant 'URLs without a vote are checked again' backend/quorum/fan_out.ipp '/nodes.recheck_duplicates(now);/d' \
-  quorum_test_real QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
+  quorum_test QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
 mutant 'a connection to the former server of a URL has no vote' backend/quorum/quorum_nodes.ipp '/if (node.run_id != run_id)/d' \
-  quorum_test_real QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
+  quorum_test QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
 mutant 'an unreachable URL does not keep another from voting' backend/quorum/quorum_nodes.ipp '/set_run_id(nodes_\[node\], {});/d' \
-  quorum_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
+  quorum_virtual_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
 mutant 'a quarantined server grants nothing' backend/quorum/quorum_acquire.ipp '/out.refusal = servers_.nodes.quarantined(/d' \
-  quorum_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
+  quorum_virtual_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
 
 # --- Sentinels ---
 mutant 'the sentinel with the highest epoch is trusted' route/sentinel/primary_tracker.ipp 's/ranges::max_element/ranges::min_element/' \
-  sentinel_test SentinelFaults.HigherEpochWinsRegardlessOfReplyOrder
+  sentinel_virtual_test SentinelFaults.HigherEpochWinsRegardlessOfReplyOrder
 mutant 'the first sentinel that replies is not trusted at once' route/sentinel/sentinels.ipp 's/now >= discovery_ends_/true/' \
-  sentinel_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
+  sentinel_virtual_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
 mutant 'a replica is not taken for the primary' route/sentinel/sentinel_query.ipp 's/role.items\[0\].text != "master"/false/' \
-  sentinel_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
+  sentinel_virtual_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
 mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
-  topology_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
+  failover_virtual_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
 
 # --- Clusters ---
 mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ipp \
   '/out.asking = execution.asking;/d' \
-  cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
+  cluster_virtual_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
-  cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
+  cluster_virtual_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   's/command.behind = request.in_doubt_requests->connection_for_withdrawal()/command.node = router_->nodes().front()/' \
-  cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
+  cluster_virtual_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
@@ -790,11 +790,11 @@ resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate ci 3
 mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/late{request.late_until/late{Deadline::min()/' \
-  topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
+  connections_virtual_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/brief > max_leave_after_stop/false/' \
-  topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
+  connections_virtual_test SlowLink.StopEndsAWaiterThatIsWithdrawing
 mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' \
-  guards_test Election.StopReachesTheWork/memory
+  leader_virtual_test Election.StopReachesTheWork/memory
 
 # --- The order of the queue, the options of a guard and the stored state, in the simulation ---
 mutant 'a lease without a fence does not count from a repeated SET' backend/redis/redis_queue.ipp \
@@ -821,13 +821,13 @@ mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.rene
 script 'the key outlives each share after a sweep' lib/totals 's/digits(longest_ms + 1)/digits(totals.sweep_ms - now_ms + 1)/' \
   simulate ci
 script 'shares: a sweep leaves the key as long as the longest' lib/totals 's/math.max(longest_ms, remaining_ms)/remaining_ms/' \
-  script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
+  semaphores_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
 script 'shares: the key outlives a share that is kept for a waiter' lib/extend_share "/redis.call('PEXPIRE'/d" \
-  script_rules_test ShareRules.KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified
+  semaphores_test ShareRules.KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified
 mutant 'the wait for one silent node does not end the silence of another' backend/backend.ipp '/silence.until > begun/d' \
-  topology_test HungNode.GuardsAtTwoHungNodesWaitOnceForEachNode
+  server_faults_virtual_test HungNode.GuardsAtTwoHungNodesWaitOnceForEachNode
 mutant 'a renewal that the deadline cut short does not replace the reason of the loss' background/renewer_requests.ipp \
-  '/was_cut_short && /d' metrics_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy
+  '/was_cut_short && /d' observers_virtual_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy
 
 # --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }

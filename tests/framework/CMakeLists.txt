@@ -1,15 +1,30 @@
+# The fixtures and helpers that several folders of tests share. Each is compiled once.
 add_library(redlease_test_support STATIC
-  blocking_backend.cpp
-  children.cpp
-  monitor.cpp
-  raw_client.cpp
-  raw_reply.cpp
-  scripted_server.cpp
-  shared_page.cpp
-  spy.cpp
-  still_server.cpp)
+  clients/blocking_backend.cpp clients/spy.cpp
+  process/children.cpp process/shared_page.cpp
+  safety/aof_history.cpp safety/contest.cpp safety/journal.cpp
+  servers/frozen_clock_server.cpp servers/monitor.cpp servers/raw_client.cpp servers/raw_reply.cpp servers/scripted_server.cpp
+  servers/sentinel_group.cpp servers/test_cluster.cpp)
 target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE fmt::fmt hiredis::hiredis)
+target_compile_definitions(redlease_test_support PUBLIC REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(redlease_test_support
+  PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE fmt::fmt hiredis::hiredis OpenSSL::Crypto)
+
+if(TARGET redlease_tool)
+  add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL tool/doctor.cpp tool/job_shell.cpp tool/terminal.cpp tool/tool.cpp)
+  target_compile_definitions(redlease_tool_support PUBLIC REDLEASE_TOOL="$<TARGET_FILE:redlease_tool>")
+  target_link_libraries(redlease_tool_support PUBLIC redlease_test_support fmt::fmt nlohmann_json::nlohmann_json GTest::gtest)
+  add_dependencies(redlease_tool_support redlease_tool)
+endif()
+
+# The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
+# A test includes what it uses all the same.
+add_library(redlease_test_main OBJECT main.cpp)
+target_link_libraries(redlease_test_main PRIVATE redlease::under_test fmt::fmt GTest::gtest)
+target_precompile_headers(redlease_test_main PRIVATE
+  <fmt/format.h> <gtest/gtest.h> <redlease/redlease.hpp> <future> <map> <set> <sstream>
+  <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
+  <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
 
 # Loaded into servers, which may have another libc, and know no sanitizer.
 function(redlease_server_shim name source)
@@ -30,18 +45,13 @@ function(redlease_server_shim name source)
   target_link_options(${name} PRIVATE -fno-sanitize=all LINKER:--as-needed)
 endfunction()
 
-# For StillServer.
-redlease_server_shim(redlease_still_clock_shim still_clock_shim.cpp)
-add_dependencies(redlease_test_support redlease_still_clock_shim)
-target_compile_definitions(redlease_test_support PRIVATE
-  REDLEASE_STILL_CLOCK_SHIM="$<TARGET_FILE:redlease_still_clock_shim>")
+# The fixtures get the path of each shim as a macro, such as REDLEASE_DISK_SHIM.
+foreach(shim disk_shim frozen_clock_shim wall_clock_shim)
+  redlease_server_shim(redlease_${shim} servers/${shim}.cpp)
+  add_dependencies(redlease_test_support redlease_${shim})
+  string(TOUPPER REDLEASE_${shim} macro)
+  target_compile_definitions(redlease_test_support PUBLIC ${macro}="$<TARGET_FILE:redlease_${shim}>")
+endforeach()
 
-# For tests that use WallClock.
-redlease_server_shim(redlease_wall_clock_shim wall_clock_shim.cpp)
-add_library(redlease_wall_clocks INTERFACE)
-add_dependencies(redlease_wall_clocks redlease_wall_clock_shim)
-target_compile_definitions(redlease_wall_clocks INTERFACE
-  REDLEASE_WALL_CLOCK_SHIM="$<TARGET_FILE:redlease_wall_clock_shim>")
-
-# For the tests that stage power cuts.
-redlease_server_shim(redlease_disk_shim disk_shim.cpp)
+add_subdirectory(sim)
+add_test_folders()

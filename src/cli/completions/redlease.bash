@@ -1,4 +1,4 @@
-# bash completion for redlease(1). tests/tool/completion_test.cpp compares it with what the tool itself says.
+# bash completion for redlease(1). tests/e2e/tool/command_line/completion_test.cpp compares it with what the tool itself says.
 
 _redlease_options() { # command
   case $1 in

@@ -1,4 +1,7 @@
 # The metrics, the alerts and the dashboard's queries against a real Prometheus server.
+if(NOT REDLEASE_TEST_ALL OR NOT TARGET redlease_tool)
+  return()
+endif()
 add_executable(troubled_service troubled_service.cpp)
 target_link_libraries(troubled_service PRIVATE redlease::redlease redlease::testing)
 add_test(NAME monitoring.prometheus

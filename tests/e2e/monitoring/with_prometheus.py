@@ -17,7 +17,7 @@ import time
 import urllib.parse
 import urllib.request
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 ALERT_OF_GROUP = {
     "report": "LeaseLostByDeadline",
     "order": "LeaseVanished",

@@ -61,16 +61,16 @@ endfunction()
 
 # Pages with an error of each kind come first, so that we notice if the check no longer finds anything.
 set(real_test AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry)
-set(real_source tests/safety/safety_history_test.cpp)
+set(real_source tests/framework/self/aof_history_test.cpp)
 set(planted "
 | wrong name | [${real_test}](../../${real_source})<br>[AofHistoryChecker.SeesALease](../../${real_source}) |
-| wrong file | [${real_test}](../../tests/safety/none.cpp) |
+| wrong file | [${real_test}](../../tests/framework/self/none.cpp) |
 | no link | ${real_test} |
 | empty | |
 ")
 expect_errors("a page with four planted errors" "${planted}"
   "${real_source} has no test AofHistoryChecker.SeesALease"
-  "tests/safety/none.cpp has no test ${real_test}"
+  "tests/framework/self/none.cpp has no test ${real_test}"
   "${real_test} is not a link to a test"
   "| empty | | names no test")
 expect_errors("a page without a table" "# Guarantees\n" "the page lists no tests")

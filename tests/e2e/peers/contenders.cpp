@@ -12,9 +12,9 @@
 #include <stdexcept>
 #include <thread>
 
-#include "roll.hpp"
-#include "support/sleepless.hpp"
-#include "support/sockets.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
+#include "holder_log.hpp"
 
 namespace redlease::inline v0 {
 namespace {

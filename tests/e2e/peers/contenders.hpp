@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "framework/process/children.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,4 +1,4 @@
-#include "roll.hpp"
+#include "holder_log.hpp"
 
 #include <algorithm>
 #include <sstream>

@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "contenders.hpp"
-#include "roll.hpp"
-#include "support/sleepless.hpp"
+#include "framework/stopwatch.hpp"
+#include "holder_log.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -27,7 +27,7 @@ unsigned number(const char* variable, unsigned otherwise) {
 std::vector<Contender> ours() {
   return {{"redlease", {PEER_REDLEASE}},
           {"redlease", {PEER_REDLEASE}},
-          {"redlease run", {REDLEASE_SOURCE_DIR "/tests/peers/run_tool.sh", REDLEASE_TOOL, PEER_REDLEASE}}};
+          {"redlease run", {REDLEASE_SOURCE_DIR "/tests/e2e/peers/run_tool.sh", REDLEASE_TOOL, PEER_REDLEASE}}};
 }
 
 // Those of Debian; and those of npm, if NODE_PATH names a folder that has them.
@@ -91,7 +91,7 @@ TEST(SafetyAmongLanguages, PeerLocksAndLeasesExcludeEachOtherDespitePausesAndKil
 
 TEST(SafetyAmongLanguages, ALockThatDeletesWithoutComparingIsFound) {
   std::vector<Contender> all = ours();
-  all.push_back({"careless", {REDLEASE_SOURCE_DIR "/tests/peers/careless.py"}});
+  all.push_back({"careless", {REDLEASE_SOURCE_DIR "/tests/e2e/peers/careless.py"}});
   Contenders contenders(std::move(all), 1, ttl);
   Roll roll;
   eventually(

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "backend_suite_fixture.hpp"
+#include "fixture.hpp"
 
 namespace redlease {
 

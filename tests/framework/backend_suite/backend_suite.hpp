@@ -1,12 +1,12 @@
 #pragma once
 // What every Backend guarantees its callers, as tests that run against any of them. Write an Env as
-// backend_suite_fixture.hpp asks for it, and in namespace redlease:
+// fixture.hpp asks for it, and in namespace redlease:
 //
 //   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, BackendSuite, Env);
-#include "backend_suite_acquire.hpp"
-#include "backend_suite_keep.hpp"
-#include "backend_suite_min_hold.hpp"
-#include "backend_suite_resource.hpp"
+#include "acquire.hpp"
+#include "fenced_values.hpp"
+#include "min_hold.hpp"
+#include "renew_and_release.hpp"
 
 namespace redlease {
 

@@ -1,6 +1,6 @@
 #pragma once
 // Part of backend_suite.hpp: fenced values, and the backend itself.
-#include "backend_suite_fixture.hpp"
+#include "fixture.hpp"
 
 namespace redlease {
 

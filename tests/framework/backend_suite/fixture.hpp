@@ -25,7 +25,7 @@
 #include <utility>
 #include <variant>
 
-#include "support/blocking_backend.hpp"
+#include "framework/clients/blocking_backend.hpp"
 
 namespace redlease {
 using namespace testing_support;

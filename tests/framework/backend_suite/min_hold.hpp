@@ -1,6 +1,6 @@
 #pragma once
 // Part of backend_suite.hpp: a lease that is released before its min_hold is over.
-#include "backend_suite_fixture.hpp"
+#include "fixture.hpp"
 
 namespace redlease {
 

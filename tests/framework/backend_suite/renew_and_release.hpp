@@ -1,6 +1,6 @@
 #pragma once
 // Part of backend_suite.hpp: keeping a lease, releasing it, handing it over, looking at it.
-#include "backend_suite_fixture.hpp"
+#include "fixture.hpp"
 
 namespace redlease {
 

@@ -7,8 +7,8 @@
 #include <stop_token>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "dice.hpp"
+#include "event_loop.hpp"
+#include "framework/dice.hpp"
 #include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 

@@ -1,4 +1,4 @@
-#include "support/children.hpp"
+#include "children.hpp"
 
 #include <dlfcn.h>
 #include <signal.h>
@@ -15,9 +15,9 @@
 #include <fstream>
 #include <string>
 
-#include "support/sanitized.hpp"
-#include "support/sleepless.hpp"
-#include "support/sockets.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
+#include "sanitized.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "children.hpp"
+#include "framework/outcome.hpp"
 #include "redlease/redlease.hpp"
-#include "support/children.hpp"
-#include "support/outcome.hpp"
 
 namespace redlease::inline v0 {
 

@@ -6,9 +6,9 @@
 #include <thread>
 #include <vector>
 
-#include "quorum_servers.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 

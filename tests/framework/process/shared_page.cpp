@@ -1,4 +1,4 @@
-#include "support/shared_page.hpp"
+#include "shared_page.hpp"
 
 #include <pthread.h>
 #include <sys/mman.h>
@@ -9,7 +9,7 @@
 #include <new>
 #include <stdexcept>
 
-#include "support/sockets.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 

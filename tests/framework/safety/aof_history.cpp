@@ -1,4 +1,4 @@
-#include "history.hpp"
+#include "aof_history.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -12,8 +12,8 @@
 #include <tuple>
 #include <utility>
 
+#include "framework/servers/raw_reply.hpp"
 #include "redlease/detail/base/key_names.hpp"
-#include "support/raw_reply.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

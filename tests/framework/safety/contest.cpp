@@ -11,8 +11,8 @@
 #include <stdexcept>
 #include <thread>
 
+#include "framework/stopwatch.hpp"
 #include "redlease/fenced.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "framework/dice.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/test_kit.hpp"
 #include "journal.hpp"
 #include "redlease/client.hpp"
-#include "support/children.hpp"
-#include "support/dice.hpp"
-#include "support/shared_page.hpp"
-#include "support/sockets.hpp"
 
 namespace redlease::inline v0 {
 

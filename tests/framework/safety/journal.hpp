@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "framework/test_kit.hpp"
 #include "redlease/clock.hpp"
-#include "support/sockets.hpp"
 
 namespace redlease::inline v0 {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "history.hpp"
+#include "framework/safety/aof_history.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -6,9 +6,9 @@
 #include <stdexcept>
 #include <vector>
 
-#include "support/children.hpp"
-#include "support/shared_page.hpp"
-#include "support/sleepless.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -14,13 +14,13 @@
 #include <stdexcept>
 #include <utility>
 
+#include "framework/process/children.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {

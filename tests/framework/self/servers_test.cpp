@@ -8,13 +8,13 @@
 #include <fstream>
 #include <stdexcept>
 
+#include "framework/process/children.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
-#include "support/monitor.hpp"
-#include "support/raw_client.hpp"
-#include "support/shared_page.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {

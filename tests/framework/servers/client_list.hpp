@@ -3,7 +3,7 @@
 #include <sstream>
 #include <string>
 
-#include "support/raw_client.hpp"
+#include "raw_client.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,4 +1,4 @@
-#include "support/still_server.hpp"
+#include "frozen_clock_server.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -8,10 +8,10 @@
 #include <stdexcept>
 #include <utility>
 
+#include "all_scripts.hpp"
+#include "preload.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/resp/request_id.hpp"
-#include "support/all_scripts.hpp"
-#include "support/preload.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view marks = "mark";
 
 std::unique_ptr<RedisServer> start() {
-  const std::string program = server_with_preload(REDLEASE_STILL_CLOCK_SHIM);
+  const std::string program = server_with_preload(REDLEASE_FROZEN_CLOCK_SHIM);
   try {
     return std::make_unique<RedisServer>(RedisServerOptions{
         .config = {"enable-debug-command yes", "acl-pubsub-default allchannels"}, .program = program});

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include "framework/test_kit.hpp"
 #include "redlease/detail/resp/encoder.hpp"
 #include "redlease/detail/resp/response.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/sockets.hpp"
 
 namespace redlease::inline v0 {
 

@@ -14,11 +14,12 @@
 #include <string>
 #include <vector>
 
+#include "framework/clients/cancellation.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/os/socket.hpp"
 #include "redlease/endpoint.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -120,8 +121,6 @@ class SignalStorm {
  private:
   struct sigaction before_ {};
 };
-
-inline Cancellation within(Millis limit, std::stop_token stop = {}) { return {deadline_in(limit), std::move(stop)}; }
 
 // For real time. Tests in virtual time check how soon after its timeout a call ends.
 inline void expect_times_out(Millis timeout, const std::function<void()>& call) {

@@ -2,7 +2,7 @@
 #include <string>
 
 #include <fmt/format.h>
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease::testing_support {
 

@@ -1,4 +1,4 @@
-#include "support/monitor.hpp"
+#include "monitor.hpp"
 
 #include <unistd.h>
 

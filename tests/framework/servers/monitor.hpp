@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "support/raw_client.hpp"
+#include "raw_client.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,12 +1,12 @@
 #pragma once
-// For tests that need a quorum with a quarantine, but should not wait for it. Link redlease_wall_clocks.
+// For tests that need a quorum with a quarantine, but should not wait for it.
 #include <chrono>
 #include <cstddef>
 #include <string>
 #include <vector>
 
-#include "quorum/quorum_servers.hpp"
-#include "support/wall_clock.hpp"
+#include "quorum_servers.hpp"
+#include "wall_clock.hpp"
 
 namespace redlease::inline v0 {
 

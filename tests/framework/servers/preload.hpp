@@ -4,7 +4,7 @@
 #include <string>
 #include <system_error>
 
-#include "support/temp_dir.hpp"
+#include "framework/process/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "framework/stopwatch.hpp"
+#include "raw_client.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/options.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 

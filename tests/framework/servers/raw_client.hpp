@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "framework/test_kit.hpp"
+#include "raw_reply.hpp"
 #include "redlease/clock.hpp"
-#include "support/raw_reply.hpp"
-#include "support/sockets.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,4 +1,4 @@
-#include "support/raw_reply.hpp"
+#include "raw_reply.hpp"
 
 #include <hiredis/hiredis.h>
 

@@ -1,4 +1,4 @@
-#include "support/scripted_server.hpp"
+#include "scripted_server.hpp"
 
 #include <sys/socket.h>
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "support/raw_reply.hpp"
-#include "support/sockets.hpp"
+#include "framework/test_kit.hpp"
+#include "raw_reply.hpp"
 #include "testing/event_loop.hpp"
 
 namespace redlease::inline v0 {

@@ -2,8 +2,8 @@
 
 #include <stdexcept>
 
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
+#include "framework/stopwatch.hpp"
+#include "raw_client.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "support/dice.hpp"
-#include "support/still_server.hpp"
+#include "framework/dice.hpp"
+#include "frozen_clock_server.hpp"
 
 namespace redlease::testing_support {
 

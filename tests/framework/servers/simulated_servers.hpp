@@ -3,8 +3,8 @@
 
 #include <array>
 
-#include "lease/lease_support.hpp"
-#include "sim/server/deployment.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/sim/server/deployment.hpp"
 
 namespace redlease::testing_support {
 

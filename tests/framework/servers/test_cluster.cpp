@@ -4,11 +4,11 @@
 #include <stdexcept>
 #include <vector>
 
+#include "certificates.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
+#include "raw_client.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
-#include "resp/certificates.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
-#include "support/sockets.hpp"
 
 namespace redlease::inline v0 {
 namespace {

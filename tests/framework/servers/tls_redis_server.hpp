@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <string>
 
+#include "certificates.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/options.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "resp/certificates.hpp"
-#include "support/sockets.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::testing_support {
 

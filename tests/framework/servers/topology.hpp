@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/test_cluster.hpp"
-#include "sentinel/sentinel_group.hpp"
+#include "sentinel_group.hpp"
+#include "test_cluster.hpp"
 
 namespace redlease::testing_support {
 

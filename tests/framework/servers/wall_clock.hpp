@@ -11,7 +11,7 @@
 #include <string>
 
 #ifdef REDLEASE_WALL_CLOCK_SHIM
-#include "support/preload.hpp"
+#include "preload.hpp"
 #endif
 
 namespace redlease::inline v0 {

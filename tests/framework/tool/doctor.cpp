@@ -1,4 +1,4 @@
-#include "tool/doctor.hpp"
+#include "doctor.hpp"
 
 #include <cctype>
 #include <sstream>

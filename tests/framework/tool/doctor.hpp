@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "framework/servers/raw_client.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "tool/tool.hpp"
+#include "tool.hpp"
 
 namespace redlease::inline v0 {
 

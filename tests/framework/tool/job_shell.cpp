@@ -1,4 +1,4 @@
-#include "tool/job_shell.hpp"
+#include "job_shell.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -13,8 +13,8 @@
 #include <thread>
 #include <utility>
 
-#include "support/sockets.hpp"
-#include "tool/tool.hpp"
+#include "framework/test_kit.hpp"
+#include "tool.hpp"
 
 namespace redlease::inline v0 {
 namespace {

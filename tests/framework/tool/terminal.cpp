@@ -1,4 +1,4 @@
-#include "tool/terminal.hpp"
+#include "terminal.hpp"
 
 #include <poll.h>
 #include <pty.h>
@@ -12,7 +12,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "support/sockets.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "tool/tool.hpp"
+#include "tool.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,4 +1,4 @@
-#include "tool/tool.hpp"
+#include "tool.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -13,7 +13,7 @@
 #include <iterator>
 #include <set>
 
-#include "support/sockets.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/clock.hpp"
-#include "support/raw_client.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 

@@ -1,7 +1,7 @@
 #pragma once
 #include <tuple>
 
-#include "async/fixture.hpp"
+#include "framework/fixtures/async.hpp"
 
 namespace redlease::testing_support {
 

@@ -3,10 +3,10 @@
 #include <memory>
 #include <thread>
 
-#include "async/fixture.hpp"
+#include "framework/fixtures/async.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::testing_support {
 namespace {

@@ -2,7 +2,7 @@
 #include <coroutine>
 #include <memory>
 
-#include "async/fixture.hpp"
+#include "framework/fixtures/async.hpp"
 
 namespace redlease::testing_support {
 namespace {

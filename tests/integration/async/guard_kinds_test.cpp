@@ -1,8 +1,9 @@
-// The asynchronous forms of the guards. Their use in coroutines is tested in async/, with g++'s AddressSanitizer.
+// The asynchronous forms of the guards. Their use in coroutines is tested in coroutine_test.cpp, with g++'s
+// AddressSanitizer.
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "kinds/fixture.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

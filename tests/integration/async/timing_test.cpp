@@ -5,9 +5,9 @@
 #include <map>
 #include <thread>
 
-#include "async/fronts.hpp"
-#include "sim/server/deployment.hpp"
-#include "support/outcome.hpp"
+#include "blocking_and_async_fixture.hpp"
+#include "framework/outcome.hpp"
+#include "framework/sim/server/deployment.hpp"
 
 namespace redlease::testing_support {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <filesystem>
 
-#include "cluster/test_cluster.hpp"
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/test_cluster.hpp"
 
 namespace redlease::testing_support::cluster_address {
 namespace {

@@ -4,12 +4,12 @@
 #include <thread>
 #include <vector>
 
-#include "background/listener.hpp"
-#include "deployment/simulated_servers.hpp"
-#include "lease/lease_support.hpp"
+#include "framework/clients/blocking_backend.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/listener.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/servers/simulated_servers.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
-#include "support/blocking_backend.hpp"
-#include "support/scripted_server.hpp"
 
 namespace redlease {
 namespace {

@@ -6,12 +6,12 @@
 #include <stdexcept>
 #include <string>
 
+#include "framework/servers/raw_client.hpp"
 #include "redlease/detail/base/server_config.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::url_tests {
 

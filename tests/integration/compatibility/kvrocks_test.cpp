@@ -1,6 +1,6 @@
 // Kvrocks words the error for a key of another type differently from Redis. The scripts meet that error whenever a name
 // has shares, since those are stored in a hash.
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "framework/outcome.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/outcome.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::newer_format_test {
 

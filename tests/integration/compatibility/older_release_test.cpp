@@ -15,11 +15,11 @@
 #include <utility>
 #include <vector>
 
+#include "framework/outcome.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/outcome.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::older_release_test {
 
@@ -33,7 +33,7 @@ const LeaseOptions one_try{.ttl = 1min, .op_timeout = 20s}, patient{.ttl = 1min,
 // released, and must never change.
 std::string old_script(const std::string& name) {
   const std::string include = "-- include ";
-  std::ifstream file(REDLEASE_SOURCE_DIR "/tests/deployment/protocol/0.1.0/" + name);
+  std::ifstream file(REDLEASE_SOURCE_DIR "/tests/integration/compatibility/0.1.0/" + name);
   if (!file) throw std::runtime_error("release 0.1.0 has no script " + name);
   std::string text;
   for (std::string line; std::getline(file, line);) {

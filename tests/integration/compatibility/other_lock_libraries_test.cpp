@@ -1,8 +1,8 @@
 // A lease key is a plain string key holding the token, so that every other SET NX PX lock excludes ours.
 #include <thread>
 
-#include "lease_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

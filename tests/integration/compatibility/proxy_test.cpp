@@ -2,9 +2,9 @@
 // for another reason.
 #include <future>
 
-#include "lease/lease_support.hpp"
-#include "support/monitor.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease {
 namespace {

@@ -4,9 +4,9 @@
 #include <thread>
 #include <vector>
 
-#include "deployment/simulated_servers.hpp"
+#include "framework/servers/simulated_servers.hpp"
+#include "framework/sim/kernel/network.hpp"
 #include "redlease/share_guard.hpp"
-#include "sim/kernel/network.hpp"
 
 namespace redlease::testing_support::sick_connection {
 

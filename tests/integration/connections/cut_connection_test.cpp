@@ -2,7 +2,7 @@
 #include <array>
 #include <set>
 
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease {
 namespace {

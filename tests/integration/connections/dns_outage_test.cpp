@@ -1,6 +1,6 @@
 // A name server that denies a name or hangs while leases are kept.
-#include "renewer_support.hpp"
-#include "sim/kernel/network.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/sim/kernel/network.hpp"
 
 namespace redlease {
 namespace {

@@ -2,8 +2,8 @@
 #include <atomic>
 #include <thread>
 
-#include "lease/lease_support.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease {
 namespace {

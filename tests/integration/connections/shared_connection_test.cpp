@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "scripted_backend.hpp"
+#include "framework/fixtures/scripted_backend.hpp"
 
 namespace redlease {
 namespace {

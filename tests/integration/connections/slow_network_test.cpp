@@ -1,5 +1,5 @@
 // What a call needs in the background gets as much time as the call allows.
-#include "deployment/simulated_servers.hpp"
+#include "framework/servers/simulated_servers.hpp"
 
 namespace redlease::testing_support {
 namespace {

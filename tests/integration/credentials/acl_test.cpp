@@ -10,10 +10,10 @@
 #include <sstream>
 #include <thread>
 
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/grant_message.hpp"
+#include "framework/servers/monitor.hpp"
 #include "redlease/share_guard.hpp"
-#include "support/grant_message.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -6,12 +6,12 @@
 #include <future>
 #include <vector>
 
-#include "deployment/secret_store.hpp"
+#include "framework/outcome.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/children.hpp"
-#include "support/outcome.hpp"
-#include "support/sanitized.hpp"
-#include "support/sleepless.hpp"
+#include "secret_store.hpp"
 
 namespace redlease::login_tests::provider {
 using testing_support::outcome_of;

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <deque>
 
-#include "deployment/secret_store.hpp"
-#include "deployment/simulated_servers.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/simulated_servers.hpp"
+#include "secret_store.hpp"
 
 namespace redlease::testing_support {
 namespace {

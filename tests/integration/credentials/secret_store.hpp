@@ -5,10 +5,10 @@
 #include <string>
 #include <thread>
 
+#include "framework/servers/raw_client.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::login_tests {
 

@@ -6,9 +6,9 @@
 #include <variant>
 #include <vector>
 
+#include "framework/fixtures/scripted_backend.hpp"
+#include "framework/servers/monitor.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "scripted_backend.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

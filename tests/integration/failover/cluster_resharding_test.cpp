@@ -1,6 +1,6 @@
 // A failover during resharding can lose a lease whatever `acks` is. Only the fence protects then.
-#include "cluster/test_cluster.hpp"
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/test_cluster.hpp"
 
 namespace redlease::testing_support::cluster_resharding {
 namespace {

@@ -1,8 +1,8 @@
 // Leases on a primary that its replica replaces, with sentinels and in a cluster.
 #include <vector>
 
-#include "deployment/simulated_servers.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/simulated_servers.hpp"
 
 namespace redlease::testing_support {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "background/renewer_support.hpp"
+#include "framework/fixtures/renewal.hpp"
 
 namespace redlease {
 namespace {

@@ -4,11 +4,11 @@
 #include <chrono>
 #include <string>
 
-#include "lease/lease_support.hpp"
-#include "sentinel_group.hpp"
-#include "support/client_list.hpp"
-#include "support/sleepless.hpp"
-#include "support/wall_clock.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/client_list.hpp"
+#include "framework/servers/sentinel_group.hpp"
+#include "framework/servers/wall_clock.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease {
 namespace {

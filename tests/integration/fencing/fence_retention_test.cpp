@@ -3,11 +3,11 @@
 #include <thread>
 #include <vector>
 
-#include "cluster/test_cluster.hpp"
-#include "lease/lease_support.hpp"
-#include "quorum/quorum_servers.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "framework/servers/wall_clock.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/wall_clock.hpp"
 
 namespace redlease::testing_support::fence_retention {
 

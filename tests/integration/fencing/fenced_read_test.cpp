@@ -1,5 +1,5 @@
 // fenced_get() with a fence, which makes a safe read-modify-write together with fenced_set().
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

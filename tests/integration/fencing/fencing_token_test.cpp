@@ -1,7 +1,7 @@
 // A fence with every acquire, which grows with every grant of a name.
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease {
 namespace {

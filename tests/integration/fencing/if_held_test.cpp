@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "cluster/test_cluster.hpp"
-#include "lease_support.hpp"
-#include "quorum/quorum_servers.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/test_cluster.hpp"
 #include "redlease/detail/lease/command_arity.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -3,11 +3,11 @@
 #include <string>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "kinds/fixture.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/sim/kernel/network.hpp"
 #include "redlease/once.hpp"
-#include "sim/kernel/network.hpp"
-#include "support/scripted_server.hpp"
 
 namespace redlease::kinds_test {
 namespace {

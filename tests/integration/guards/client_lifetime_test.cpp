@@ -4,7 +4,7 @@
 #include <thread>
 #include <vector>
 
-#include "async/fixture.hpp"
+#include "framework/fixtures/async.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
 namespace redlease::testing_support {

@@ -2,7 +2,7 @@
 #include <array>
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {

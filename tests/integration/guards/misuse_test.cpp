@@ -4,8 +4,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "async/event_loop.hpp"
-#include "kinds/fixture.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -3,9 +3,9 @@
 #include <stop_token>
 #include <vector>
 
-#include "kinds/fixture.hpp"
+#include "framework/clients/any_guard.hpp"
+#include "framework/fixtures/each_backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/any_guard.hpp"
 
 namespace redlease::kinds_test {
 namespace {

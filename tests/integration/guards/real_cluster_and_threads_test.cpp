@@ -9,8 +9,8 @@
 #include <thread>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "cluster/test_cluster.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/servers/test_cluster.hpp"
 #include "redlease/redlease.hpp"
 
 namespace redlease::kinds_test {

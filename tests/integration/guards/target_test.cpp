@@ -2,9 +2,9 @@
 #include <optional>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "kinds/fixture.hpp"
-#include "sim/kernel/network.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/sim/kernel/network.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 
 namespace redlease::kinds_test {

@@ -9,14 +9,14 @@
 #include <thread>
 #include <vector>
 
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/wall_clock.hpp"
 #include "redlease/detail/lease/once_rules.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/wall_clock.hpp"
 
 namespace redlease::once_test {
 namespace {

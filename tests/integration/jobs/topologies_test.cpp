@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
-#include "cluster/test_cluster.hpp"
+#include "framework/servers/sentinel_group.hpp"
+#include "framework/servers/test_cluster.hpp"
 #include "redlease/once.hpp"
-#include "sentinel/sentinel_group.hpp"
 
 namespace redlease {
 namespace {

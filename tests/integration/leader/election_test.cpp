@@ -2,8 +2,8 @@
 #include <stop_token>
 #include <utility>
 
-#include "kinds/fixture.hpp"
-#include "support/raw_client.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/servers/raw_client.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -6,11 +6,11 @@
 #include <optional>
 #include <thread>
 
+#include "framework/process/children.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
-#include "support/shared_page.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -1,6 +1,6 @@
 // Four outcomes, never merged.
-#include "lease_support.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease {
 namespace {

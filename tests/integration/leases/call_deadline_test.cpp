@@ -1,7 +1,7 @@
 // Every call has one absolute deadline, and every call that can wait obeys a stop token.
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "quorum/quorum_servers.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/redlease.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::data_key_test {
 

@@ -2,8 +2,8 @@
 #include <csignal>
 #include <thread>
 
-#include "lease_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

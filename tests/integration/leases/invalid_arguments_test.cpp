@@ -5,8 +5,8 @@
 #include <limits>
 #include <map>
 
-#include "background/listener.hpp"
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/listener.hpp"
 
 namespace redlease {
 namespace {

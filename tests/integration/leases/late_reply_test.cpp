@@ -6,10 +6,10 @@
 #include <thread>
 #include <utility>
 
-#include "lease_support.hpp"
+#include "framework/clients/spy.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/polled_clock.hpp"
 #include "redlease/metrics.hpp"
-#include "support/polled_clock.hpp"
-#include "support/spy.hpp"
 
 namespace redlease {
 namespace {

@@ -1,10 +1,10 @@
 // The state table of lease.hpp, row by row, and what a lease says about itself.
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 #include "redlease/metrics.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

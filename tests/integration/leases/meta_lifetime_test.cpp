@@ -1,8 +1,8 @@
 // The helper key `meta` describes a lease's grant, and must last for as long as the lease is held.
 #include <optional>
 
-#include "kinds/fixture.hpp"
-#include "support/raw_client.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/servers/raw_client.hpp"
 
 namespace redlease::kinds_test {
 namespace {

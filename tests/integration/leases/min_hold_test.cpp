@@ -1,5 +1,5 @@
 // A lease with a min_hold is released no sooner, however its work ends.
-#include "background/renewer_support.hpp"
+#include "framework/fixtures/renewal.hpp"
 
 namespace redlease {
 namespace {

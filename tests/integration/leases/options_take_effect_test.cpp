@@ -3,7 +3,7 @@
 #include <chrono>
 #include <stdexcept>
 
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -2,9 +2,9 @@
 #include <set>
 #include <vector>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // Lease::renew(ttl), for a holder that learns only later how long it needs.
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

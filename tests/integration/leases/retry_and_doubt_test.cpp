@@ -4,10 +4,10 @@
 #include <variant>
 #include <vector>
 
+#include "framework/clients/blocking_waiter.hpp"
+#include "framework/fixtures/scripted_backend.hpp"
+#include "framework/servers/grant_message.hpp"
 #include "redlease/detail/resp/encoder.hpp"
-#include "scripted_backend.hpp"
-#include "support/blocking_waiter.hpp"
-#include "support/grant_message.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -1,7 +1,7 @@
 // Release and renew compare the token in the server; nothing is resurrected, nothing shortened.
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease {
 namespace {

@@ -1,8 +1,8 @@
 // A request is in doubt only until a known time, and the Client withdraws what it may have left on the server.
 #include <thread>
 
-#include "lease_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -1,9 +1,9 @@
 // Nobody is told "yours" in error.
 #include <thread>
 
-#include "lease_support.hpp"
+#include "framework/clients/spy.hpp"
+#include "framework/fixtures/leases.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/spy.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // What nobody wants any more is withdrawn in the background.
-#include "renewer_support.hpp"
+#include "framework/fixtures/renewal.hpp"
 
 namespace redlease {
 namespace {

@@ -6,11 +6,11 @@
 #include <stdexcept>
 #include <string>
 
-#include "backend_suite.hpp"
-#include "process/in_child.hpp"
+#include "framework/backend_suite/backend_suite.hpp"
+#include "framework/outcome.hpp"
+#include "framework/process/in_child.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/outcome.hpp"
 
 namespace redlease {
 namespace {

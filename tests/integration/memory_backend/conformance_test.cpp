@@ -8,12 +8,12 @@
 #include <string_view>
 #include <utility>
 
+#include "framework/clients/blocking_waiter.hpp"
+#include "framework/servers/server_comparison.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/against_server.hpp"
-#include "support/blocking_waiter.hpp"
 
 namespace redlease {
 using namespace detail;

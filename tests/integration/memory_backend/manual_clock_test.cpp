@@ -10,10 +10,10 @@
 #include <memory>
 #include <thread>
 
+#include "framework/stopwatch.hpp"
 #include "redlease/async.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::manual_clock_test {
 

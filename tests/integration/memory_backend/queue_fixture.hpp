@@ -9,8 +9,8 @@
 #include <string_view>
 #include <variant>
 
+#include "framework/clients/blocking_waiter.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/blocking_waiter.hpp"
 
 namespace redlease::testing_support {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "memory_queue.hpp"
-#include "process/in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "queue_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "memory_queue.hpp"
+#include "queue_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {

@@ -1,7 +1,7 @@
 """Tests docs/alerts.yml with a table of failures and rates of calling.
 
 Each row plays one service for some hours, and keeps the numbers that its Metrics would show. promtool then evaluates the rules over
-these series. tests/kinds/failure_streak_test.cpp checks that the real Metrics counts in the same way.
+these series. tests/integration/observers/failure_streak_test.cpp checks that the real Metrics counts in the same way.
 """
 import collections
 import json
@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 
 # All times are in seconds.
 MINUTE = 60

@@ -1,5 +1,5 @@
 # What docs/alerts.yml makes of some series: `promtool test rules` runs this. For the rates of calling, see alerts_table.py.
-rule_files: [../../docs/alerts.yml]
+rule_files: [../../../docs/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: A service that waits at once has counted its only 1 before the first scrape.

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <set>
 
-#include "handed_in.hpp"
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/polled_clock.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/process/callback_threads.hpp"
+#include "framework/process/in_child.hpp"
 
 namespace redlease {
 namespace {

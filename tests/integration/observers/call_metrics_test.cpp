@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "fixture.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

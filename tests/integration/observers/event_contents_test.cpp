@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
 
 namespace redlease {
 namespace {

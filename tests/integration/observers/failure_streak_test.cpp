@@ -3,7 +3,7 @@
 #include <stop_token>
 #include <string>
 
-#include "fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::kinds_test {
 namespace {

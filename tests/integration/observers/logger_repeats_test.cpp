@@ -12,9 +12,9 @@
 #include <thread>
 #include <vector>
 
+#include "framework/process/children.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
 
 namespace redlease {
 namespace {

@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "framework/stopwatch.hpp"
 #include "redlease/client.hpp"
 #include "redlease/metrics.hpp"
 #include "redlease/observer.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease {
 namespace {

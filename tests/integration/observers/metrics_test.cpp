@@ -7,9 +7,9 @@
 #include <thread>
 #include <vector>
 
-#include "lease/lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/children.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/children.hpp"
 
 namespace redlease {
 namespace {

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "framework/process/temp_dir.hpp"
 #include "redlease/metrics.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease {
 namespace {
@@ -182,11 +182,12 @@ TEST(MetricsText, MetricNamesMatchDocumentation) {
 }
 
 TEST(Promtool, AlertsFireForTheSeriesOfAnOutage) {
-  EXPECT_EQ(std::system("promtool test rules " REDLEASE_SOURCE_DIR "/tests/base/alerts_test.yml >&2"), 0);
+  EXPECT_EQ(std::system("promtool test rules " REDLEASE_SOURCE_DIR "/tests/integration/observers/alerts_test.yml >&2"),
+            0);
 }
 
 TEST(Promtool, AlertsFireAtEachRateOfCalling) {
-  EXPECT_EQ(std::system("python3 -B " REDLEASE_SOURCE_DIR "/tests/base/alerts_table.py >&2"), 0);
+  EXPECT_EQ(std::system("python3 -B " REDLEASE_SOURCE_DIR "/tests/integration/observers/alerts_table.py >&2"), 0);
 }
 
 TEST(Promtool, PromtoolAcceptsAlertAndDashboardQueries) {

@@ -2,9 +2,9 @@
 #include <atomic>
 #include <cmath>
 
-#include "lease_support.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "backend/tls_redis_server.hpp"
-#include "in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/servers/tls_redis_server.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
 namespace redlease::inline v0 {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <thread>
 
-#include "async/event_loop.hpp"
-#include "deployment/simulated_servers.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/servers/simulated_servers.hpp"
 
 namespace redlease::testing_support::exit_time {
 

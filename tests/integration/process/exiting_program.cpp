@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "async/event_loop.hpp"
+#include "framework/clients/event_loop.hpp"
 #include "redlease/redlease.hpp"
 
 namespace {

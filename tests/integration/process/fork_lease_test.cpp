@@ -11,17 +11,17 @@
 #include <string>
 #include <utility>
 
-#include "async/event_loop.hpp"
-#include "in_child.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
-#include "support/monitor.hpp"
-#include "support/raw_client.hpp"
-#include "support/sanitized.hpp"
-#include "support/shared_page.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

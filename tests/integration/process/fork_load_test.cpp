@@ -11,13 +11,13 @@
 #include <thread>
 #include <vector>
 
-#include "backend/tls_redis_server.hpp"
-#include "in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sanitized.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -17,8 +17,8 @@
 #include <thread>
 #include <vector>
 
-#include "lease/lease_support.hpp"
-#include "process/in_child.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/in_child.hpp"
 #include "redlease/detail/lease/core.hpp"
 
 namespace redlease {

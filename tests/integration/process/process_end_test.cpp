@@ -13,12 +13,12 @@
 #include <string>
 #include <thread>
 
-#include "in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -1,11 +1,11 @@
 // Kept leases in processes that fork and end.
 #include <unistd.h>
 
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/polled_clock.hpp"
-#include "support/sanitized.hpp"
-#include "support/shared_page.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/process/shared_page.hpp"
 
 namespace redlease {
 namespace {

@@ -7,11 +7,11 @@
 #include <latch>
 #include <system_error>
 
-#include "async/event_loop.hpp"
-#include "handed_in.hpp"
-#include "renewer_support.hpp"
-#include "support/polled_clock.hpp"
-#include "support/sanitized.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/process/callback_threads.hpp"
+#include "framework/process/sanitized.hpp"
 
 namespace redlease {
 namespace {

@@ -8,10 +8,10 @@
 #include <string>
 #include <thread>
 
-#include "async/event_loop.hpp"
-#include "backend/tls_redis_server.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/metrics.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::thread_names_test {
 namespace {

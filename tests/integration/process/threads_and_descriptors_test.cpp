@@ -11,13 +11,13 @@
 #include <thread>
 #include <utility>
 
-#include "in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/detail/os/config.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {

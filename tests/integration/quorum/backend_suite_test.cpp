@@ -3,8 +3,8 @@
 #include <string>
 #include <thread>
 
-#include "backend/backend_suite.hpp"
-#include "quorum_servers.hpp"
+#include "framework/backend_suite/backend_suite.hpp"
+#include "framework/servers/quorum_servers.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
 
 namespace redlease {

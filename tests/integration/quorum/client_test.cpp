@@ -3,10 +3,10 @@
 
 #include <string>
 
-#include "process/in_child.hpp"
-#include "quorum_calls.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/detail/base/key_names.hpp"
-#include "support/children.hpp"
 
 namespace redlease::inline v0 {
 namespace {

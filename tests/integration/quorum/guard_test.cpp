@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "process/in_child.hpp"
-#include "quorum_calls.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
 

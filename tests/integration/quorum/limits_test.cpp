@@ -4,9 +4,9 @@
 #include <string>
 #include <variant>
 
-#include "quorum_servers.hpp"
+#include "framework/clients/blocking_waiter.hpp"
+#include "framework/servers/quorum_servers.hpp"
 #include "redlease/detail/backend/quorum/quorum_grants.hpp"
-#include "support/blocking_waiter.hpp"
 
 namespace redlease {
 namespace {

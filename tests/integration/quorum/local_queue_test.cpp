@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "quorum_calls.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/observer.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "quorum_calls.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/backend/engine.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"

@@ -8,12 +8,12 @@
 #include <thread>
 #include <vector>
 
-#include "../quorum/quorum_calls.hpp"
+#include "framework/outcome.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/servers/wall_clock.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/outcome.hpp"
-#include "support/sanitized.hpp"
-#include "support/wall_clock.hpp"
 
 namespace redlease::quorum_deployment {
 namespace {

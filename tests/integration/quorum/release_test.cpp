@@ -3,11 +3,11 @@
 
 #include <thread>
 
-#include "lease/lease_support.hpp"
-#include "quorum_servers.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <variant>
 
-#include "quorum_calls.hpp"
+#include "framework/clients/blocking_backend.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/blocking_backend.hpp"
 
 namespace redlease::inline v0 {
 namespace {

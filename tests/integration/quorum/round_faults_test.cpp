@@ -1,8 +1,8 @@
 // Faults that strike between the two requests which one acquire may send to a server of a quorum.
 #include <stop_token>
 
-#include "deployment/simulated_servers.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/simulated_servers.hpp"
 
 namespace redlease::testing_support {
 namespace {

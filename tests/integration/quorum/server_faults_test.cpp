@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "lease/lease_support.hpp"
-#include "quorum_calls.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/machine_delay.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
 namespace redlease::inline v0 {

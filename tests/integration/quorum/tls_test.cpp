@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "backend/tls_redis_server.hpp"
-#include "lease/lease_support.hpp"
-#include "quorum_servers.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/tls_redis_server.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -7,11 +7,11 @@
 #include <variant>
 #include <vector>
 
-#include "quorum_calls.hpp"
+#include "framework/clients/blocking_backend.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/temp_dir.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/backend/quorum/quorum_nodes.hpp"
-#include "support/blocking_backend.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {

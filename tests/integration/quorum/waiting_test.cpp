@@ -6,11 +6,11 @@
 #include <thread>
 #include <vector>
 
-#include "quorum_calls.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/shared_page.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/children.hpp"
-#include "support/shared_page.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -1,6 +1,6 @@
 // A machine that is suspended while leases are kept: LeaseClock leaps, and the clock of timeouts stays behind.
-#include "renewer_support.hpp"
-#include "sim/kernel/kernel.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/sim/kernel/kernel.hpp"
 
 namespace redlease {
 namespace {

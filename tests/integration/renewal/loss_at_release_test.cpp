@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "kinds/fixture.hpp"
-#include "support/polled_clock.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/polled_clock.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -1,10 +1,10 @@
 // Loss is an event of a timer: it comes on time whatever the server and the network do.
 
-#include "backend/tls_redis_server.hpp"
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/monitor.hpp"
-#include "support/polled_clock.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/tls_redis_server.hpp"
 
 namespace redlease {
 namespace {

@@ -1,8 +1,8 @@
 // Leases that are lost: who learns of it, when, and what happens no more.
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/monitor.hpp"
-#include "support/shared_page.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/shared_page.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -1,10 +1,10 @@
 // Leases with very different options on one Client, and leases that are kept while the process exits.
 #include <cstdlib>
 
-#include "backend/tls_redis_server.hpp"
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/sanitized.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/servers/tls_redis_server.hpp"
 
 namespace redlease {
 namespace {

@@ -1,6 +1,6 @@
 // Leases next to others that are lost, and leases where no server is.
-#include "renewer_support.hpp"
-#include "support/polled_clock.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
 
 namespace redlease {
 namespace {

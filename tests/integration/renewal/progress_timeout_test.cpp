@@ -5,8 +5,8 @@
 #include <stop_token>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "kinds/fixture.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/fixtures/each_backend.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::kinds_test {

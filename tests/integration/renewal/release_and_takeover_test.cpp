@@ -1,6 +1,6 @@
 // The end of a lease ends its keeping: at once, on every path, and nothing on its way undoes it.
-#include "renewer_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "framework/fixtures/renewal.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "renewer_support.hpp"
 
 namespace redlease {
 namespace {

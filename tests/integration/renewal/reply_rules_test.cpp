@@ -1,8 +1,8 @@
 // What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the
 // backend replies, and what time it is.
-#include "renewer_support.hpp"
-#include "support/polled_clock.hpp"
-#include "support/spy.hpp"
+#include "framework/clients/spy.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
 
 namespace redlease {
 namespace {

@@ -1,10 +1,10 @@
 // Leases that are kept: whatever passes in time costs none.
 #include <random>
 
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "support/client_list.hpp"
-#include "support/polled_clock.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/servers/client_list.hpp"
 
 namespace redlease {
 namespace {

@@ -4,10 +4,10 @@
 #include <string>
 #include <thread>
 
-#include "backend_suite.hpp"
+#include "framework/backend_suite/backend_suite.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/fenced.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // The rules of a grant, through every script that grants.
-#include "queue/queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease::testing_support::grant_rules {
 

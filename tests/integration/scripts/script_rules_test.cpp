@@ -1,8 +1,8 @@
 // Rules of the scripts, each by itself: what the server answers, and what it has stored then.
 #include <fstream>
 
-#include "queue/queue_at_server.hpp"
-#include "support/all_scripts.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
+#include "framework/servers/all_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

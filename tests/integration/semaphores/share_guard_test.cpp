@@ -1,10 +1,10 @@
-// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in backend/share_rules_test.cpp.
+// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in share_rules_test.cpp.
 #include <sstream>
 #include <tuple>
 #include <type_traits>
 
-#include "kinds/fixture.hpp"
-#include "sim/kernel/network.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/sim/kernel/network.hpp"
 
 namespace redlease::kinds_test {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "queue/queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/script_choice.hpp"
 #include "redlease/detail/base/share.hpp"

@@ -1,6 +1,6 @@
 // An address proves nothing: neither which sentinel answers there, nor which server.
-#include "deployment/lone_sentinel.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/lone_sentinel.hpp"
 
 namespace redlease::testing_support::sentinel_address {
 

@@ -2,12 +2,12 @@
 #include <atomic>
 #include <thread>
 
-#include "background/listener.hpp"
-#include "lease/lease_support.hpp"
-#include "sentinel_group.hpp"
-#include "support/children.hpp"
-#include "support/sanitized.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/servers/listener.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/servers/sentinel_group.hpp"
 
 namespace redlease {
 namespace {

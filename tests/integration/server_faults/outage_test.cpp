@@ -4,9 +4,9 @@
 #include <string>
 #include <tuple>
 
-#include "deployment/simulated_servers.hpp"
-#include "sim/kernel/network.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/simulated_servers.hpp"
+#include "framework/sim/kernel/network.hpp"
 
 namespace redlease::testing_support {
 namespace {

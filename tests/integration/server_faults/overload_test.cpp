@@ -4,8 +4,8 @@
 #include <thread>
 #include <vector>
 
-#include "async/event_loop.hpp"
-#include "deployment/simulated_servers.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/servers/simulated_servers.hpp"
 #include "redlease/metrics.hpp"
 
 namespace redlease::testing_support::overload {

@@ -1,8 +1,8 @@
 // Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
 // text.
-#include "lease/lease_support.hpp"
-#include "support/script_result.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/script_result.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease {
 namespace {

@@ -3,8 +3,8 @@
 #include <future>
 #include <thread>
 
-#include "lease/lease_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

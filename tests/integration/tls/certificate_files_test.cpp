@@ -15,13 +15,13 @@
 #include <thread>
 #include <vector>
 
-#include "backend/tls_redis_server.hpp"
-#include "deployment/lone_sentinel.hpp"
-#include "process/in_child.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/lone_sentinel.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/leader.hpp"
-#include "resp/certificates.hpp"
-#include "support/sockets.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::testing_support::tls_files {
 

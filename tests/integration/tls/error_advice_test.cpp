@@ -1,7 +1,7 @@
 // What is said when a URL and a port do not go together, or the server wants a client certificate: what to try.
-#include "lease/lease_support.hpp"
-#include "resp/certificates.hpp"
-#include "support/temp_dir.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/certificates.hpp"
 
 namespace redlease {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "blocking_connect.hpp"
+#include "framework/clients/blocking_connect.hpp"
 #include "redlease/detail/resp/tls.hpp"
 #include "tls_server.hpp"
 

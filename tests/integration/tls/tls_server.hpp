@@ -13,8 +13,8 @@
 #include <string_view>
 #include <thread>
 
-#include "background/listener.hpp"
-#include "certificates.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/listener.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

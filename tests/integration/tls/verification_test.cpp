@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "blocking_connect.hpp"
+#include "framework/clients/blocking_connect.hpp"
 #include "tls_server.hpp"
 
 namespace redlease::inline v0 {

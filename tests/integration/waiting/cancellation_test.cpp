@@ -1,7 +1,7 @@
 // Stops and deadlines at every point of a hand-over.
 #include <set>
 
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // The waiters' channels on the one subscriber connection.
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

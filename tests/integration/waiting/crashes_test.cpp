@@ -1,6 +1,6 @@
 // What the death and the pause of processes cost those who wait.
-#include "queue_support.hpp"
-#include "sim/kernel/kernel.hpp"
+#include "framework/sim/kernel/kernel.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // A waiter's connections cut behind each byte, compared with the server's truth.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <mutex>
 
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

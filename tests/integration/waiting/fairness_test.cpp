@@ -1,5 +1,5 @@
 // First come, first served.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

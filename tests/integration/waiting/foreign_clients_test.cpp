@@ -1,5 +1,5 @@
 // Waiters among those who do not know the queue.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -6,11 +6,11 @@
 #include <thread>
 #include <vector>
 
+#include "framework/outcome.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/outcome.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::hand_over_test {
 using namespace std::chrono_literals;

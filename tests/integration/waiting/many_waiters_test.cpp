@@ -1,5 +1,5 @@
 // Many waiters of one Client, which share its subscriber connection.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,9 +1,9 @@
 // What a queue costs the server, and what people see of it.
 #include <algorithm>
 
-#include "queue_at_server.hpp"
-#include "support/script_result.hpp"
-#include "support/scripted_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
+#include "framework/servers/script_result.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease {
 using namespace detail;

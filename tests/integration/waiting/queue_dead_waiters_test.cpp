@@ -1,5 +1,5 @@
 // Those who are dead or unreachable are passed over, and nobody else.
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -1,7 +1,7 @@
 // Failing servers: nothing is done by halves, and nobody loses its place.
 #include <thread>
 
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

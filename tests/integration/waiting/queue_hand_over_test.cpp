@@ -1,6 +1,6 @@
 // Who gets a lease that is released, what that one receives, and in which order it is done.
-#include "queue_at_server.hpp"
-#include "support/grant_message.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
+#include "framework/servers/grant_message.hpp"
 
 namespace redlease {
 using namespace detail;

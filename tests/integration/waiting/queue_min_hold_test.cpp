@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

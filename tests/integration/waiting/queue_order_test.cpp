@@ -1,5 +1,5 @@
 // The queue at the server: who stands where, and that nobody overtakes.
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -1,6 +1,6 @@
 // Where nobody can be notified, a turn is kept for its waiter until it asks. And what a waiter learns of its
 // subscription.
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -1,5 +1,5 @@
 // Waiters and a failing server.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

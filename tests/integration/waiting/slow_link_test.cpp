@@ -1,5 +1,5 @@
 // Waiting over links that take their time.
-#include "queue_support.hpp"
+#include "waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // Requests whose replies come late or never. A release is executed even if nobody reads a NOSCRIPT.
-#include "queue_at_server.hpp"
+#include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -2,9 +2,9 @@
 #include <limits>
 #include <utility>
 
-#include "kinds/fixture.hpp"
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/sim/kernel/kernel.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "sim/kernel/kernel.hpp"
 
 namespace redlease::kinds_test {
 namespace {

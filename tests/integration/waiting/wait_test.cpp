@@ -1,9 +1,9 @@
 // Client::acquire with a wait.
 #include <thread>
 
-#include "background/listener.hpp"
-#include "lease_support.hpp"
-#include "support/monitor.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/listener.hpp"
+#include "framework/servers/monitor.hpp"
 
 namespace redlease {
 namespace {

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "lease/lease_support.hpp"
-#include "support/client_list.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/client_list.hpp"
 
 namespace redlease::testing_support {
 

@@ -1,16 +1,16 @@
+if(NOT REDLEASE_TEST_ALL OR NOT TARGET redlease_tool)
+  return()
+endif()
 # Not with sanitizers: too slow for the limits of time, and ThreadSanitizer cannot follow a fork among threads.
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   return()
 endif()
 add_executable(chaos
   arena.cpp campaign.cpp chaos.cpp counter.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp lost_updates.cpp
-  replicated_servers.cpp rules.cpp run_the_tool.cpp
-  ../cluster/test_cluster.cpp ../safety/contest.cpp ../safety/journal.cpp ../safety/history.cpp
-  ../sentinel/sentinel_group.cpp)
+  replicated_servers.cpp rules.cpp run_the_tool.cpp)
 set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
-target_include_directories(chaos PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(chaos PRIVATE
-  redlease_tool_support redlease_wall_clocks redlease::under_test hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto CLI11::CLI11 fmt::fmt)
+  redlease_tool_support redlease::under_test hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto CLI11::CLI11 fmt::fmt)
 
 # A short campaign in each topology.
 function(redlease_chaos topology persistence minutes)
@@ -27,8 +27,4 @@ add_test(NAME Chaos.LostUpdates COMMAND chaos --lost-updates 5)
 set_tests_properties(Chaos.LostUpdates PROPERTIES TIMEOUT 600 PROCESSORS 3 LABELS long)
 
 set_tests_properties(Chaos.one PROPERTIES FIXTURES_SETUP chaos_history)
-set(test_properties FIXTURES_REQUIRED chaos_history)
-redlease_test(chaos_history_test history_test.cpp ../safety/journal.cpp)
-set_target_properties(chaos_history_test PROPERTIES UNITY_BUILD OFF)
-unset(test_properties)
-target_compile_definitions(chaos_history_test PRIVATE CHAOS_HISTORY="${history}")
+add_test_folders()

@@ -13,14 +13,14 @@
 #include <utility>
 #include <vector>
 
-#include "async/event_loop.hpp"
 #include "counter.hpp"
-#include "quorum/quorum_calls.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/resources.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/client.hpp"
 #include "redlease/fenced.hpp"
-#include "support/process_memory.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "safety/contest.hpp"
+#include "framework/safety/contest.hpp"
 
 namespace redlease::inline v0 {
 

@@ -12,11 +12,11 @@
 
 #include "arena.hpp"
 #include "counter.hpp"
+#include "framework/safety/aof_history.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "kinds.hpp"
 #include "redlease/detail/base/key_names.hpp"
-#include "safety/history.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

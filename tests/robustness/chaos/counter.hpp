@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "framework/servers/raw_client.hpp"
 #include "redlease/if_held.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::inline v0 {
 

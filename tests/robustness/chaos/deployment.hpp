@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "fault.hpp"
-#include "safety/contest.hpp"
+#include "framework/safety/contest.hpp"
 
 namespace redlease::inline v0 {
 

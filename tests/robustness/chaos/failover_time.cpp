@@ -9,10 +9,10 @@
 #include <thread>
 
 #include "campaign.hpp"
-#include "cluster/test_cluster.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -6,9 +6,9 @@
 #include <stdexcept>
 #include <thread>
 
-#include "support/client_list.hpp"
-#include "support/sleepless.hpp"
-#include "support/wall_clock.hpp"
+#include "framework/servers/client_list.hpp"
+#include "framework/servers/wall_clock.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease::inline v0 {
 namespace {

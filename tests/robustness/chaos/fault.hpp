@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "framework/dice.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/dice.hpp"
 
 namespace redlease::inline v0 {
 

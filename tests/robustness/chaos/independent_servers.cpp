@@ -3,8 +3,8 @@
 #include <thread>
 
 #include "deployment.hpp"
-#include "quorum/quorum_servers.hpp"
-#include "safety/history.hpp"
+#include "framework/safety/aof_history.hpp"
+#include "framework/servers/quorum_servers.hpp"
 
 namespace redlease::inline v0 {
 namespace {

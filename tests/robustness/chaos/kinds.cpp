@@ -8,10 +8,10 @@
 #include <set>
 #include <thread>
 
+#include "framework/clients/any_guard.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
-#include "support/any_guard.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -5,11 +5,11 @@
 #include <thread>
 #include <utility>
 
-#include "cluster/test_cluster.hpp"
 #include "deployment.hpp"
-#include "sentinel/sentinel_group.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/sentinel_group.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "arena.hpp"
 #include "cli/input/exit_code.hpp"
-#include "quorum/quorum_calls.hpp"
-#include "tool/tool.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/tool/tool.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -15,7 +15,7 @@
 #include "cli/process/inherited.hpp"
 #include "cli/terminal/shell_word.hpp"
 #include "cli/terminal/text.hpp"
-#include "fuzz/fuzz.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/base/server_config.hpp"
 
 using namespace redlease;

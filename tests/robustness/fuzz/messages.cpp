@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <string>
 
-#include "fuzz/fuzz.hpp"
+#include "framework/servers/grant_message.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
-#include "support/grant_message.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

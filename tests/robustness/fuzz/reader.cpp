@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "fuzz/fuzz.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/resp/resp.hpp"
 
 using namespace redlease::detail;

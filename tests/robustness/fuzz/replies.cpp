@@ -4,12 +4,12 @@
 #include <optional>
 #include <variant>
 
-#include "fuzz/fuzz.hpp"
-#include "fuzz/server.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
 #include "redlease/detail/backend/redis/replica_acks.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "server.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

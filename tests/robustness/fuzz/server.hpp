@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "fuzz/fuzz.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/resp/resp.hpp"
 

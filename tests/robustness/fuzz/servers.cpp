@@ -2,14 +2,14 @@
 #include <algorithm>
 #include <string>
 
-#include "fuzz/fuzz.hpp"
-#include "fuzz/server.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/backend/quorum/quorum_nodes.hpp"
 #include "redlease/detail/resp/connect.hpp"
 #include "redlease/detail/resp/dialer.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/detail/route/sentinel/sentinel_query.hpp"
+#include "server.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "fuzz/fuzz.hpp"
+#include "fuzz.hpp"
 #include "redlease/detail/base/server_config.hpp"
 
 using namespace redlease;

@@ -3,11 +3,11 @@
 
 #include <string>
 
-#include "contest.hpp"
-#include "history.hpp"
+#include "framework/safety/aof_history.hpp"
+#include "framework/safety/contest.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 namespace {

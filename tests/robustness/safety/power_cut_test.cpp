@@ -1,6 +1,6 @@
 // What a server keeps when its machine loses power: the rows of docs/guarantees.md about durable servers. Killing the
 // server does not show that, because the kernel still has all that was written. So these tests also cut the append-only
-// file back to the size that it had at its last sync, which support/disk_shim.cpp notes.
+// file back to the size that it had at its last sync, which framework/servers/disk_shim.cpp notes.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -17,11 +17,11 @@
 #include <string>
 #include <vector>
 
+#include "framework/servers/preload.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/preload.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease {
 namespace {

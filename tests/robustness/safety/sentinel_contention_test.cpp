@@ -3,9 +3,9 @@
 #include <iostream>
 #include <string_view>
 
-#include "lease/lease_support.hpp"
-#include "safety/contest.hpp"
-#include "sentinel_group.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/safety/contest.hpp"
+#include "framework/servers/sentinel_group.hpp"
 
 namespace redlease {
 namespace {

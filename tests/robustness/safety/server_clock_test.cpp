@@ -5,10 +5,10 @@
 #include <stdexcept>
 #include <string>
 
-#include "quorum/quorum_servers.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/wall_clock.hpp"
 #include "redlease/redlease.hpp"
-#include "support/outcome.hpp"
-#include "support/wall_clock.hpp"
 
 namespace redlease {
 namespace {

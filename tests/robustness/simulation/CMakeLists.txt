@@ -1,3 +1,6 @@
+if(NOT TARGET redlease_sim_server)  # framework/sim says why
+  return()
+endif()
 add_executable(simulate history.cpp main.cpp world.cpp
   call.cpp checker.cpp formats.cpp ledger.cpp write_check.cpp
   convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp worker.cpp

@@ -1,9 +1,9 @@
 // Experiments in which one server or one connection is sick, and must not harm what does not depend on it.
 #include <atomic>
 
-#include "async/event_loop.hpp"
 #include "experiment.hpp"
 #include "fault.hpp"
+#include "framework/clients/event_loop.hpp"
 #include "redlease/share_guard.hpp"
 
 namespace redlease::sim {

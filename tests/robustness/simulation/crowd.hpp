@@ -1,6 +1,6 @@
 #pragma once
-#include "async/event_loop.hpp"
 #include "experiment.hpp"
+#include "framework/clients/event_loop.hpp"
 
 namespace redlease::sim {
 

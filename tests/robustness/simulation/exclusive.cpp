@@ -1,6 +1,6 @@
 // The life of one exclusive lease, from the request to the release.
-#include "async/event_loop.hpp"
 #include "counter_update.hpp"
+#include "framework/clients/event_loop.hpp"
 #include "history.hpp"
 #include "loss_check.hpp"
 #include "redlease/redlease.hpp"

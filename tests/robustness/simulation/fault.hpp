@@ -1,8 +1,8 @@
 #pragma once
 #include <set>
 
+#include "framework/sim/kernel/network.hpp"
 #include "history.hpp"
-#include "sim/kernel/network.hpp"
 #include "world.hpp"
 
 namespace redlease::sim {

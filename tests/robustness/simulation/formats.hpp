@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "framework/sim/server/keyspace.hpp"
 #include "redlease/types.hpp"
-#include "sim/server/keyspace.hpp"
 
 // Reads the formats that docs/protocol.md promises. The checks know nothing else about the scripts, so they stay valid
 // when a script is rewritten. They do not use the library's parsers either, whose mistakes they would then share.

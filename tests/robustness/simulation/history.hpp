@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/kernel/kernel.hpp"
+#include "framework/sim/kernel/kernel.hpp"
 
 // The history of the one run that this process simulates.
 namespace redlease::sim {

@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <list>
 
+#include "framework/clients/any_guard.hpp"
 #include "history.hpp"
 #include "loss_check.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
-#include "support/any_guard.hpp"
 #include "worker.hpp"
 
 namespace redlease::sim {

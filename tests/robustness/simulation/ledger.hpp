@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "framework/sim/server/node.hpp"
 #include "redlease/options.hpp"
-#include "sim/server/node.hpp"
 
 namespace redlease::sim {
 

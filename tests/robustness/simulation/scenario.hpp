@@ -5,9 +5,9 @@
 #include <optional>
 #include <string_view>
 
+#include "framework/sim/kernel/kernel.hpp"
+#include "framework/sim/server/deployment.hpp"
 #include "redlease/clock.hpp"
-#include "sim/kernel/kernel.hpp"
-#include "sim/server/deployment.hpp"
 
 namespace redlease::sim {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <string_view>
 
+#include "framework/sim/server/deployment.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
-#include "sim/server/deployment.hpp"
 
 namespace redlease::sim {
 

@@ -1,8 +1,8 @@
 #include "world.hpp"
 
 #include "connection_rate.hpp"
+#include "framework/sim/kernel/network.hpp"
 #include "history.hpp"
-#include "sim/kernel/network.hpp"
 
 namespace redlease::sim {
 namespace {

@@ -2,7 +2,7 @@
 #include <map>
 #include <string>
 
-#include "sim/server/node.hpp"
+#include "framework/sim/server/node.hpp"
 
 namespace redlease::sim {
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "framework/servers/script_result.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/meta_refresh.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
@@ -14,7 +15,6 @@
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/resp/resp.hpp"
-#include "support/script_result.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "resp/simulated_link.hpp"
+#include "framework/fixtures/simulated_link.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "io/fake_system.hpp"
+#include "framework/fixtures/fake_system.hpp"
 
 namespace redlease::inline v0 {
 namespace {

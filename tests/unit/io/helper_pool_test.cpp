@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "support/sleepless.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

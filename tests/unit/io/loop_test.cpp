@@ -2,7 +2,7 @@
 #include <stdexcept>
 #include <vector>
 
-#include "fake_system.hpp"
+#include "framework/fixtures/fake_system.hpp"
 
 namespace redlease::inline v0 {
 namespace {

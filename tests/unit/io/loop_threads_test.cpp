@@ -4,8 +4,8 @@
 #include <thread>
 #include <vector>
 
-#include "fake_system.hpp"
-#include "support/sleepless.hpp"
+#include "framework/fixtures/fake_system.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -8,7 +8,7 @@
 #include <stop_token>
 #include <thread>
 
-#include "background/listener.hpp"
+#include "framework/servers/listener.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

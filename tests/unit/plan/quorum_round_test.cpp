@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "framework/dice.hpp"
 #include "redlease/detail/plan/quorum_round.hpp"
-#include "support/dice.hpp"
 
 namespace redlease {
 using namespace detail;

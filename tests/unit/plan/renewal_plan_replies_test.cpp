@@ -1,7 +1,7 @@
 // What a RenewalPlan makes of replies: early, late, out of order, none.
 #include <gtest/gtest.h>
 
-#include "renewal_config.hpp"
+#include "renewal_helpers.hpp"
 
 namespace redlease {
 using namespace detail;

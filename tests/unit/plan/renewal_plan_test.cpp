@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "renewal_config.hpp"
+#include "renewal_helpers.hpp"
 
 namespace redlease {
 using namespace detail;

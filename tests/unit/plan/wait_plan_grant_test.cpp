@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "wait_config.hpp"
+#include "wait_helpers.hpp"
 
 namespace redlease {
 using namespace detail;

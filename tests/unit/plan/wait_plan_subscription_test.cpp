@@ -1,7 +1,7 @@
 // When a waiter wants a subscription, and how it asks with and without.
 #include <gtest/gtest.h>
 
-#include "wait_config.hpp"
+#include "wait_helpers.hpp"
 
 namespace redlease {
 using namespace detail;

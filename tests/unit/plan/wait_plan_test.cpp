@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "wait_config.hpp"
+#include "wait_helpers.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -6,8 +6,8 @@
 #include <stop_token>
 #include <thread>
 
-#include "background/listener.hpp"
-#include "blocking_connect.hpp"
+#include "framework/clients/blocking_connect.hpp"
+#include "framework/servers/listener.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "simulated_link.hpp"
+#include "framework/fixtures/simulated_link.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "background/listener.hpp"
-#include "io/fake_system.hpp"
+#include "framework/fixtures/fake_system.hpp"
+#include "framework/servers/listener.hpp"
 #include "redlease/detail/resp/connect.hpp"
 #include "redlease/detail/resp/tls_context.hpp"
 

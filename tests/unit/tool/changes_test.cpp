@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "tool/looks.hpp"
+#include "lease_infos.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "cli/terminal/timeline_svg.hpp"
-#include "tool/looks.hpp"
+#include "lease_infos.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "cli/leases/latencies.hpp"
 #include "cli/terminal/table.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

@@ -6,10 +6,10 @@
 #include <sstream>
 
 #include "cli/terminal/text.hpp"
+#include "framework/tool/terminal.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "tool/terminal.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

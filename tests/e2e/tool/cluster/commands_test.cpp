@@ -4,12 +4,12 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cluster/test_cluster.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/tool/doctor.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/redlease.hpp"
-#include "support/sleepless.hpp"
-#include "tool/doctor.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

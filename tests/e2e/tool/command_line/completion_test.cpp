@@ -10,7 +10,7 @@
 #include <set>
 #include <sstream>
 
-#include "tool/tool.hpp"
+#include "framework/tool/tool.hpp"
 
 namespace redlease {
 namespace {

@@ -8,9 +8,9 @@
 #include <regex>
 #include <set>
 
+#include "framework/servers/scripted_server.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/scripted_server.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

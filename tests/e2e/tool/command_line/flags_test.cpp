@@ -8,9 +8,9 @@
 #include <iterator>
 #include <regex>
 
-#include "backend/tls_redis_server.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "cli/terminal/text.hpp"
-#include "tool/tool.hpp"
+#include "framework/tool/tool.hpp"
 
 namespace redlease {
 namespace {

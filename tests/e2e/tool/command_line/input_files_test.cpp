@@ -13,13 +13,13 @@
 #include <fstream>
 #include <functional>
 
-#include "backend/tls_redis_server.hpp"
 #include "cli/input/exit_code.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/test_kit.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/sockets.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

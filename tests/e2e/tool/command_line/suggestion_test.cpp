@@ -5,13 +5,13 @@
 #include <fstream>
 
 #include "cli/terminal/shell_word.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/test_kit.hpp"
+#include "framework/tool/doctor.hpp"
+#include "framework/tool/job_shell.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "redlease/types.hpp"
-#include "resp/certificates.hpp"
-#include "support/sockets.hpp"
-#include "tool/doctor.hpp"
-#include "tool/job_shell.hpp"
 
 namespace redlease {
 namespace {

@@ -4,11 +4,11 @@
 #include <stdexcept>
 #include <string>
 
+#include "framework/servers/certificates.hpp"
+#include "framework/test_kit.hpp"
+#include "framework/tool/doctor.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
-#include "resp/certificates.hpp"
-#include "support/sockets.hpp"
-#include "tool/doctor.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

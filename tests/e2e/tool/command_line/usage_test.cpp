@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "tool/tool.hpp"
+#include "framework/tool/tool.hpp"
 
 namespace redlease {
 namespace {

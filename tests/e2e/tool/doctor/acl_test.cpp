@@ -1,7 +1,7 @@
 // Users who may do less than docs/acl.md says: each rule that is missing is named, and granting it fixes the finding.
 #include <algorithm>
 
-#include "tool/doctor.hpp"
+#include "framework/tool/doctor.hpp"
 
 namespace redlease {
 namespace {

@@ -1,9 +1,9 @@
 // Clusters and sentinels that are set up badly. They are played, because real ones take long to start.
 #include <algorithm>
 
-#include "support/scripted_server.hpp"
-#include "tool/doctor.hpp"
-#include "tool/played.hpp"
+#include "fake_product.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/tool/doctor.hpp"
 
 namespace redlease {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "support/scripted_server.hpp"
+#include "framework/servers/scripted_server.hpp"
 
 namespace redlease::inline v0 {
 

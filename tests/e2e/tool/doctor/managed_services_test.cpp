@@ -1,8 +1,8 @@
 // Servers that are set up like managed services: CONFIG is removed or denied, and keys with a ttl are evicted.
 #include <gtest/gtest.h>
 
-#include "tool/doctor.hpp"
-#include "tool/tool.hpp"
+#include "framework/tool/doctor.hpp"
+#include "framework/tool/tool.hpp"
 
 namespace redlease {
 namespace {

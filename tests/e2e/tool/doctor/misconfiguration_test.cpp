@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <functional>
 
+#include "framework/tool/doctor.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "tool/doctor.hpp"
 
 namespace redlease {
 namespace {

@@ -1,8 +1,8 @@
 // doctor on a quorum: what concerns its servers together.
-#include "quorum/old_servers.hpp"
+#include "fake_product.hpp"
+#include "framework/servers/past_quarantine.hpp"
+#include "framework/tool/doctor.hpp"
 #include "redlease/endpoint.hpp"
-#include "tool/doctor.hpp"
-#include "tool/played.hpp"
 
 namespace redlease {
 namespace {

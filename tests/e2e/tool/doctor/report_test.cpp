@@ -8,9 +8,9 @@
 #include <sstream>
 
 #include "cli/doctor/host_facts.hpp"
-#include "support/monitor.hpp"
-#include "support/scripted_server.hpp"
-#include "tool/doctor.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/tool/doctor.hpp"
 
 namespace redlease {
 namespace {

@@ -4,9 +4,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "support/scripted_server.hpp"
-#include "tool/doctor.hpp"
-#include "tool/played.hpp"
+#include "fake_product.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/tool/doctor.hpp"
 
 namespace redlease {
 namespace {

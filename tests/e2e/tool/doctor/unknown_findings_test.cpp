@@ -2,8 +2,8 @@
 #include <regex>
 #include <sstream>
 
-#include "tool/doctor.hpp"
-#include "tool/terminal.hpp"
+#include "framework/tool/doctor.hpp"
+#include "framework/tool/terminal.hpp"
 
 namespace redlease {
 namespace {

@@ -8,11 +8,11 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/terminal/text.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/tool/terminal.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "tool/terminal.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

@@ -6,8 +6,8 @@
 #include <random>
 #include <vector>
 
+#include "framework/servers/raw_client.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -12,10 +12,10 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "framework/servers/wall_clock.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/wall_clock.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

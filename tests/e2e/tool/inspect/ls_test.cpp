@@ -6,13 +6,13 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/tool/terminal.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/monitor.hpp"
-#include "support/raw_client.hpp"
-#include "support/scripted_server.hpp"
-#include "tool/terminal.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

@@ -9,14 +9,14 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "backend/tls_redis_server.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/scripted_server.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/detail/backend/redis/lua_text.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "support/scripted_server.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

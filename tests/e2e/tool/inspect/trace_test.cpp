@@ -13,10 +13,10 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "framework/servers/raw_client.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

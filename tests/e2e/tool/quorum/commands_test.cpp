@@ -4,9 +4,9 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "quorum/old_servers.hpp"
+#include "framework/servers/past_quarantine.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease {
 namespace {

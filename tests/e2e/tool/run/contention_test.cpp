@@ -4,7 +4,7 @@
 #include <memory>
 #include <sstream>
 
-#include "run_support.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

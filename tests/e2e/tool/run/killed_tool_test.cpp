@@ -6,8 +6,8 @@
 #include <memory>
 #include <random>
 
-#include "background/renewer_support.hpp"
-#include "run_support.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "redlease/testing/fault_proxy.hpp"
-#include "run_support.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -6,9 +6,9 @@
 #include <thread>
 #include <utility>
 
-#include "background/renewer_support.hpp"
+#include "framework/fixtures/renewal.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "run_support.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

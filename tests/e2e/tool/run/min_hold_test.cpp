@@ -4,8 +4,8 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "run_support.hpp"
-#include "support/sleepless.hpp"
+#include "framework/stopwatch.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

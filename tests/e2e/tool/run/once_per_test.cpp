@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "run_support.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // run: what the command starts in its session, but outside its process group, as timeout(1) does.
-#include "run_support.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
+#include "framework/servers/raw_client.hpp"
+#include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/raw_client.hpp"
-#include "tool/tool.hpp"
 
 namespace redlease::testing_support {
 

@@ -1,6 +1,6 @@
 // run: signals to the tool, to the command and to its group, and who of the group outlives whom.
-#include "run_support.hpp"
-#include "support/sleepless.hpp"
+#include "framework/stopwatch.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -1,9 +1,9 @@
 // run on a terminal, under a shell with job control.
 #include <sys/stat.h>
 
-#include "run_support.hpp"
-#include "support/sleepless.hpp"
-#include "tool/job_shell.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/tool/job_shell.hpp"
+#include "run_fixture.hpp"
 
 namespace redlease {
 namespace {

@@ -3,9 +3,9 @@
 #include <regex>
 #include <utility>
 
-#include "resp/certificates.hpp"
-#include "sentinel/sentinel_group.hpp"
-#include "tool/doctor.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/sentinel_group.hpp"
+#include "framework/tool/doctor.hpp"
 
 namespace redlease {
 namespace {

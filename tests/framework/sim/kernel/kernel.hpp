@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "support/dice.hpp"
+#include "framework/dice.hpp"
 
 // A simulated operating system. A program that links it gets its own versions of libc's functions for threads, locks,
 // clocks, random numbers, sockets and name lookups. All threads share one real thread, a seed decides which one runs,

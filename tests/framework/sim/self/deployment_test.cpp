@@ -1,9 +1,9 @@
 // A simulation finds nothing if its servers are kinder than real ones: they must lose writes and give stale answers.
-#include "deployment.hpp"
+#include "framework/sim/server/deployment.hpp"
 
 #include <gtest/gtest.h>
 
-#include "support/raw_client.hpp"
+#include "framework/servers/raw_client.hpp"
 
 namespace redlease::sim {
 namespace {

@@ -10,9 +10,9 @@
 #include <redlease/testing/fault_proxy.hpp>
 #include <redlease/testing/redis_server.hpp>
 
-#include "sim/kernel/network.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/sim/kernel/network.hpp"
+#include "framework/stopwatch.hpp"
 
 namespace redlease {
 namespace {

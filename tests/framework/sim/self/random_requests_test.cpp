@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "framework/servers/all_scripts.hpp"
+#include "framework/servers/server_comparison.hpp"
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
@@ -12,8 +14,6 @@
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "standalone.hpp"
-#include "support/against_server.hpp"
-#include "support/all_scripts.hpp"
 
 namespace redlease::sim {
 namespace {

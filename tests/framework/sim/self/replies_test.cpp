@@ -2,12 +2,12 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/detail/base/number.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "standalone.hpp"
-#include "support/raw_client.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::sim {
 namespace {

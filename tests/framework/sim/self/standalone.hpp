@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "redis.hpp"
+#include "framework/sim/server/redis.hpp"
 
 namespace redlease::sim {
 

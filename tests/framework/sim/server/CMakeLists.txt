@@ -9,9 +9,3 @@ target_link_libraries(redlease_sim_redis PUBLIC redlease::under_test fmt::fmt PR
 add_library(redlease_sim_server STATIC deployment.cpp node.cpp server_loop.cpp)
 target_link_libraries(redlease_sim_server PUBLIC redlease_sim_redis redlease_sim_kernel)
 set_target_properties(redlease_sim_redis redlease_sim_server PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-
-if(REDLEASE_TEST_ALL AND sim IN_LIST REDLEASE_TEST_FOLDERS)
-  set(test_properties LABELS long)
-  redlease_test(sim_server_test random_requests_test.cpp replies_test.cpp)
-  target_link_libraries(sim_server_test PRIVATE redlease_sim_redis)
-endif()

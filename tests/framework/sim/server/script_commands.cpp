@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <lua.hpp>
 
+#include "framework/servers/all_scripts.hpp"
 #include "state.hpp"
-#include "support/all_scripts.hpp"
 
 namespace redlease::sim {
 namespace {

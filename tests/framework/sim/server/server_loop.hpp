@@ -1,7 +1,7 @@
 #pragma once
 #include <deque>
 
-#include "sim/kernel/network.hpp"
+#include "framework/sim/kernel/network.hpp"
 
 namespace redlease::sim {
 

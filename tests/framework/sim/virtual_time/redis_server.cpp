@@ -6,7 +6,7 @@
 #include <set>
 #include <stdexcept>
 
-#include "sim/server/node.hpp"
+#include "framework/sim/server/node.hpp"
 #include "testing/sockets.hpp"
 #include "testing/temp_dir.hpp"
 

@@ -1,7 +1,7 @@
 // Puts a test program into virtual time. REDLEASE_SIM_SEED selects another order of threads, and other random numbers.
 #include <cstdlib>
 
-#include "sim/kernel/kernel.hpp"
+#include "framework/sim/kernel/kernel.hpp"
 
 namespace {
 

@@ -1,7 +1,7 @@
 // AsioClient keeps Asio's rules. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
 #include <future>
 
-#include "async/asio_fixture.hpp"
+#include "asio_fixture.hpp"
 
 namespace redlease::testing_support {
 namespace {

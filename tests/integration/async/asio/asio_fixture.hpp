@@ -23,7 +23,7 @@ namespace asio = boost::asio;
 #include "redlease/asio.hpp"
 #endif
 
-#include "async/fixture.hpp"
+#include "framework/fixtures/async.hpp"
 
 namespace redlease::testing_support {
 

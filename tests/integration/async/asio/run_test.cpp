@@ -3,7 +3,7 @@
 #include <thread>
 #include <vector>
 
-#include "async/asio_fixture.hpp"
+#include "asio_fixture.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::testing_support {

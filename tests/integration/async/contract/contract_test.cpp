@@ -5,9 +5,9 @@
 #include <thread>
 #include <vector>
 
-#include "async/fronts.hpp"
-#include "deployment/topology.hpp"
-#include "support/outcome.hpp"
+#include "framework/outcome.hpp"
+#include "framework/servers/topology.hpp"
+#include "integration/async/blocking_and_async_fixture.hpp"
 
 namespace redlease::testing_support {
 namespace {

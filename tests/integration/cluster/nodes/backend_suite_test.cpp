@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "backend/backend_suite.hpp"
+#include "framework/backend_suite/backend_suite.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/test_cluster.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
-#include "support/raw_client.hpp"
-#include "test_cluster.hpp"
 
 namespace redlease {
 namespace {

@@ -5,8 +5,8 @@
 #include <iostream>
 #include <vector>
 
-#include "lease/lease_support.hpp"
-#include "test_cluster.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/test_cluster.hpp"
 
 namespace redlease::testing_support {
 namespace {

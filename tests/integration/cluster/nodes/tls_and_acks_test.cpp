@@ -2,10 +2,10 @@
 #include <atomic>
 #include <thread>
 
-#include "lease/lease_support.hpp"
-#include "resp/certificates.hpp"
-#include "support/temp_dir.hpp"
-#include "test_cluster.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/test_cluster.hpp"
 
 namespace redlease {
 namespace {

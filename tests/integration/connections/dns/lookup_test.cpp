@@ -7,11 +7,11 @@
 #include <thread>
 #include <vector>
 
-#include "deployment/lone_sentinel.hpp"
-#include "resp/certificates.hpp"
-#include "support/outcome.hpp"
-#include "support/sockets.hpp"
-#include "support/temp_dir.hpp"
+#include "framework/outcome.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/lone_sentinel.hpp"
+#include "framework/test_kit.hpp"
 
 namespace {
 

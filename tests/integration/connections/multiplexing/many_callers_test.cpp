@@ -14,13 +14,13 @@
 #include <thread>
 #include <vector>
 
-#include "deployment/topology.hpp"
-#include "lease/lease_support.hpp"
-#include "quorum/quorum_calls.hpp"
+#include "framework/fixtures/leases.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/servers/client_list.hpp"
+#include "framework/servers/topology.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
-#include "support/client_list.hpp"
-#include "support/sanitized.hpp"
-#include "support/sleepless.hpp"
 
 namespace redlease::testing_support::multiplexing {
 

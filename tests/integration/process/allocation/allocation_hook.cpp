@@ -1,11 +1,11 @@
-#include "short_memory.hpp"
+#include "allocation_hook.hpp"
 
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
 #include <new>
 
-#include "support/sanitized.hpp"
+#include "framework/process/sanitized.hpp"
 
 namespace redlease::testing_support {
 namespace {

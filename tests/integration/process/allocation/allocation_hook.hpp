@@ -1,5 +1,5 @@
 #pragma once
-// Every allocation of a test program that has short_memory.cpp goes through it: it is counted, and fails if a test
+// Every allocation of a test program that has allocation_hook.cpp goes through it: it is counted, and fails if a test
 // wants that. Under a sanitizer, which brings a malloc of its own, only those of operator new are seen.
 #include <cstdint>
 

@@ -9,10 +9,10 @@
 #include <new>
 #include <string>
 
-#include "backend/tls_redis_server.hpp"
+#include "allocation_hook.hpp"
+#include "framework/servers/tls_redis_server.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "short_memory.hpp"
 
 extern "C" {
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): glibc's own names, which are not counted
@@ -42,12 +42,12 @@ std::uint64_t allocations_of(Call call) {
   return testing_support::allocations() - before;
 }
 
-const LeaseOptions lasting{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
+const LeaseOptions healthy_lease{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
 
 // The longest of names and tokens' worth, so that no buffer is merely large enough for short ones.
 const LeaseKey key(std::string(LeaseKey::max_size, 'k'));
 
-void expect_none(Client& client, const std::string& when, const LeaseOptions& options = lasting) {
+void expect_none(Client& client, const std::string& when, const LeaseOptions& options = healthy_lease) {
   auto lease = client.try_acquire<Lease>(key, options).lease();
   ASSERT_TRUE(lease) << when;
   for (int i = 0; i < 3; ++i) {
@@ -64,7 +64,7 @@ void expect_none(Client& client, const std::string& when, const LeaseOptions& op
 }
 
 // The first cycle loads the scripts and fills the pool of coroutine frames.
-void warm_up(Client& client, const LeaseOptions& options = lasting) {
+void warm_up(Client& client, const LeaseOptions& options = healthy_lease) {
   auto lease = client.try_acquire<Lease>("first", options).lease();
   ASSERT_TRUE(lease);
   ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
@@ -76,7 +76,7 @@ void expect_none_ever(const std::string& url, const ClientOptions& options = {})
   warm_up(client);
   expect_none(client, "in the second cycle");
   for (int i = 0; i < 1'000; ++i) {
-    auto lease = client.try_acquire<Lease>(key, lasting).lease();
+    auto lease = client.try_acquire<Lease>(key, healthy_lease).lease();
     ASSERT_TRUE(lease);
   }
   expect_none(client, "after a thousand cycles");
@@ -107,7 +107,7 @@ TEST(Allocation, RenewAndReleaseDoNotAllocateInMemory) { expect_none_ever("memor
 
 TEST(Allocation, RenewAndReleaseDoNotAllocateWithMinHold) {
   const RedisServer server;
-  LeaseOptions options = lasting;
+  LeaseOptions options = healthy_lease;
   options.min_hold = Millis(60'000);
   Client client(server.unix_url());
   warm_up(client, options);

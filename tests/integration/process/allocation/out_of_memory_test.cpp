@@ -8,10 +8,10 @@
 #include <string>
 #include <system_error>
 
-#include "process/in_child.hpp"
-#include "renewer_support.hpp"
-#include "short_memory.hpp"
-#include "support/sanitized.hpp"
+#include "allocation_hook.hpp"
+#include "framework/fixtures/renewal.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
 
 namespace redlease {
 namespace {

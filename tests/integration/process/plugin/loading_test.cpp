@@ -9,14 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "in_child.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/children.hpp"
-#include "support/raw_client.hpp"
-#include "support/sanitized.hpp"
-#include "support/sleepless.hpp"
-#include "support/temp_dir.hpp"
 
 // What the library keeps until the process ends has no owner any more once the plug-in is unloaded: some 200 bytes.
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): AddressSanitizer calls it by this name

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "old_servers.hpp"
+#include "framework/servers/past_quarantine.hpp"
 #include "redlease/redlease.hpp"
 
 namespace redlease {

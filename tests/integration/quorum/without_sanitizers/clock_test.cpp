@@ -7,10 +7,10 @@
 #include <mutex>
 #include <variant>
 
-#include "quorum_servers.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/wall_clock.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
-#include "support/wall_clock.hpp"
 
 namespace redlease {
 namespace {

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "backend/backend_suite.hpp"
-#include "sentinel_group.hpp"
+#include "framework/backend_suite/backend_suite.hpp"
+#include "framework/servers/sentinel_group.hpp"
 
 namespace redlease {
 namespace {

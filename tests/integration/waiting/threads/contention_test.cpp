@@ -1,11 +1,11 @@
 // Waiters in real threads and processes, at a real server.
-#include "backend/tls_redis_server.hpp"
-#include "queue_support.hpp"
-#include "safety/history.hpp"
-#include "support/children.hpp"
-#include "support/process_memory.hpp"
-#include "support/sanitized.hpp"
-#include "support/temp_dir.hpp"
+#include "framework/process/children.hpp"
+#include "framework/process/resources.hpp"
+#include "framework/process/sanitized.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/safety/aof_history.hpp"
+#include "framework/servers/tls_redis_server.hpp"
+#include "integration/waiting/waiters_fixture.hpp"
 
 namespace redlease {
 namespace {

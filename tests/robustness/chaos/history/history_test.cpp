@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "safety/journal.hpp"
-#include "support/temp_dir.hpp"
+#include "framework/process/temp_dir.hpp"
+#include "framework/safety/journal.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -7,9 +7,9 @@
 #include <regex>
 #include <string>
 
-#include "quorum_calls.hpp"
-#include "safety/contest.hpp"
-#include "safety/history.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/safety/aof_history.hpp"
+#include "framework/safety/contest.hpp"
 
 namespace redlease::inline v0 {
 namespace {

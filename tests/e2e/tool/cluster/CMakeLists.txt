@@ -1,0 +1,3 @@
+if(REDLEASE_TEST_ALL)
+  redlease_test(ONE_PROCESS PROPERTIES LABELS long)
+endif()

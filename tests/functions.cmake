@@ -1,0 +1,134 @@
+# The functions with which each folder of tests describes itself. docs/internals/testing.md shows how to use them.
+
+# Builds all .cpp files of the current folder as GoogleTest tests, and adds its subfolders.
+#
+#   redlease_test([VIRTUAL_TIME file...] [MIXED file... REAL_TIME pattern...] [LEAVE_OUT file...]
+#                 [ONE_PROCESS] [PROPERTIES name value...])
+#
+# The program is named after the folder: tests/e2e/tool/run gives tool_run_test. Tests in virtual time need a second program, such
+# as quorum_virtual_test, because the simulated kernel replaces parts of libc. A file that is not listed runs in real time.
+#
+#   VIRTUAL_TIME  All tests of these files run in virtual time.
+#   MIXED         The tests of these files run in virtual time too, except for those that match a pattern after REAL_TIME.
+#   LEAVE_OUT     These files are not compiled into the programs.
+#   ONE_PROCESS   CTest runs the whole program as one test. That is for tests which share servers that take long to start.
+#   PROPERTIES    The tests get these CTest properties.
+function(redlease_test)
+  cmake_parse_arguments(PARSE_ARGV 0 arg ONE_PROCESS "" "VIRTUAL_TIME;MIXED;REAL_TIME;LEAVE_OUT;PROPERTIES")
+  if(arg_UNPARSED_ARGUMENTS OR (arg_MIXED AND NOT arg_REAL_TIME) OR (arg_REAL_TIME AND NOT arg_MIXED))
+    message(FATAL_ERROR "The arguments of redlease_test() are not valid. See ${CMAKE_CURRENT_FUNCTION_LIST_FILE}.")
+  endif()
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
+  string(REGEX MATCH "/(.*)" _ ${folder})
+  string(REPLACE "/" "_" name ${CMAKE_MATCH_1})
+
+  file(GLOB real_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+  list(REMOVE_ITEM real_files ${arg_VIRTUAL_TIME} ${arg_MIXED} ${arg_LEAVE_OUT})
+  set(programs "")
+  if(real_files OR arg_MIXED)
+    add_test_program(${name}_test ${real_files})
+    list(APPEND programs ${name}_test)
+  endif()
+  if(TARGET redlease_virtual_time AND (arg_VIRTUAL_TIME OR arg_MIXED))
+    add_test_program(${name}_virtual_test ${arg_VIRTUAL_TIME})
+    target_link_libraries(${name}_virtual_test PRIVATE redlease_virtual_time)
+    list(APPEND programs ${name}_virtual_test)
+  endif()
+  if(arg_MIXED)
+    share_mixed_files(${name} "${arg_MIXED}" "${arg_REAL_TIME}")
+  endif()
+
+  foreach(program IN LISTS programs)
+    if(arg_ONE_PROCESS)
+      register_as_one_test(${program} ${arg_PROPERTIES})
+    else()
+      register_each_test(${program} ${arg_PROPERTIES})
+    endif()
+  endforeach()
+  add_test_folders()
+endfunction()
+
+# Adds the subfolders of the current folder that REDLEASE_TEST_FOLDERS selects. It finds them by itself, so that a new folder
+# cannot be forgotten. A folder that has tests but no CMakeLists.txt is an error.
+function(add_test_folders)
+  file(GLOB folders CONFIGURE_DEPENDS */CMakeLists.txt */*_test.cpp)
+  list(TRANSFORM folders REPLACE "/[^/]+$" "")
+  list(REMOVE_DUPLICATES folders)
+  get_directory_property(added_already SUBDIRECTORIES)
+  list(REMOVE_ITEM folders ${added_already})
+  foreach(folder IN LISTS folders)
+    is_selected(${folder} selected)
+    if(selected)
+      add_subdirectory(${folder})
+    endif()
+  endforeach()
+endfunction()
+
+# A folder is selected if it is one of REDLEASE_TEST_FOLDERS, or lies below or above one of them.
+function(is_selected folder result)
+  set(${result} TRUE PARENT_SCOPE)
+  if(NOT REDLEASE_TEST_FOLDERS)
+    return()
+  endif()
+  foreach(wanted IN LISTS REDLEASE_TEST_FOLDERS)
+    string(PREPEND wanted ${PROJECT_SOURCE_DIR}/tests/)
+    cmake_path(IS_PREFIX wanted ${folder} is_below)
+    cmake_path(IS_PREFIX folder ${wanted} is_above)
+    if(is_below OR is_above)
+      return()
+    endif()
+  endforeach()
+  set(${result} FALSE PARENT_SCOPE)
+endfunction()
+
+function(add_test_program program)  # further arguments: its sources
+  add_executable(${program} ${ARGN})
+  target_link_libraries(${program} PRIVATE redlease_test_main)
+  if(ARGN)
+    compile_as_test(${program})
+  endif()
+endfunction()
+
+function(compile_as_test target)
+  target_precompile_headers(${target} REUSE_FROM redlease_test_main)
+  target_link_libraries(${target} PUBLIC
+    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
+endfunction()
+
+# Compiles the mixed files once, and links them into both programs. A generated source tells main() which of their tests it
+# must leave to the other program.
+function(share_mixed_files name files patterns)
+  add_library(${name}_mixed OBJECT EXCLUDE_FROM_ALL ${files})
+  compile_as_test(${name}_mixed)
+  set(is_virtual false)
+  foreach(program ${name}_test ${name}_virtual_test)
+    if(TARGET ${program})
+      set(source ${CMAKE_CURRENT_BINARY_DIR}/${program}_selection.cpp)
+      file(CONFIGURE OUTPUT ${source} CONTENT [[
+bool is_virtual_time_program() { return ${is_virtual}; }
+const char* mixed_files() { return "${files}"; }
+const char* real_time_patterns() { return "${patterns}"; }
+]])
+      target_sources(${program} PRIVATE ${source})
+      target_link_libraries(${program} PRIVATE ${name}_mixed)
+    endif()
+    set(is_virtual true)
+  endforeach()
+endfunction()
+
+# A sanitizer's report or a failed assertion counts also if it comes from a forked child, whose exit status the test may not see.
+set(common_test_properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer|redlease assertion failed")
+
+function(register_as_one_test program)  # further arguments: CTest properties
+  add_test(NAME ${program} COMMAND ${program})
+  set_tests_properties(${program} PROPERTIES ${common_test_properties} ${ARGN} COST 100)
+endfunction()
+
+function(register_each_test program)  # further arguments: CTest properties
+  gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
+    PROPERTIES ${common_test_properties} ${ARGN})
+  set(labels ${CMAKE_CURRENT_BINARY_DIR}/${program}_labels.cmake)
+  file(WRITE ${labels} "include([[${CMAKE_CURRENT_FUNCTION_LIST_DIR}/labels.cmake]])\n"
+    "label_tests(\"\${${program}_TESTS}\" ${REDLEASE_TEST_ALL})\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labels})
+endfunction()

@@ -1,0 +1,1 @@
+redlease_test(VIRTUAL_TIME slot_migration_test.cpp)

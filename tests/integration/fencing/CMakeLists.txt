@@ -1,0 +1,4 @@
+redlease_test(
+  VIRTUAL_TIME fenced_read_test.cpp unfenced_test.cpp
+  MIXED fencing_token_test.cpp
+  REAL_TIME *.FenceGrowsAcrossRestart* *.FenceStopsAtLargestExactNumber* *.FenceSurvivesCorruptHelperKey*)

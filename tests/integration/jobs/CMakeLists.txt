@@ -1,0 +1,1 @@
+redlease_test(VIRTUAL_TIME faults_test.cpp)

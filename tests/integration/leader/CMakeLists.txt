@@ -1,0 +1,1 @@
+redlease_test(VIRTUAL_TIME election_test.cpp)

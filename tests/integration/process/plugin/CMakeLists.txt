@@ -1,0 +1,12 @@
+# These tests turn off AddressSanitizer's check for leaks, so they need a program of their own.
+foreach(plugin test_plugin test_plugin_too)
+  add_library(${plugin} MODULE plugin.cpp)
+  target_link_libraries(${plugin} PRIVATE redlease::redlease)
+endforeach()
+# Exports nothing but its own, so that dlclose really unloads it: what std instantiates would keep it.
+target_link_options(test_plugin PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+redlease_test(LEAVE_OUT plugin.cpp)
+add_dependencies(process_plugin_test test_plugin test_plugin_too)
+target_link_libraries(process_plugin_test PRIVATE ${CMAKE_DL_LIBS})
+target_compile_definitions(process_plugin_test PRIVATE
+  REDLEASE_TEST_PLUGIN="$<TARGET_FILE:test_plugin>" REDLEASE_TEST_PLUGIN_TOO="$<TARGET_FILE:test_plugin_too>")

@@ -1,0 +1,3 @@
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")  # sanitizers are too slow for the time limits of these tests
+  redlease_test(PROPERTIES PROCESSORS 3)
+endif()

@@ -1,0 +1,1 @@
+redlease_test(VIRTUAL_TIME share_guard_test.cpp)

@@ -1,0 +1,2 @@
+# This test replaces a function of hiredis, so it needs a program of its own.
+redlease_test()

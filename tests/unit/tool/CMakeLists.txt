@@ -1,0 +1,5 @@
+if(NOT TARGET redlease_tool)
+  return()
+endif()
+redlease_test()
+target_link_libraries(tool_test PRIVATE redlease_tool_parts)
