@@ -11,6 +11,26 @@ change_line() { # RULE SOURCE CHANGE TARGET
   return 1
 }
 
+# Applies each change of both tables, without building anything. False if a change no longer fits its source.
+check_patterns() {
+  local dir=$work
+  mutant() { # RULE SOURCE CHANGE TEST
+    change_line "$1" "$2" "$3" "$dir/mutant" || true
+  }
+  . scripts/lib/mutants_plan_table.sh
+  mutant() { # as in mutants_io.sh
+    local source=include/redlease/detail/$2
+    if [[ $2 == *.lua ]]; then source=src/$2; fi
+    lines=${6:-1} change_line "$1" "$source" "$3" "$dir/mutant" || true
+  }
+  . scripts/lib/mutants_io_table.sh
+  if grep -s . "$dir/complaints"; then
+    echo "scripts/mutants: adapt these rules in scripts/lib/mutants_*_table.sh"
+    return 1
+  fi
+  echo "scripts/mutants: all changes fit"
+}
+
 # Runs a command in the background. At most $jobs run at once.
 in_turn() {
   while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
