@@ -20,10 +20,17 @@ export REDLEASE_REQUIRE_SERVER=1
 # On a terminal, Ninja keeps its progress in one line. In a log, every tenth step is enough.
 show_build() { sed -unE '/^\[[0-9]+\/[0-9]+\] /!p; s/^\[([0-9]+0)\/([0-9]+)\] .*/building: \1 of \2/p'; }
 
+configure() { # preset [cmake arguments]
+  cmake --log-level=WARNING --preset "$@" >/dev/null
+}
+
+build_targets() { # preset [arguments of cmake --build]
+  local command=(cmake --build --preset "$@" --parallel "$jobs")
+  if [ -t 1 ]; then "${command[@]}"; else "${command[@]}" | show_build; fi
+}
+
 build() { # preset [cmake arguments]
-  local compile=(cmake --build --preset "$1" --parallel "$jobs")
-  cmake --log-level=WARNING --preset "$@" >/dev/null || return
-  if [ -t 1 ]; then "${compile[@]}"; else "${compile[@]}" | show_build; fi
+  configure "$@" && build_targets "$1"
 }
 
 build_and_test() { # preset [cmake arguments]

@@ -1,5 +1,11 @@
 # Runs CTest with short output. Sourced, in a shell with `set -o pipefail`.
 
+# Each test prints its file and its command before it begins. Some programs run all their tests in one process, so this drops
+# those lines again for the tests that have passed.
+drop_passed_locations() {
+  sed -uE '/^\[ SOURCE   \]/ { N; N; /\n\[       OK \]/d; }'
+}
+
 # Shows progress and the output of failed tests, and writes their names to the file.
 show_tests() { # file
   local line room=0 tenth=0
@@ -33,7 +39,7 @@ run_tests() { # build folder, ctest arguments
   local log=$1/ctest.log failed=$1/failed.txt status=0 passed skipped
   shift
   : >"$failed"
-  ctest "$@" --output-on-failure --no-tests=error 2>&1 | tee "$log" | show_tests "$failed" || status=1
+  ctest "$@" --output-on-failure --no-tests=error 2>&1 | tee "$log" | drop_passed_locations | show_tests "$failed" || status=1
   if [ "$status" != 0 ] && [ ! -s "$failed" ]; then tail -n 20 "$log"; fi # CTest itself failed
   grep -m 1 '^Left out' "$log" || true
   sed 's/^/failed: /' "$failed"
