@@ -2,11 +2,8 @@
 #include <chrono>
 
 #include "redlease/clock.hpp"
-#include "testing/eventually.hpp"
 
 namespace redlease::inline v0 {
-
-using detail::eventually;
 
 class Stopwatch {
  public:

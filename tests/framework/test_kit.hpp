@@ -1,16 +1,20 @@
 #pragma once
 // What redlease::testing is built with, for tests too.
+#include "testing/eventually.hpp"
 #include "testing/sockets.hpp"
+#include "testing/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 
 using detail::accept_from;
 using detail::Blocking;
 using detail::connect_to;
+using detail::eventually;
 using detail::free_port;
 using detail::listen_at;
 using detail::send_all;
 using detail::ServerAddress;
+using detail::TempDir;
 using detail::TestFd;
 using detail::throw_errno;
 

@@ -12,7 +12,6 @@
 #include <stdexcept>
 #include <thread>
 
-#include "framework/stopwatch.hpp"
 #include "framework/test_kit.hpp"
 #include "holder_log.hpp"
 
@@ -29,7 +28,7 @@ std::string content(const std::string& file, std::streamoff from_end = 0) {
 }
 
 // Returns only if the program cannot be run.
-void become(std::vector<std::string> words, const std::string& input, const std::string& output) {
+void exec_program(std::vector<std::string> words, const std::string& input, const std::string& output) {
   const int in = ::open(input.c_str(), O_RDONLY | O_CLOEXEC);
   const int out = ::open(output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   if (in < 0 || out < 0) throw_errno("open " + input);
@@ -67,11 +66,11 @@ void Contenders::start(std::size_t which) {
   std::vector<std::string> words = runner.who.command;
   words.insert(words.end(), {std::to_string(server_.port()), "mutex:contest", std::to_string(ttl_.count())});
   runner.process =
-      std::make_unique<Children>(1, [&](int) { become(words, input, file("output" + std::to_string(which))); });
+      std::make_unique<Children>(1, [&](int) { exec_program(words, input, file("output" + std::to_string(which))); });
   names_[runner.process->pid(0)] = runner.who.name;
 }
 
-bool Contenders::do_harm() {
+bool Contenders::pause_or_kill_holder() {
   pid_t inside = 0;
   constexpr std::streamoff several_lines = 400;
   if (!eventually([&] { return (inside = last_inside(content(file("roll"), several_lines))) != 0; })) return false;
@@ -97,7 +96,7 @@ bool Contenders::do_harm() {
   return true;
 }
 
-std::string Contenders::lines() const {
+std::string Contenders::output() const {
   std::string text = content(file("roll"));
   text.resize(text.rfind('\n') + 1);
   return text;
@@ -113,7 +112,7 @@ std::map<std::string, int> Contenders::sections(const std::map<pid_t, int>& by_p
   return result;
 }
 
-std::string Contenders::ended() const {
+std::string Contenders::unexpected_exits() const {
   std::string text;
   for (std::size_t i = 0; i < runners_.size(); ++i) {
     siginfo_t state{};

@@ -24,14 +24,14 @@ class Contenders {
 
   /// Waits until somebody says that he is inside, and stops him for up to one and a half times the ttl, or kills him.
   /// For `redlease run` it kills the tool, never the command. Whether it did something.
-  bool do_harm();
+  bool pause_or_kill_holder();
 
   /// All that they wrote.
-  std::string lines() const;
+  std::string output() const;
   /// By name, how often they were inside.
   std::map<std::string, int> sections(const std::map<pid_t, int>& by_process) const;
   /// Who ended although nobody killed him, and what he said; empty if all go on.
-  std::string ended() const;
+  std::string unexpected_exits() const;
   int pauses() const { return pauses_; }
   int kills() const { return kills_; }
 

@@ -49,8 +49,8 @@ std::vector<std::string> overlaps(std::vector<Hold> holds) {
 
 }  // namespace
 
-Roll judge_roll(const std::string& lines) {
-  Roll roll;
+HolderLog check_holder_log(const std::string& lines) {
+  HolderLog roll;
   std::vector<Hold> holds;
   std::map<pid_t, std::size_t> open;  // where the hold of each is that has not left
   std::vector<std::string> lost_early;

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "contenders.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "holder_log.hpp"
 
 namespace redlease::inline v0 {
@@ -51,19 +51,19 @@ std::string first(const std::vector<std::string>& violations) {
 }
 
 // Does harm until each library was inside so often, and for at least so long.
-Roll contest(Contenders& contenders, Millis length) {
+HolderLog contest(Contenders& contenders, Millis length) {
   const Deadline minimum = deadline_in(length), maximum = deadline_in(length + Millis(30'000));
   for (;;) {
-    const Roll roll = judge_roll(contenders.lines());
+    const HolderLog roll = check_holder_log(contenders.output());
     const auto sections = contenders.sections(roll.sections);
     const bool enough =
         std::all_of(sections.begin(), sections.end(), [&](const auto& each) { return each.second >= wanted; });
     const bool harmed = contenders.pauses() > 5 && contenders.kills() > 2;
     if ((enough && harmed && LeaseClock::now() >= minimum) || LeaseClock::now() >= maximum ||
-        !contenders.ended().empty())
+        !contenders.unexpected_exits().empty())
       return roll;
     for (int i = 0; i < 10; ++i) {
-      contenders.do_harm();
+      contenders.pause_or_kill_holder();
       std::this_thread::sleep_for(Millis(20));
     }
   }
@@ -74,8 +74,8 @@ TEST(SafetyAmongLanguages, PeerLocksAndLeasesExcludeEachOtherDespitePausesAndKil
   std::vector<Contender> all = ours();
   for (Contender& other : others()) all.push_back(std::move(other));
   Contenders contenders(std::move(all), seed, ttl);
-  const Roll roll = contest(contenders, std::chrono::seconds(number("REDLEASE_PEERS_SECONDS", 4)));
-  EXPECT_TRUE(contenders.ended().empty()) << contenders.ended();
+  const HolderLog roll = contest(contenders, std::chrono::seconds(number("REDLEASE_PEERS_SECONDS", 4)));
+  EXPECT_TRUE(contenders.unexpected_exits().empty()) << contenders.unexpected_exits();
   EXPECT_TRUE(roll.violations.empty()) << "seed " << seed << ", " << roll.violations.size() << " violations:\n"
                                        << first(roll.violations);
   for (const auto& [name, sections] : contenders.sections(roll.sections)) {
@@ -93,20 +93,20 @@ TEST(SafetyAmongLanguages, ALockThatDeletesWithoutComparingIsFound) {
   std::vector<Contender> all = ours();
   all.push_back({"careless", {REDLEASE_SOURCE_DIR "/tests/e2e/peers/careless.py"}});
   Contenders contenders(std::move(all), 1, ttl);
-  Roll roll;
+  HolderLog roll;
   eventually(
       [&] {
-        contenders.do_harm();
-        roll = judge_roll(contenders.lines());
+        contenders.pause_or_kill_holder();
+        roll = check_holder_log(contenders.output());
         return !roll.violations.empty();
       },
       std::chrono::seconds(30));
-  EXPECT_TRUE(contenders.ended().empty()) << contenders.ended();
+  EXPECT_TRUE(contenders.unexpected_exits().empty()) << contenders.unexpected_exits();
   EXPECT_FALSE(roll.violations.empty());
 }
 
 TEST(SafetyAmongLanguages, CheckerTracksHoldersAndTheirDeadlines) {
-  const auto violations = [](const std::string& lines) { return judge_roll(lines).violations.size(); };
+  const auto violations = [](const std::string& lines) { return check_holder_log(lines).violations.size(); };
   EXPECT_EQ(violations("in 1 10 50\nout 1 20\nin 2 21 60\n"), 0U);
   EXPECT_EQ(violations("in 1 10 50\nin 2 21 60\n"), 1U) << "he did not leave";
   EXPECT_EQ(violations("in 1 10 50\nin 2 50 90\nout 1 70\n"), 0U) << "he was paused, and his time passed";

@@ -59,9 +59,9 @@ TYPED_TEST_P(BackendSuite, OneOfManyConcurrentAcquiresIsGranted) {
   std::atomic<int> grants{0};
   std::atomic<int> refusals{0};
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int i = 0; i < 8; ++i) {
-      crew.emplace_back([&, token = "t" + std::to_string(i)] {
+      workers.emplace_back([&, token = "t" + std::to_string(i)] {
         const auto acquisition = this->acquire(token);
         if (std::holds_alternative<Granted>(acquisition)) ++grants;
         if (std::holds_alternative<Busy>(acquisition)) ++refusals;

@@ -58,7 +58,7 @@ class SpyBackend final : public Backend {
     spy_.before(verb);
     while (verb == "renew" && spy_.stalls_renewals) co_await loop().sleep_until(loop().now() + Millis(5));
     Reply reply = co_await request.in_place();
-    spy_.behind(verb);
+    spy_.after(verb);
     co_return std::move(reply);
   }
 

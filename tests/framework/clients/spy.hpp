@@ -13,7 +13,7 @@ struct Spy {
   // The Client must end before this object.
   Client client(std::string_view url, const ClientOptions& = {});
 
-  std::function<void(std::string_view verb)> before{[](std::string_view) {}}, behind{[](std::string_view) {}};
+  std::function<void(std::string_view verb)> before{[](std::string_view) {}}, after{[](std::string_view) {}};
   std::atomic<bool> stalls_renewals{false};  // while true, renewals wait after `before`, without blocking their loop
   std::atomic<Deadline> limit{};             // of the latest request
 };

@@ -7,15 +7,15 @@
 
 namespace redlease::testing_support {
 
-inline std::string this_threads_name() {
+inline std::string current_thread_name() {
   std::array<char, 16> name{};
   ::pthread_getname_np(::pthread_self(), name.data(), name.size());
   return name.data();
 }
-inline bool on_the_thread_that_renews() { return this_threads_name() == "redlease-renew"; }
-inline bool on_a_thread_of_the_library() { return this_threads_name().starts_with("redlease-"); }
+inline bool on_renewal_thread() { return current_thread_name() == "redlease-renew"; }
+inline bool on_library_thread() { return current_thread_name().starts_with("redlease-"); }
 
 // Both ways to be notified of a loss.
-enum class By { stop_token, on_lost };
+enum class NotifiedBy { stop_token, on_lost };
 
 }  // namespace redlease::testing_support

@@ -15,7 +15,6 @@
 #include <fstream>
 #include <string>
 
-#include "framework/stopwatch.hpp"
 #include "framework/test_kit.hpp"
 #include "sanitized.hpp"
 

@@ -1,14 +1,8 @@
 #pragma once
-// Calls through a quorum Client, and how long they take on a machine that may be busy.
-#include <algorithm>
 #include <atomic>
-#include <string>
 #include <thread>
-#include <vector>
 
-#include "framework/servers/quorum_servers.hpp"
 #include "framework/stopwatch.hpp"
-#include "redlease/client.hpp"
 
 namespace redlease::inline v0 {
 
@@ -31,17 +25,5 @@ class MachineDelay {
     }
   }};
 };
-
-/// What went wrong, as text; empty if the lease was acquired.
-inline std::string failure_of(BasicAcquireResult<Lease> result) {
-  return std::move(result).match(
-      [](Lease) { return std::string(); }, [](const Busy&) { return std::string("busy"); },
-      [](const Unknown& why) { return "unknown: " + why.error.code.message() + ": " + why.error.detail; },
-      [](const Unavailable& why) { return "unavailable: " + why.error.code.message() + ": " + why.error.detail; });
-}
-
-inline bool mentions(const std::string& text, const std::string& what) { return text.find(what) != text.npos; }
-
-inline std::string text_of(const Error& error) { return error.code.message() + ": " + error.detail; }
 
 }  // namespace redlease::inline v0

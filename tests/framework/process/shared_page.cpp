@@ -10,6 +10,7 @@
 #include <stdexcept>
 
 #include "framework/test_kit.hpp"
+#include "resources.hpp"
 
 namespace redlease::inline v0 {
 

@@ -168,9 +168,7 @@ class Judge {
 
 }  // namespace
 
-std::vector<std::string> keep_a_history() {
-  return {"appendonly yes", "appendfsync no", "auto-aof-rewrite-percentage 0"};
-}
+std::vector<std::string> aof_config() { return {"appendonly yes", "appendfsync no", "auto-aof-rewrite-percentage 0"}; }
 
 std::vector<AofCommand> read_history(const std::string& server_dir) {
   std::vector<AofCommand> commands;
@@ -191,7 +189,7 @@ std::vector<AofCommand> read_history(const std::string& server_dir) {
   return commands;
 }
 
-History judge(const std::vector<AofCommand>& commands, const std::string& key, const std::string& resource) {
+History check_history(const std::vector<AofCommand>& commands, const std::string& key, const std::string& resource) {
   Judge judge(key, resource);
   for (const AofCommand& command : commands) judge.see(command);
   return std::move(judge).result();

@@ -9,7 +9,7 @@ namespace redlease::inline v0 {
 using AofCommand = std::vector<std::string>;
 
 /// Lines for redis.conf.
-std::vector<std::string> keep_a_history();
+std::vector<std::string> aof_config();
 
 /// All that the server in this directory has written since it started, in order. Throws std::runtime_error if there is
 /// none.
@@ -32,6 +32,6 @@ struct History {
 /// its min_hold is over may shorten it once, and then none lengthens it); a grant of ours has its fence in the same
 /// transaction; fences grow from grant to grant; the resource (a hash by fenced_set, whose values are tokens) never
 /// goes back to an older fence nor takes one fence from two tokens.
-History judge(const std::vector<AofCommand>&, const std::string& key, const std::string& resource = "");
+History check_history(const std::vector<AofCommand>&, const std::string& key, const std::string& resource = "");
 
 }  // namespace redlease::inline v0

@@ -11,7 +11,7 @@
 #include <stdexcept>
 #include <thread>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/fenced.hpp"
 
 namespace redlease::inline v0 {
@@ -35,7 +35,7 @@ class Contender {
         witness_(config.witness.empty() ? url : config.witness, {.quarantine = config.quarantine}) {}
 
   void run() {
-    while (board_.count(Board::over) == 0) try_once();
+    while (board_.count(Board::stop_requested) == 0) try_once();
   }
 
  private:
@@ -146,7 +146,7 @@ std::int64_t Board::min_done(int contenders) {
 
 void Board::enter(int id, Deadline until) {
   still_inside(id, until);
-  if (meets(id)) add(overlaps);
+  if (overlaps_another(id)) add(overlaps);
 }
 
 bool Board::inside(int id) {
@@ -155,7 +155,7 @@ bool Board::inside(int id) {
   return process == 0 || is_alive(process);
 }
 
-bool Board::meets(int id) {
+bool Board::overlaps_another(int id) {
   for (int other = 0; other < max_contenders; ++other) {
     if (other == id || life_of(other) != 0) continue;
     // The other first: had its time only come now, ours would be over.
@@ -175,7 +175,7 @@ void contend_in_plain_redis(const std::string& server, const ContestConfig& conf
   Journal journal = journal_of(config, board, id);
   Dice dice(seed_of(id));
   const long long ttl = config.ttl.count();
-  for (int i = 0; board.count(Board::over) == 0; ++i) {
+  for (int i = 0; board.count(Board::stop_requested) == 0; ++i) {
     const std::string token = "plain-" + std::to_string(::getpid()) + "-" + std::to_string(i);
     journal.ask(config.key);
     const Deadline until = deadline_in(config.ttl - Millis(2) - config.ttl / 100);
@@ -238,7 +238,7 @@ void Contest::stop(int which) {
   if (::waitid(P_PID, static_cast<id_t>(pid), &state, WSTOPPED | WEXITED | WNOWAIT) != 0) throw_errno("waitid");
 }
 
-void Contest::cont(int which) { ::kill(processes_[static_cast<std::size_t>(which)]->pid(0), SIGCONT); }
+void Contest::resume(int which) { ::kill(processes_[static_cast<std::size_t>(which)]->pid(0), SIGCONT); }
 
 Millis Contest::pause_inside(Board& board, Millis longest) {
   const int which = await_somebody_inside(board);
@@ -246,7 +246,7 @@ Millis Contest::pause_inside(Board& board, Millis longest) {
   const bool inside = board.inside(which);
   const Millis length = dice_.up_to(longest);
   std::this_thread::sleep_for(length);
-  cont(which);
+  resume(which);
   return inside ? length : Millis(0);
 }
 
@@ -266,7 +266,7 @@ bool Contest::anyone_ended() const {
 }
 
 std::string Contest::finish(Board& board) {
-  board.add(Board::over);
+  board.add(Board::stop_requested);
   std::string failures;
   for (std::size_t which = 0; which < processes_.size(); ++which) {
     const int status = processes_[which]->wait()[0];

@@ -10,7 +10,6 @@
 #include "framework/dice.hpp"
 #include "framework/process/children.hpp"
 #include "framework/process/shared_page.hpp"
-#include "framework/test_kit.hpp"
 #include "journal.hpp"
 #include "redlease/client.hpp"
 
@@ -25,7 +24,7 @@ class Board {
  public:
   static constexpr int max_contenders = 16;
   enum Count : std::size_t {
-    over,             ///< not 0: go home
+    stop_requested,   ///< not 0: go home
     busy,             ///< answers
     unknown,          ///< outcomes
     unavailable,      ///< outcomes
@@ -34,7 +33,7 @@ class Board {
     refused_late,     ///< stale writes, of somebody whose deadline had passed
     refused_in_time,  ///< writes of somebody who held the lease
     longest_excess,   ///< of an acquire beyond its limit, in ms
-    how_many
+    number_of_counts
   };
 
   std::int64_t count(Count which) { return cell(which); }
@@ -47,7 +46,7 @@ class Board {
   void enter(int id, Deadline until);
   /// Whether this contender and another are inside now. Others with is_held_by() are left out: they look for
   /// overlaps themselves, since only they know whether the machine was too busy to kill their process in time.
-  bool meets(int id);
+  bool overlaps_another(int id);
   void still_inside(int id, Deadline until) { time_of(id) = until.time_since_epoch().count(); }
   void leave(int id);
   bool inside(int id);
@@ -59,7 +58,7 @@ class Board {
   SharedPage& page() { return page_; }
 
  private:
-  static constexpr std::size_t times_at = how_many;
+  static constexpr std::size_t times_at = number_of_counts;
   static constexpr std::size_t done_at = times_at + max_contenders;
   static constexpr std::size_t lives_at = done_at + max_contenders;
   static_assert(lives_at + max_contenders <= SharedPage::counters);
@@ -105,7 +104,7 @@ class Contest {
 
   /// Stops this contender's process, whatever it is doing; returns when it stands still.
   void stop(int which);
-  void cont(int which);
+  void resume(int which);
   /// Stops a process inside for a random time up to `longest`. Returns that time, or 0 if it had left before it
   /// stopped.
   Millis pause_inside(Board&, Millis longest);

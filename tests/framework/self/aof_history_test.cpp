@@ -14,22 +14,22 @@ const AofCommand grant_a{"SET", "k", "a", "PXAT", "1000"};
 const AofCommand grant_b{"SET", "k", "b", "PXAT", "2000"};
 
 void expect_violation(const std::vector<AofCommand>& commands, const std::string& what) {
-  const auto violations = judge(commands, "k", "r").violations;
+  const auto violations = check_history(commands, "k", "r").violations;
   ASSERT_EQ(violations.size(), 1U) << "expected: " << what;
   EXPECT_NE(violations[0].find(what), std::string::npos) << violations[0];
 }
 
 TEST(AofHistoryChecker, CheckerAcceptsAndCountsValidHistory) {
-  const History history = judge({{"SELECT", "0"},
-                                 {"MULTI"},
-                                 {"SET", "k:{k}lease:meta", "v1 5 a 1 host:1 ", "PXAT", "9000"},
-                                 grant_a,
-                                 {"EXEC"},
-                                 {"HSET", "r", "fence", "5", "value", "a"},
-                                 {"PEXPIREAT", "k", "1500"},
-                                 {"DEL", "k"},
-                                 grant_b},
-                                "k", "r");
+  const History history = check_history({{"SELECT", "0"},
+                                         {"MULTI"},
+                                         {"SET", "k:{k}lease:meta", "v1 5 a 1 host:1 ", "PXAT", "9000"},
+                                         grant_a,
+                                         {"EXEC"},
+                                         {"HSET", "r", "fence", "5", "value", "a"},
+                                         {"PEXPIREAT", "k", "1500"},
+                                         {"DEL", "k"},
+                                         grant_b},
+                                        "k", "r");
   EXPECT_EQ(history.violations, std::vector<std::string>{});
   EXPECT_EQ(history.grants, 2U);
   EXPECT_EQ(history.ours, 1U);
@@ -39,7 +39,7 @@ TEST(AofHistoryChecker, CheckerAcceptsAndCountsValidHistory) {
 }
 
 TEST(AofHistoryChecker, AfterAFlushTheLeaseIsFree) {
-  EXPECT_EQ(judge({grant_a, {"FLUSHALL"}, grant_b}, "k").violations, std::vector<std::string>{});
+  EXPECT_EQ(check_history({grant_a, {"FLUSHALL"}, grant_b}, "k").violations, std::vector<std::string>{});
   expect_violation({grant_a, {"FLUSHALL"}, grant_b, grant_a}, "granted to a while b held it");
 }
 
@@ -56,7 +56,7 @@ TEST(AofHistoryChecker, CheckerAcceptsHandOverOnlyToFirstWaiter) {
                                         {"ZPOPMIN", queue}};
   auto right = waiting;
   right.push_back(grant_b);
-  const History history = judge(right, "k", "r");
+  const History history = check_history(right, "k", "r");
   EXPECT_EQ(history.violations, std::vector<std::string>{});
   EXPECT_EQ(history.handed_over, 1U);
   auto wrong = waiting;
@@ -83,8 +83,8 @@ TEST(AofHistoryChecker, CheckerAcceptsEarlyReleaseButNoLaterRenewal) {
   auto history = fence_5;
   const AofCommand mark{"SET", "k:{k}lease:meta", "v1 5 a 1-host:1 ", "KEEPTTL"};
   history.insert(history.end(), {grant_a, {"PEXPIREAT", "k", "700"}, mark});
-  EXPECT_EQ(judge(history, "k", "r").violations, std::vector<std::string>{});
-  EXPECT_EQ(judge(history, "k", "r").released, 1U);
+  EXPECT_EQ(check_history(history, "k", "r").violations, std::vector<std::string>{});
+  EXPECT_EQ(check_history(history, "k", "r").released, 1U);
   history.push_back({"PEXPIREAT", "k", "1000"});
   expect_violation(history, "was renewed");
   history = fence_5;

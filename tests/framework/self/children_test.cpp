@@ -8,7 +8,7 @@
 
 #include "framework/process/children.hpp"
 #include "framework/process/shared_page.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {

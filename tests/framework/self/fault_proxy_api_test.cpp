@@ -8,6 +8,7 @@
 
 #include "framework/servers/raw_client.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
 

@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
 
@@ -44,7 +44,7 @@ enum class Way { tcp, unix_socket };
 class FaultProxyTest : public testing::TestWithParam<Way> {
  protected:
   RedisServer server;
-  RawClient truth{server.unix_url()};
+  RawClient raw{server.unix_url()};
   FaultProxy proxy{GetParam() == Way::tcp ? server.url() : server.unix_url()};
 };
 
@@ -75,7 +75,7 @@ TEST_P(FaultProxyTest, EveryCutDeliversExactlyItsBytes) {
   for (std::uint64_t up = 0; up <= request.size(); ++up) {
     const std::uint64_t last_down = up == request.size() ? reply.size() : 0;
     for (std::uint64_t down = 0; down <= last_down; ++down) {
-      truth.flushall();
+      raw.flushall();
       Faults faults;
       faults.up.cut_after = up;
       faults.down.cut_after = down;
@@ -90,8 +90,8 @@ TEST_P(FaultProxyTest, EveryCutDeliversExactlyItsBytes) {
       EXPECT_EQ(stats.up, up);
       EXPECT_EQ(stats.down, down);
       EXPECT_FALSE(stats.open);
-      EXPECT_EQ(truth.exists("k"), up == request.size()) << up << " up, " << down << " down";
-      executed += truth.exists("k") ? 1U : 0U;
+      EXPECT_EQ(raw.exists("k"), up == request.size()) << up << " up, " << down << " down";
+      executed += raw.exists("k") ? 1U : 0U;
     }
   }
   EXPECT_EQ(executed, reply.size() + 1);
@@ -104,7 +104,7 @@ TEST_P(FaultProxyTest, CutOfLiveConnectionIsRelativeToBytesForwarded) {
   client.send({"SET", "k", "v"});
   EXPECT_THROW(client.receive(), std::runtime_error);
   ASSERT_TRUE(proxy.settled());
-  EXPECT_EQ(truth.get("k"), "v");
+  EXPECT_EQ(raw.get("k"), "v");
   EXPECT_EQ(proxy.newest().down, std::string("+PONG\r\n+O").size());
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
@@ -119,7 +119,7 @@ TEST_P(FaultProxyTest, ProxySettlesOnlyAfterServerProcessedForwardedBytes) {
   EXPECT_FALSE(proxy.settled(milliseconds(30)));
   server.resume();
   EXPECT_TRUE(proxy.settled());
-  EXPECT_EQ(truth.get("k"), "v");
+  EXPECT_EQ(raw.get("k"), "v");
 }
 
 TEST_P(FaultProxyTest, WithheldRepliesShowThatTheServerHasActed) {
@@ -129,7 +129,7 @@ TEST_P(FaultProxyTest, WithheldRepliesShowThatTheServerHasActed) {
   proxy.withhold_replies();
   client.send({"SET", "k", "v"});
   ASSERT_TRUE(eventually([&] { return proxy.newest().down_received == before + reply.size(); }));
-  EXPECT_EQ(truth.get("k"), "v");
+  EXPECT_EQ(raw.get("k"), "v");
   EXPECT_EQ(proxy.newest().down, before);
   EXPECT_THROW(client.receive(milliseconds(30)), std::runtime_error);
   proxy.withhold_replies(false);
@@ -142,7 +142,7 @@ TEST_P(FaultProxyTest, WithheldRequestsDoNotReachTheServer) {
   proxy.withhold_requests();
   client.send({"SET", "k", "v"});
   ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > proxy.newest().up; }));
-  EXPECT_FALSE(truth.exists("k"));
+  EXPECT_FALSE(raw.exists("k"));
   proxy.heal();
   EXPECT_EQ(client.receive().text, "OK");
 }

@@ -15,9 +15,8 @@
 #include <utility>
 
 #include "framework/process/children.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"

@@ -10,10 +10,9 @@
 
 #include "framework/process/children.hpp"
 #include "framework/process/shared_page.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/monitor.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/redis_server.hpp"
 
 namespace redlease::inline v0 {

@@ -33,7 +33,7 @@ std::unique_ptr<RedisServer> start() {
 
 }  // namespace
 
-StillServer::StillServer(const std::vector<std::string>& channels)
+FrozenClockServer::FrozenClockServer(const std::vector<std::string>& channels)
     : server_(start()), connection_{connect_to(server_->unix_url())}, listener_{connect_to(server_->unix_url())} {
   std::string time;
   append_command(time, {"TIME"});
@@ -49,7 +49,7 @@ StillServer::StillServer(const std::vector<std::string>& channels)
   add({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});  // what has expired goes when it is next looked at, and at no other time
 }
 
-Reply& StillServer::Socket::receive() {
+Reply& FrozenClockServer::Socket::receive() {
   while (reader.next() != ReplyReader::State::ready) {
     pollfd readable{fd.get(), POLLIN, 0};
     std::array<char, 16'384> bytes;
@@ -60,7 +60,7 @@ Reply& StillServer::Socket::receive() {
   return reader.reply();
 }
 
-void StillServer::move_clock(std::int64_t micros) {
+void FrozenClockServer::move_clock(std::int64_t micros) {
   // The server cuts off what is less than a microsecond.
   const std::int64_t by = micros - clock_;
   std::string seconds = by < 0 ? "-" : "";
@@ -70,27 +70,27 @@ void StillServer::move_clock(std::int64_t micros) {
   clock_ = micros;
 }
 
-void StillServer::add(std::initializer_list<std::string_view> command) {
+void FrozenClockServer::add(std::initializer_list<std::string_view> command) {
   append_command(frame_, command);
   scripts_.push_back(false);
 }
 
-Encoder& StillServer::script() {
+Encoder& FrozenClockServer::script() {
   encoder_.by_text = false;
   scripts_.push_back(true);
   return encoder_;
 }
 
-void StillServer::forward(std::string_view request) { script().output += request; }
+void FrozenClockServer::forward(std::string_view request) { script().output += request; }
 
-void StillServer::mark() { add({"PUBLISH", marks, ""}); }
+void FrozenClockServer::mark() { add({"PUBLISH", marks, ""}); }
 
-void StillServer::send() {
+void FrozenClockServer::send() {
   send_all(connection_.fd, frame_);
   frame_.clear();
 }
 
-Reply& StillServer::reply() {
+Reply& FrozenClockServer::reply() {
   for (; !scripts_.front(); scripts_.pop_front()) {
     if (const Reply& reply = connection_.receive(); reply.is_error()) throw std::runtime_error(reply.text);
   }
@@ -98,7 +98,7 @@ Reply& StillServer::reply() {
   return connection_.receive();
 }
 
-Response& StillServer::response() {
+Response& FrozenClockServer::response() {
   response_.delivery = Delivery::replied;
   response_.error = {};
   std::swap(response_.reply, reply());
@@ -108,7 +108,7 @@ Response& StillServer::response() {
   return response_;
 }
 
-std::vector<std::string> StillServer::published() {
+std::vector<std::string> FrozenClockServer::published() {
   for (std::vector<std::string> messages;;) {
     const Reply& message = listener_.receive();
     if (message.items.at(1).text == marks) return messages;

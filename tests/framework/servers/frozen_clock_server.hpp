@@ -16,12 +16,12 @@ namespace redlease::inline v0 {
 
 /// A server whose wall clock moves only when a request says so. Requests go out many at a time, and each is carried out
 /// at exactly its time, however busy the machine is. Every failure throws std::runtime_error. Not thread-safe.
-class StillServer {
+class FrozenClockServer {
  public:
   static constexpr Deadline deadline{};  ///< for encoders: the server refuses nothing as too late
 
   /// `channels`: somebody listens there.
-  explicit StillServer(const std::vector<std::string>& channels = {});
+  explicit FrozenClockServer(const std::vector<std::string>& channels = {});
 
   // What send() sends.
   void move_clock(std::int64_t micros);                       ///< to this time, forward or back

@@ -1,4 +1,4 @@
-// Preloaded into a server: its wall clock stands still, and whoever sleeps only moves it. See StillServer.
+// Preloaded into a server: its wall clock stands still, and whoever sleeps only moves it. See FrozenClockServer.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>

@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "framework/clients/cancellation.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/stopwatch.hpp"
 #include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/os/socket.hpp"

@@ -22,7 +22,7 @@ inline std::string sentinel_url(std::uint16_t port) {
 // Whether the client gets a new lease, and from this server.
 inline bool acquires_at(Client& client, const RedisServer& server, Millis op_timeout = 5s) {
   const std::string key = fresh_key();
-  const auto result = client.try_acquire<Lease>(key, limited(op_timeout, 10min));
+  const auto result = client.try_acquire<Lease>(key, with_op_timeout(op_timeout, 10min));
   return result.outcome() == AcquireOutcome::acquired && RawClient(server.unix_url()).exists(key);
 }
 

@@ -11,7 +11,7 @@
 namespace redlease::inline v0 {
 
 // Returns servers that say that they have been up for an hour. They start while their clocks are an hour behind.
-inline QuorumServers old_servers(std::size_t count, const std::vector<std::string>& config = {}) {
+inline QuorumServers servers_past_quarantine(std::size_t count, const std::vector<std::string>& config = {}) {
   const ServersWithOwnClocks own;
   QuorumServers servers(count, config);
   for (std::size_t i = 0; i < count; ++i) {

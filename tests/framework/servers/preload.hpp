@@ -4,7 +4,7 @@
 #include <string>
 #include <system_error>
 
-#include "framework/process/temp_dir.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "raw_client.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/options.hpp"
@@ -15,7 +15,7 @@
 
 namespace redlease::inline v0 {
 
-inline std::string quorum_of(const std::vector<std::string>& urls) {
+inline std::string quorum_url(const std::vector<std::string>& urls) {
   std::string all = "quorum:";
   for (const std::string& url : urls) all += (all.back() == ':' ? "" : ",") + url;
   return all;
@@ -31,7 +31,7 @@ class QuorumServers {
   std::string url() const {
     std::vector<std::string> urls;
     for (const auto& server : servers_) urls.push_back(server->unix_url());
-    return quorum_of(urls);
+    return quorum_url(urls);
   }
   // What the key holds at each server; empty: nothing.
   std::vector<std::string> values(const std::string& key) {

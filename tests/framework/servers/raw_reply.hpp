@@ -35,6 +35,11 @@ class RawReader {
   std::unique_ptr<redisReader, Deleter> reader_;
 };
 
+/// Returns the bytes of a reply that consists of this text.
+inline std::string bulk_string(const std::string& text) {
+  return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+}
+
 /// The bytes of one command.
 std::string raw_command(const std::vector<std::string>& argv);
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "raw_reply.hpp"
+
 namespace redlease::testing_support {
 
 // One element of a result: a number, a text, or an array of further elements.
@@ -12,7 +14,7 @@ class Element {
  public:
   Element(std::int64_t number) : bytes_(":" + std::to_string(number) + "\r\n") {}
   Element(int number) : Element(std::int64_t{number}) {}
-  Element(const std::string& text) : bytes_("$" + std::to_string(text.size()) + "\r\n" + text + "\r\n") {}
+  Element(const std::string& text) : bytes_(bulk_string(text)) {}
   Element(const char* text) : Element(std::string(text)) {}
 
   static Element array(std::initializer_list<Element> elements) {

@@ -17,7 +17,7 @@ std::string to_bytes(const RawReply& reply) {
     case RawReply::Kind::status: return "+" + reply.text + "\r\n";
     case RawReply::Kind::error: return "-" + reply.text + "\r\n";
     case RawReply::Kind::integer: return ":" + std::to_string(reply.integer) + "\r\n";
-    case RawReply::Kind::text: return "$" + std::to_string(reply.text.size()) + "\r\n" + reply.text + "\r\n";
+    case RawReply::Kind::text: return bulk_string(reply.text);
     case RawReply::Kind::array: break;
   }
   std::string bytes = "*" + std::to_string(reply.elements.size()) + "\r\n";

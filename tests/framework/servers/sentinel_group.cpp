@@ -2,7 +2,7 @@
 
 #include <stdexcept>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "raw_client.hpp"
 
 namespace redlease::inline v0 {
@@ -74,7 +74,7 @@ std::size_t SentinelGroup::primary() {
 }
 
 void SentinelGroup::settle() {
-  const auto well = [&](RedisServer& each) {
+  const auto is_healthy = [&](RedisServer& each) {
     if (each.pid() < 0) return true;
     RawClient sentinel(each.unix_url());
     const RawReply master = sentinel.command({"SENTINEL", "MASTER", "mymaster"});
@@ -83,7 +83,8 @@ void SentinelGroup::settle() {
            field(master, "port") == std::to_string(port(primary()));
   };
   for (RedisServer& each : sentinels_) {
-    if (!eventually([&] { return well(each); }, settle_timeout)) throw std::runtime_error("a sentinel sees a failure");
+    if (!eventually([&] { return is_healthy(each); }, settle_timeout))
+      throw std::runtime_error("a sentinel sees a failure");
   }
 }
 

@@ -19,20 +19,20 @@
 
 namespace redlease::testing_support {
 
-constexpr std::int64_t beginning{1'800'000'000'000'000};  // of the simulated time, in microseconds
+constexpr std::int64_t simulated_start_us{1'800'000'000'000'000};  // of the simulated time, in microseconds
 
 inline std::string ms(std::optional<Millis> time) { return time ? std::to_string(time->count()) + " ms" : "ever"; }
 
-struct Compared {
+struct ComparedStep {
   std::string asked, expected;
-  std::function<std::string(StillServer&)> answered;  // the real server's answer, in the same words
+  std::function<std::string(FrozenClockServer&)> answered;  // the real server's answer, in the same words
 };
 
 // A Model is a simulation:
 //   Model(seed)               with nothing in it
-//   step(StillServer&, Dice)  does something to it, and appends the same for the server. The dice decide what.
+//   step(FrozenClockServer&, Dice)  does something to it, and appends the same for the server. The dice decide what.
 template <class Model>
-class AgainstServer {
+class ServerComparison {
  public:
   // Environment: REDLEASE_AGAINST_SEED=n: sequence n alone, with all replies. REDLEASE_AGAINST_SERVER=n: n sequences.
   // `must_happen`: beginnings of replies, each of which must come more than 50 times.
@@ -82,18 +82,18 @@ class AgainstServer {
   }
 
   std::optional<Difference> first_difference(std::span<const Sequence> sequences, std::ostream* trace = nullptr) {
-    std::vector<std::vector<Compared>> all;
+    std::vector<std::vector<ComparedStep>> all;
     for (const Sequence& sequence : sequences) {
       server_.add({"FLUSHALL"});
       Model model(sequence.seed);
-      std::vector<Compared>& compared = all.emplace_back();
+      std::vector<ComparedStep>& compared = all.emplace_back();
       for (const std::uint64_t roll : sequence.rolls) compared.push_back(model.step(server_, Dice(roll)));
     }
     server_.send();
     std::optional<Difference> difference;
     for (std::size_t i = 0; i < all.size(); ++i) {
       for (std::size_t step = 0; step < all[i].size(); ++step) {
-        const Compared& each = all[i][step];
+        const ComparedStep& each = all[i][step];
         const std::string answered = each.answered(server_);
         if (trace != nullptr) *trace << each.asked << "\n    " << answered << '\n';
         ++seen_[answered.substr(0, answered.find_first_of(",\n"))];
@@ -122,7 +122,7 @@ class AgainstServer {
     return text.str() + "The last of them differs:\n" + (difference ? difference->text : "not any more\n");
   }
 
-  StillServer server_{Model::channels()};
+  FrozenClockServer server_{Model::channels()};
   std::map<std::string, std::uint64_t> seen_;
 };
 

@@ -24,7 +24,7 @@ struct SimulatedServers : sim::Deployment {
   /// Whether the client gets a new lease, and from the primary of the first shard.
   bool grants(Client& client, Millis op_timeout) const {
     const std::string key = key_at(0);
-    const auto result = client.try_acquire<Lease>(key, limited(op_timeout, 10min));
+    const auto result = client.try_acquire<Lease>(key, with_op_timeout(op_timeout, 10min));
     return result.outcome() == AcquireOutcome::acquired && primary().redis().find(key) != nullptr;
   }
 };

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "certificates.hpp"
-#include "framework/stopwatch.hpp"
 #include "framework/test_kit.hpp"
 #include "raw_client.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -15,7 +14,7 @@ namespace {
 
 constexpr Millis cluster_timeout{30'000};
 
-RawReply well(RawReply reply) {
+RawReply throw_if_error(RawReply reply) {
   if (reply.kind == RawReply::Kind::error) throw std::runtime_error("the cluster's node refuses: " + reply.text);
   return reply;
 }
@@ -66,19 +65,19 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     if (proxied) proxies_[i].retarget(nodes_[i].url());
     RawClient node(nodes_[i].unix_url());
-    well(node.command({"CLUSTER", "SET-CONFIG-EPOCH", std::to_string(i + 1)}));
+    throw_if_error(node.command({"CLUSTER", "SET-CONFIG-EPOCH", std::to_string(i + 1)}));
     if (i >= primaries) continue;
     std::vector<std::string> slots{"CLUSTER", "ADDSLOTS"};
     for (std::size_t slot = i * detail::slot_count / primaries; slot < (i + 1) * detail::slot_count / primaries;
          ++slot) {
       slots.push_back(std::to_string(slot));
     }
-    well(node.command(slots));
+    throw_if_error(node.command(slots));
   }
   introduce_nodes();
   for (std::size_t i = primaries; i < nodes_.size(); ++i) {
     RawClient replica(nodes_[i].unix_url());
-    well(replica.command({"CLUSTER", "REPLICATE", id(i - primaries)}));
+    throw_if_error(replica.command({"CLUSTER", "REPLICATE", id(i - primaries)}));
     RedisServer& primary = nodes_[i - primaries];
     const auto attached = [&] {
       return replica.info("master_link_status") == "up" && lists(primary, plain_port(i), 3) &&
@@ -101,7 +100,8 @@ void TestCluster::introduce_nodes() {
     RawClient first(nodes_[0].unix_url());
     for (std::size_t i = 1; i < nodes_.size(); ++i) {
       const int bus_port = 10'000 + (tls_ ? ports_[i] : nodes_[i].port());
-      well(first.command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(ports_[i]), std::to_string(bus_port)}));
+      throw_if_error(
+          first.command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(ports_[i]), std::to_string(bus_port)}));
     }
     if (eventually([&] { return std::ranges::all_of(nodes_, is_ready); }, cluster_timeout / 3)) return;
   }
@@ -134,7 +134,7 @@ void TestCluster::fail_over(std::size_t replica) {
   // The primary ignores a replica that it does not know as such yet.
   const auto ready = [&] { return node.info("master_link_status") == "up" && lists(primary, plain_port(replica), 3); };
   if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the replica is not ready");
-  well(node.command({"CLUSTER", "FAILOVER"}));
+  throw_if_error(node.command({"CLUSTER", "FAILOVER"}));
   RedisServer& other = nodes_[(replica + 1) % nodes_.size()];
   if (!eventually([&] { return lists(other, plain_port(replica), 2); }, cluster_timeout))
     throw std::runtime_error("the failover does not end");
@@ -155,18 +155,19 @@ std::string TestCluster::id(std::size_t node) {
 void TestCluster::begin_move(const std::string& key, std::size_t to) {
   const std::size_t from = owner(key);
   const std::string slot = std::to_string(detail::slot_of(key));
-  well(RawClient(nodes_[to].unix_url()).command({"CLUSTER", "SETSLOT", slot, "IMPORTING", id(from)}));
-  well(RawClient(nodes_[from].unix_url()).command({"CLUSTER", "SETSLOT", slot, "MIGRATING", id(to)}));
+  throw_if_error(RawClient(nodes_[to].unix_url()).command({"CLUSTER", "SETSLOT", slot, "IMPORTING", id(from)}));
+  throw_if_error(RawClient(nodes_[from].unix_url()).command({"CLUSTER", "SETSLOT", slot, "MIGRATING", id(to)}));
 }
 
 void TestCluster::move_keys(const std::string& key, std::size_t to) {
   RawClient from(nodes_[owner(key)].unix_url());
   const std::string slot = std::to_string(detail::slot_of(key));
   for (;;) {
-    const RawReply keys = well(from.command({"CLUSTER", "GETKEYSINSLOT", slot, "10"}));
+    const RawReply keys = throw_if_error(from.command({"CLUSTER", "GETKEYSINSLOT", slot, "10"}));
     if (keys.elements.empty()) return;
     for (const RawReply& each : keys.elements) {
-      well(from.command({"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), each.text, "0", "5000", "REPLACE"}));
+      throw_if_error(
+          from.command({"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), each.text, "0", "5000", "REPLACE"}));
     }
   }
 }
@@ -176,7 +177,7 @@ void TestCluster::end_move(const std::string& key, std::size_t to) {
   const std::string slot = std::to_string(detail::slot_of(key));
   const std::string owner_id = id(to);
   for (const std::size_t node : {to, from}) {  // in this order, so that the slot always has an owner
-    well(RawClient(nodes_[node].unix_url()).command({"CLUSTER", "SETSLOT", slot, "NODE", owner_id}));
+    throw_if_error(RawClient(nodes_[node].unix_url()).command({"CLUSTER", "SETSLOT", slot, "NODE", owner_id}));
   }
 }
 

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "certificates.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/test_kit.hpp"
 #include "redlease/options.hpp"
 #include "redlease/testing/redis_server.hpp"

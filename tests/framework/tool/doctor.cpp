@@ -5,19 +5,19 @@
 
 namespace redlease::inline v0 {
 
-Json Examined::finding(const std::string& id) const {
+Json DoctorReport::finding(const std::string& id) const {
   for (const Json& check : json.at("checks")) {
     if (check.at("id") == id) return check;
   }
   return {};
 }
 
-std::string Examined::status(const std::string& id) const {
+std::string DoctorReport::status(const std::string& id) const {
   const Json found = finding(id);
   return found.is_null() ? "" : found.at("status").get<std::string>();
 }
 
-Examined examine(const std::string& url, const Words& options) {
+DoctorReport run_doctor(const std::string& url, const Words& options) {
   Words arguments{"doctor", "--json", "--server-only"};
   arguments.insert(arguments.end(), options.begin(), options.end());
   const auto result = run_tool(arguments, {.url = url}, Millis(120'000));
@@ -28,18 +28,18 @@ Examined examine(const std::string& url, const Words& options) {
   return {result.exit, std::move(json), result.err};
 }
 
-void expect_found(const Examined& examined, const std::string& id, const std::string& status,
-                  const std::string& found) {
-  const Json finding = examined.finding(id);
-  ASSERT_FALSE(finding.is_null()) << id << " is not there: " << examined.json << examined.err;
+void expect_finding(const DoctorReport& report, const std::string& id, const std::string& status,
+                    const std::string& found) {
+  const Json finding = report.finding(id);
+  ASSERT_FALSE(finding.is_null()) << id << " is not there: " << report.json << report.err;
   EXPECT_EQ(finding.at("status"), status) << finding;
   const auto text = [&](const char* field) { return finding.at(field).get<std::string>(); };
   EXPECT_NE((text("found") + text("fix")).find(found), std::string::npos) << finding;
   if (status == "fail") {
-    EXPECT_EQ(examined.exit, 2);
+    EXPECT_EQ(report.exit, 2);
   }
   if (status == "warn") {
-    EXPECT_TRUE(examined.exit == 1 || examined.exit == 2) << examined.exit;
+    EXPECT_TRUE(report.exit == 1 || report.exit == 2) << report.exit;
   }
   if (status == "fail" || status == "warn") {
     EXPECT_NE(text("risk"), "");
@@ -47,8 +47,8 @@ void expect_found(const Examined& examined, const std::string& id, const std::st
   }
 }
 
-int apply_advice(const Examined& examined, const std::string& id, RawClient& server, const std::string& url) {
-  std::istringstream fix(examined.finding(id).at("fix").get<std::string>());
+int apply_advice(const DoctorReport& report, const std::string& id, RawClient& server, const std::string& url) {
+  std::istringstream fix(report.finding(id).at("fix").get<std::string>());
   int done = 0;
   std::string text, command;
   while (std::getline(fix, text, '`') && std::getline(fix, command, '`')) {
@@ -67,11 +67,11 @@ int apply_advice(const Examined& examined, const std::string& id, RawClient& ser
 
 void expect_fixed(const std::string& url, const std::string& id, const Words& options) {
   Json last;
-  const bool fixed = becomes(
+  const bool fixed = eventually(
       [&] {
-        const Examined examined = examine(url, options);
-        last = examined.finding(id);
-        return examined.status(id) == "ok";
+        const DoctorReport report = run_doctor(url, options);
+        last = report.finding(id);
+        return report.status(id) == "ok";
       },
       Millis(60'000));
   EXPECT_TRUE(fixed) << last;
@@ -109,6 +109,6 @@ void make_user(RawClient& server, const std::string& keys, const Words& rules) {
   ASSERT_EQ(server.command(command).text, "OK");
 }
 
-std::string url_as_limited(const RedisServer& server) { return "unix://limited:word@" + server.socket_path(); }
+std::string limited_user_url(const RedisServer& server) { return "unix://limited:word@" + server.socket_path(); }
 
 }  // namespace redlease::inline v0

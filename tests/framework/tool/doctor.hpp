@@ -15,7 +15,7 @@ namespace redlease::inline v0 {
 using Json = nlohmann::json;
 using Words = std::vector<std::string>;
 
-struct Examined {
+struct DoctorReport {
   int exit;
   Json json;
   std::string err;
@@ -25,14 +25,14 @@ struct Examined {
 };
 
 /// What concerns the host of the tests is left out.
-Examined examine(const std::string& url, const Words& options = {});
+DoctorReport run_doctor(const std::string& url, const Words& options = {});
 
 /// The check has this status, and everything is said that is to be said. `found` is in what was found or in the fix.
-void expect_found(const Examined&, const std::string& id, const std::string& status, const std::string& found);
+void expect_finding(const DoctorReport&, const std::string& id, const std::string& status, const std::string& found);
 
 /// Runs what stands between backticks in the finding's `fix`: at the server, or in the tool if it says "redlease".
 /// Returns how much that was. A command that the server refuses is a failure of the test.
-int apply_advice(const Examined&, const std::string& id, RawClient& server, const std::string& url);
+int apply_advice(const DoctorReport&, const std::string& id, RawClient& server, const std::string& url);
 
 /// The finding becomes "ok" in time.
 void expect_fixed(const std::string& url, const std::string& id, const Words& options = {});
@@ -44,6 +44,6 @@ const Words& lease_rules();
 const Words& doctor_rules();
 /// A user `limited` with the password "word". Channels as the rules say, none by default.
 void make_user(RawClient&, const std::string& keys, const Words& rules);
-std::string url_as_limited(const RedisServer&);
+std::string limited_user_url(const RedisServer&);
 
 }  // namespace redlease::inline v0

@@ -71,7 +71,7 @@ JobShell::JobShell(const Job& job, Start start) {
   ::fcntl(report_fd_, F_SETFL, O_NONBLOCK);
   std::vector<std::string> argv = job.argv, env = job.env;
   for (char** entry = environ; *entry != nullptr; ++entry) env.emplace_back(*entry);
-  const auto argv_pointers = pointers(argv), env_pointers = pointers(env);
+  const auto argv_pointers = to_argv(argv), env_pointers = to_argv(env);
   const auto run = [&] {
     if (!job.stdout_file.empty()) ::dup2(::open(job.stdout_file.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600), 1);
     ::execve(argv_pointers[0], argv_pointers.data(), env_pointers.data());
@@ -136,12 +136,12 @@ void JobShell::resize(unsigned short rows, unsigned short columns) const {
   ::ioctl(master_, TIOCSWINSZ, &size);
 }
 
-std::string JobShell::shown() { return shown_ += drained(master_); }
+std::string JobShell::output() { return output_ += drained(master_); }
 std::string JobShell::reports() { return reports_ += drained(report_fd_); }
 void JobShell::fg() const { (void)!::write(orders_, &order_fg, 1); }
 void JobShell::bg() const { (void)!::write(orders_, &order_bg, 1); }
 
-pid_t JobShell::in_front() const {
+pid_t JobShell::foreground_group() const {
   pid_t group = 0;
   return ::ioctl(master_, TIOCGPGRP, &group) == 0 ? group : -1;
 }

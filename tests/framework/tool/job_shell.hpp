@@ -30,7 +30,7 @@ class JobShell {
   void type(const std::string&) const;
   void resize(unsigned short rows, unsigned short columns) const;
   /// What the terminal has shown so far.
-  std::string shown();
+  std::string output();
   /// What the shell was told of its job so far: "stopped 20 exited 0".
   std::string reports();
   void fg() const;
@@ -41,12 +41,12 @@ class JobShell {
   /// not end within ten seconds.
   int hang_up();
   /// The process group that has the terminal.
-  pid_t in_front() const;
+  pid_t foreground_group() const;
 
  private:
   int master_{-1}, orders_{-1}, report_fd_{-1};
   pid_t shell_{-1}, job_{-1};
-  std::string shown_, reports_;
+  std::string output_, reports_;
 };
 
 }  // namespace redlease::inline v0

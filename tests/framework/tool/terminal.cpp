@@ -48,7 +48,7 @@ Terminal::Terminal(const std::vector<std::string>& arguments, const std::string&
       const ssize_t n = ::read(master_, buffer.data(), buffer.size());
       if (n <= 0) break;  // EIO: nobody has the other end open any more
       const std::scoped_lock lock(mutex_);
-      seen_.append(buffer.data(), static_cast<std::size_t>(n));
+      output_.append(buffer.data(), static_cast<std::size_t>(n));
     }
     drained_ = true;
   });
@@ -82,13 +82,13 @@ void Terminal::resize(unsigned short rows, unsigned short columns) const {
   ::ioctl(master_, TIOCSWINSZ, &size);
 }
 
-std::string Terminal::seen() const {
+std::string Terminal::output() const {
   const std::scoped_lock lock(mutex_);
-  return seen_;
+  return output_;
 }
 
-std::vector<std::string> Terminal::picture() const {
-  const std::string all = seen();
+std::vector<std::string> Terminal::screen() const {
+  const std::string all = output();
   const auto end = all.rfind("\x1b[J");  // of the last one that is whole
   if (end == all.npos) return {};
   const auto begin = all.rfind("\x1b[H", end);
@@ -107,12 +107,13 @@ std::vector<std::string> Terminal::picture() const {
 
 int Terminal::wait(Millis limit) {
   int status = 0;
-  if (!becomes([&] { return ::waitpid(pid_, &status, WNOHANG) == pid_; }, limit)) {
+  if (!eventually([&] { return ::waitpid(pid_, &status, WNOHANG) == pid_; }, limit)) {
     ::kill(pid_, SIGKILL);
     ::waitpid(pid_, &status, 0);
   }
   pid_ = -1;
-  (void)becomes([&] { return drained_.load(); }, std::min(limit, Millis(2'000)));  // a child may keep the terminal open
+  (void)eventually([&] { return drained_.load(); },
+                   std::min(limit, Millis(2'000)));  // a child may keep the terminal open
   return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
 }
 

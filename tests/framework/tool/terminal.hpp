@@ -27,9 +27,9 @@ class Terminal {
   bool in_line_mode() const;
   void resize(unsigned short rows, unsigned short columns) const;
   /// All that has come so far.
-  std::string seen() const;
+  std::string output() const;
   /// What of it begins where the cursor was last sent home: the lines of the last picture, without colours.
-  std::vector<std::string> picture() const;
+  std::vector<std::string> screen() const;
   /// Minus the signal that ended it. Kills it (-9) if it is not done in time.
   int wait(Millis limit = Millis(20'000));
 
@@ -37,7 +37,7 @@ class Terminal {
   pid_t pid_{-1};
   int master_{-1};
   mutable std::mutex mutex_;
-  std::string seen_;
+  std::string output_;
   std::atomic<bool> drained_{false};
   std::jthread reader_;
 };

@@ -71,7 +71,7 @@ std::vector<std::string> environment(const ToolSetup& setup) {
 
 }  // namespace
 
-std::vector<char*> pointers(std::vector<std::string>& words) {
+std::vector<char*> to_argv(std::vector<std::string>& words) {
   std::vector<char*> out;
   out.reserve(words.size() + 1);
   for (std::string& word : words) out.push_back(word.data());
@@ -82,14 +82,14 @@ std::vector<char*> pointers(std::vector<std::string>& words) {
 Tool::Tool(const std::vector<std::string>& arguments, const ToolSetup& setup) {
   std::ofstream(dir_.path() + "/in", std::ios::binary) << setup.input;
   const int in = opened(dir_.path() + "/in", O_RDONLY);
-  const int out = setup.stuck_output    ? full_pipe(unread_)
+  const int out = setup.blocked_output  ? full_pipe(unread_)
                   : setup.closed_output ? pipe_without_reader()
                                         : opened(setup.output_file.value_or(dir_.path() + "/out"), O_WRONLY | O_CREAT);
   const int err = opened(dir_.path() + "/err", O_WRONLY | O_CREAT | O_APPEND);
   std::vector<std::string> words{REDLEASE_TOOL}, variables = environment(setup);
   words.insert(words.end(), arguments.begin(), arguments.end());
   if (!setup.exact_arguments && takes_longer_timeout(arguments)) words.insert(words.begin() + 2, "--op-timeout=3s");
-  const auto argv = pointers(words), env = pointers(variables);
+  const auto argv = to_argv(words), env = to_argv(variables);
 
   pid_ = ::fork();
   if (pid_ < 0) throw_errno("fork");
@@ -127,7 +127,7 @@ void Tool::signal(int number) const {
   if (!status_) ::kill(pid_, number);
 }
 
-void Tool::unstick() const {
+void Tool::drain_output() const {
   std::string page(4096, 0);
   while (::read(unread_, page.data(), page.size()) > 0) {
   }
@@ -137,7 +137,7 @@ std::string Tool::out() const { return content(dir_.path() + "/out"); }
 std::string Tool::err() const { return content(dir_.path() + "/err"); }
 
 ToolResult Tool::wait(Millis limit) {
-  if (!becomes([&] { return reap(WNOHANG); }, limit)) {
+  if (!eventually([&] { return reap(WNOHANG); }, limit)) {
     ::kill(pid_, SIGKILL);
     reap(0);
   }

@@ -9,18 +9,20 @@
 #include <string>
 #include <vector>
 
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/raw_client.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/clock.hpp"
 
 namespace redlease::inline v0 {
+
+using namespace std::chrono_literals;
 
 /// How one run of the tool is to be set up.
 struct ToolSetup {
   std::string url{};                         ///< REDLEASE_URL, if not empty
   std::map<std::string, std::string> env{};  ///< besides; what else redlease reads is unset
   std::string input{};                       ///< its standard input; then it ends
-  bool stuck_output{false};                  ///< its standard output is a full pipe that is not read while it lives
+  bool blocked_output{false};                ///< its standard output is a full pipe that is not read while it lives
   bool closed_output{false};                 ///< its standard output is a pipe that nobody reads
   std::optional<std::string> output_file{};  ///< its standard output goes there instead
   std::function<void()> before_exec{};       ///< in the forked process, once its descriptors are set up
@@ -53,7 +55,7 @@ class Tool {
   std::string out() const;
   std::string err() const;
   /// Reads what stands in a stuck output.
-  void unstick() const;
+  void drain_output() const;
   /// Until it ends. Kills it (exit -9) if it is not done in time.
   ToolResult wait(Millis limit = Millis(30'000));
 
@@ -67,14 +69,14 @@ class Tool {
 };
 
 /// For exec: null at the end; valid as long as the words.
-std::vector<char*> pointers(std::vector<std::string>& words);
+std::vector<char*> to_argv(std::vector<std::string>& words);
 
 /// Start to end.
 ToolResult run_tool(const std::vector<std::string>& arguments, const ToolSetup& = {}, Millis limit = Millis(30'000));
 
 /// The last request of a wait has 20 ms. If its reply takes longer, the outcome is rightly unknown: run it again.
 template <class Run>
-int exit_without_doubt(Run run) {
+int exit_code_retrying_unknown(Run run) {
   constexpr int unknown = 74;
   int exit = unknown;
   for (int i = 0; i < 6 && exit == unknown; ++i) exit = run().exit;
@@ -86,19 +88,9 @@ inline bool tool_is_connected(RawClient& server) {
   return server.command({"CLIENT", "LIST"}).text.find(" name=redlease-cli ") != std::string::npos;
 }
 
-/// Asks every 5 ms until it is so; false if it is not in time.
-template <class Condition>
-bool becomes(Condition condition, Millis limit = Millis(10'000)) {
-  for (const Deadline end = deadline_in(limit); !condition();) {
-    if (LeaseClock::now() >= end) return false;
-    ::usleep(5'000);
-  }
-  return true;
-}
-
 /// Waits until the tool says that it is repeating a release. Returns false if it does not say so in time.
 inline bool is_repeating_release(const Tool& tool) {
-  return becomes([&] { return tool.err().find("the release is repeated") != std::string::npos; });
+  return eventually([&] { return tool.err().find("the release is repeated") != std::string::npos; }, 10s);
 }
 
 }  // namespace redlease::inline v0

@@ -6,7 +6,7 @@
 namespace redlease::testing_support {
 
 /// The parameters are a topology and a front.
-struct FrontTest : ::testing::TestWithParam<std::tuple<std::string, std::string>>, TwoClients {
+struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, std::string>>, TwoClients {
   using TwoClients::TwoClients;
 
   static auto all() {

@@ -116,7 +116,7 @@ TEST_F(AsyncCallback, HandlerThatRunsInsidePostMayThrowAndOwnTheAsyncClient) {
   });
   direct.reset();
   holder.release();
-  EXPECT_TRUE(detail::eventually([&] { return weak.expired(); }, 60s));
+  EXPECT_TRUE(eventually([&] { return weak.expired(); }, 60s));
   EXPECT_TRUE(becomes_free());
 }
 
@@ -128,7 +128,7 @@ TEST_F(AsyncOwnership, StopThatCrossesTheGrantIsUnknownAndWithdrawn) {
   proxy.withhold_replies();
   std::stop_source stop;
   caller.leases->try_acquire(key, with_min_hold, stop.get_token(), into(result));
-  EXPECT_TRUE(detail::eventually([&] { return info().held; }, 60s));
+  EXPECT_TRUE(eventually([&] { return info().held; }, 60s));
   stop.request_stop();
   EXPECT_EQ(matched(caller.loop.await(result)), "unknown");
   proxy.heal();
@@ -162,7 +162,7 @@ TEST_F(AsyncOwnership, PostThatThrowsReleasesAndDestroysTheHandler) {
   const std::weak_ptr<AsyncClient> weak = closed;
   closed->try_acquire(key, with_min_hold, [closed](AsyncResult) { ADD_FAILURE(); });
   closed.reset();
-  EXPECT_TRUE(detail::eventually([&] { return weak.expired(); }, 60s));
+  EXPECT_TRUE(eventually([&] { return weak.expired(); }, 60s));
   EXPECT_TRUE(becomes_free());
 }
 

@@ -24,13 +24,13 @@ struct SimulatedServers {
   std::optional<sim::Deployment> deployment;
 };
 
-struct TimedContract : SimulatedServers, FrontTest {
-  TimedContract() : FrontTest(start(topology())) {}
+struct TimedContract : SimulatedServers, BlockingAndAsyncTest {
+  TimedContract() : BlockingAndAsyncTest(start(topology())) {}
 
   static bool is_stopped(const Guard& guard) { return guard.stop_token().stop_requested(); }
 };
 
-INSTANTIATE_TEST_SUITE_P(Fronts, TimedContract, FrontTest::all(), FrontTest::name);
+INSTANTIATE_TEST_SUITE_P(Fronts, TimedContract, BlockingAndAsyncTest::all(), BlockingAndAsyncTest::name);
 
 TEST_P(TimedContract, BlockedHolderKeepsItsLeaseUntilItIsBroken) {
   const Guard guard = hold({.ttl = 3s});

@@ -9,7 +9,7 @@
 namespace redlease::testing_support::cluster_address {
 namespace {
 
-const LeaseOptions long_timeout = limited(20s, 300s);
+const LeaseOptions long_timeout = with_op_timeout(20s, 300s);
 
 // The rules of docs/acl.md, without and with those for a cluster.
 const std::string rules =
@@ -57,11 +57,11 @@ TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
   for (const auto& [server, user] : cases) {
     // A user who can read the map needs no seed but the reused address.
     idle.emplace_back(user == "minimal" ? url_of({cluster.port(0), cluster.port(1)}, user) : url_of({cluster.port(0)}));
-    ASSERT_EQ(taken(idle.back(), key, long_timeout).release(), ReleaseOutcome::released);
+    ASSERT_EQ(acquire_lease(idle.back(), key, long_timeout).release(), ReleaseOutcome::released);
   }
 
   Client holder(cluster.url(1));
-  Lease lease = taken(holder, key, long_timeout);
+  Lease lease = acquire_lease(holder, key, long_timeout);
   cluster.fail_over(3);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   cluster.node(0).kill();
@@ -79,14 +79,14 @@ TEST(ClusterAddress, RedirectionToAnotherServerIsNotFollowed) {
   for (const RedisServer* stranger : {&plain, &other.node(0)}) {
     const std::string key = cluster.key_at(0);
     Client holder(url_of({cluster.port(0)})), rival(url_of({cluster.port(0)}));
-    Lease lease = taken(holder, key, limited(1s, 300s));
+    Lease lease = acquire_lease(holder, key, with_op_timeout(1s, 300s));
     expect_busy(rival, key);
     cluster.begin_move(key, 1);
     cluster.move_keys(key, 1);
     reuse_address(cluster.proxy(1), *stranger);
     EXPECT_NE(lease.renew(), RenewOutcome::renewed);  // ASK
     cluster.end_move(key, 1);
-    EXPECT_NE(outcome_of(rival.try_acquire<Lease>(key, limited(500ms))), AcquireOutcome::acquired);  // MOVED
+    EXPECT_NE(outcome_of(rival.try_acquire<Lease>(key, with_op_timeout(500ms))), AcquireOutcome::acquired);  // MOVED
     expect_no_scripts(*stranger);
     reuse_address(cluster.proxy(1), cluster.node(1));
     EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::renewed; }, 20s));
@@ -97,7 +97,7 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   TestCluster cluster(1, false, nullptr, users), other(1, false, nullptr, users);
   FaultProxy first(other.node(0).url()), second(cluster.node(0).url()), third(cluster.node(0).url());
   Client holder(cluster.url()), client(url_of({first.port(), second.port(), third.port()}));
-  Lease lease = taken(holder, "job", long_timeout);
+  Lease lease = acquire_lease(holder, "job", long_timeout);
   expect_busy(client, "job");
   EXPECT_TRUE(eventually([&] {
     const auto tie = Client(url_of({first.port(), second.port()})).ping();
@@ -106,7 +106,7 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 
   cluster.node(0).kill();
-  EXPECT_NE(outcome_of(client.try_acquire<Lease>("job", limited(1s))), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(1s))), AcquireOutcome::acquired);
   expect_no_scripts(other.node(0));
 
   reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
@@ -138,11 +138,11 @@ TEST(ClusterAddress, PrimaryWithoutAddressCostsOnlyItsOwnSlots) {
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   Error error;
   const auto names_the_setting = [&] {
-    error = error_of(client.try_acquire<Lease>(lost, limited(300ms)));
+    error = error_of(client.try_acquire<Lease>(lost, with_op_timeout(300ms)));
     return contains(error.detail, "cluster-config-file");
   };
   EXPECT_TRUE(eventually(names_the_setting)) << error.detail;
-  expect_for_people(error, lost, id);
+  expect_helpful_error(error, lost, id);
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ class ClusterSlotMigration : public ::testing::Test {
 
 TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
   LeaseGuard guard(client, key, {.ttl = 2s});
-  Lease lease = taken(client, "{" + key + "}:other", {.ttl = 60s});
+  Lease lease = acquire_lease(client, "{" + key + "}:other", {.ttl = 60s});
   const auto fence = to_integer(guard.fencing_token());
   for (const std::size_t to : {1U, 2U, 0U}) {
     move_slot(to);
@@ -47,7 +47,7 @@ TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
   }
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_GT(fence_of(taken(client, key)), fence);
+  EXPECT_GT(fence_of(acquire_lease(client, key)), fence);
 }
 
 TEST_F(ClusterSlotMigration, WaiterFollowsItsSlotAtOnce) {
@@ -123,32 +123,32 @@ TEST_F(ClusterSlotMigration, AcquireWaitsForSlotMigration) {
   cluster.begin_migration(key, 2);
   const Stopwatch watch;
   sim::after(200ms, [&] { cluster.finish_migration(); });
-  const auto result = client.try_acquire<Lease>(key, limited(5s));
+  const auto result = client.try_acquire<Lease>(key, with_op_timeout(5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_GE(watch.elapsed(), 150ms);
 }
 
 TEST_F(ClusterSlotMigration, StuckMigrationErrorNamesTheSlot) {
-  const Lease held = taken(client, key);
+  const Lease held = acquire_lease(client, key);
   cluster.begin_migration(key, 2);
   for (const std::string& name : {key, "{" + key + "}:free"}) {
     const Stopwatch watch;
-    const Error error = error_of(client.try_acquire<Lease>(name, limited(1s)));
+    const Error error = error_of(client.try_acquire<Lease>(name, with_op_timeout(1s)));
     EXPECT_LE(watch.elapsed(), 1'050ms);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
-    expect_for_people(error, name, cluster.primary().address());
+    expect_helpful_error(error, name, cluster.primary().address());
     EXPECT_TRUE(contains(error.detail, "Slot " + std::to_string(detail::slot_of(key)))) << error.detail;
   }
   RawClient node("redis://" + cluster.primary().address());
   const auto before = std::stol(node.info("total_commands_processed"));
-  (void)client.try_acquire<Lease>(key, limited(1s));
+  (void)client.try_acquire<Lease>(key, with_op_timeout(1s));
   EXPECT_LE(std::stol(node.info("total_commands_processed")) - before, 60) << "it asks without a pause";
 }
 
 // This checks that a waiter's position moves with the slot, and that the new node wakes it. It does not check the order
 // after a release that comes at once: that release skips the waiters which have not subscribed at the new node yet.
 TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
-  Lease lease = taken(client, key, {.ttl = 60s});
+  Lease lease = acquire_lease(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
   std::vector<std::jthread> waiters;
   std::atomic<bool> in_order{true};
@@ -174,7 +174,7 @@ TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
 
 // Nobody has told the waiters yet that the slot has moved.
 TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
-  Lease lease = taken(client, key, {.ttl = 60s});
+  Lease lease = acquire_lease(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
   std::vector<std::jthread> waiters;
   for (int i = 0; i < 3; ++i) {
@@ -194,7 +194,7 @@ TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
 }
 
 TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
-  Lease lease = taken(client, key, {.ttl = 60s});
+  Lease lease = acquire_lease(client, key, {.ttl = 60s});
   std::jthread waiter(
       [&] { EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, {.wait = 2s})), AcquireOutcome::busy); });
   EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
@@ -225,7 +225,7 @@ TEST_F(ClusterSlotMigration, NamesWithTwoSlotsAreRefused) {
   for (const std::string name : {"a{b", "{}job"}) {
     const Error error = error_of(client.try_acquire<Lease>(name, {.wait = 5s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
-    expect_for_people(error, name, "slots");
+    expect_helpful_error(error, name, "slots");
   }
 }
 
@@ -240,7 +240,7 @@ TEST_F(ClusterSlotMigration, SeedsThatAreDownDelayNobody) {
   Client none("redis+cluster://" + down);
   const Error error = error_of(none.try_acquire<Lease>(key));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
-  expect_for_people(error, key, down);
+  expect_helpful_error(error, key, down);
 }
 
 // As on Kubernetes, where a pod's name goes with it.
@@ -253,7 +253,7 @@ TEST_F(ClusterSlotMigration, SlotMapIsRefreshedIfNodeNameStopsResolving) {
            "\r\n:" + std::to_string(cluster.primary().port()) + "\r\n";
   });
   Client one("redis+cluster://127.0.0.1:" + std::to_string(seed.port()));
-  const auto result = one.try_acquire<Lease>(key, limited(5s));
+  const auto result = one.try_acquire<Lease>(key, with_op_timeout(5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_GE(asked, 2);
 }

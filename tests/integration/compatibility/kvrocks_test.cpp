@@ -2,7 +2,7 @@
 // has shares, since those are stored in a hash.
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 struct KvrocksErrors : OneServer {
@@ -27,4 +27,4 @@ TEST_F(KvrocksErrors, HashOfAnApplicationIsNoLease) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -18,18 +18,18 @@ class Proxy : public ::testing::Test {
  protected:
   Proxy() { proxy.on_new(twemproxy); }
 
-  std::string names() { return truth.command({"CLIENT", "LIST"}).text; }
+  std::string names() { return raw.command({"CLIENT", "LIST"}).text; }
   bool has_connection_named(const std::string& name) { return proxy.settled() && contains(names(), "name=" + name); }
 
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   FaultProxy proxy{server.url()};
   const std::string key{fresh_key()};
 };
 
 TEST_F(Proxy, OptionalCommandsAreSkippedIfProxyClosesOnThem) {
   Client client(proxy.url());
-  Lease lease = lease_of(client.try_acquire<Lease>(key, limited(10s)));
+  Lease lease = lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_TRUE(client.inspect(key).value().held);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
@@ -38,13 +38,13 @@ TEST_F(Proxy, OptionalCommandsAreSkippedIfProxyClosesOnThem) {
 
 TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
   Client client(proxy.url());
-  lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
+  lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).release();
   const std::size_t learning = proxy.connections();
   EXPECT_LE(learning, 3U);
   for (std::size_t later = 1; later <= 3; ++later) {
     proxy.cut_all();
     std::this_thread::sleep_for(10ms);  // a connection that has just replied is not checked
-    lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
+    lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).release();
     EXPECT_EQ(proxy.connections(), learning + later);
   }
 }
@@ -53,7 +53,7 @@ TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
 TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   Monitor monitor(server.url());
   Client client(proxy.url());
-  lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
+  lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).release();
   int acquires = 0;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 13) continue;
@@ -72,7 +72,7 @@ TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
   };
   const auto observer = std::make_shared<PollingObserver>();
   Client client(proxy.url(), {.observer = observer});
-  Lease first = taken(client, key);
+  Lease first = acquire_lease(client, key);
   std::vector<std::future<ReleaseOutcome>> waiters;
   for (int i = 0; i < 3; ++i) {
     waiters.push_back(std::async(std::launch::async, [&] {
@@ -93,16 +93,16 @@ TEST_F(Proxy, ProxyClosingOnSelectFailsFastNamingCommand) {
   const Error error = error_of(client.try_acquire<Lease>(key, {.wait = 20s}));
   EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
   EXPECT_TRUE(contains(error.detail, "SELECT")) << error.detail;
-  expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
+  expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
 }
 
 TEST_F(Proxy, ProxyClosingOnUsernameFailsFastNamingCommand) {
   proxy.on_new({.cut_at = {"AUTH"}});
-  Client client("redis://someone:" + secret + "@127.0.0.1:" + std::to_string(proxy.port()));
+  Client client("redis://someone:" + test_password + "@127.0.0.1:" + std::to_string(proxy.port()));
   const Error error = error_of(client.try_acquire<Lease>(key, {.wait = 20s}));
   EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
   EXPECT_TRUE(contains(error.detail, "AUTH")) << error.detail;
-  expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
+  expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
 }
 
 TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
@@ -111,7 +111,7 @@ TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
     const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
     Client client(proxy.url(), {.name = name});
-    lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
+    lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).release();
     EXPECT_TRUE(has_connection_named(name));
   }
 }
@@ -119,7 +119,7 @@ TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
 TEST_F(Proxy, AlwaysClosingServerIsUnavailableNotAProxy) {
   proxy.on_new({.down = {.cut_after = 0}});
   Client client(proxy.url(), {.name = "met-later"});
-  EXPECT_EQ(error_of(client.try_acquire<Lease>(key, limited(10s))).code, Errc::connection_closed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).code, Errc::connection_closed);
   EXPECT_LE(proxy.connections(), 2U);
   proxy.on_new({});
   ASSERT_TRUE(reachable(client));
@@ -144,7 +144,7 @@ TEST_F(Proxy, FullServerIsReportedWithoutClientName) {
   const ScriptedServer full(
       [](const ScriptedServer::Command&) { return "-ERR max number of clients reached\r\n" + std::string(hang_up); });
   Client client(full.url(), {.name = ""});
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
 }

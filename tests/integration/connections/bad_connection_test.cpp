@@ -236,8 +236,8 @@ TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
   for (const std::string_view surplus : {"-ERR unknown command 'next', with args beginning with: 'job' \r\n", ":1\r\n",
                                          "+OK\r\n", "-ERR syntax error\r\n", "$18\r\n7 1700000000000000\r\n"}) {
     RedisServer server;
-    RawClient truth(server.unix_url());
-    truth.set("taken", "another's");
+    RawClient raw(server.unix_url());
+    raw.set("taken", "another's");
     FaultProxy proxy(server.url());
     proxy.delay(5ms);
     Client client(proxy.url());
@@ -252,7 +252,7 @@ TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
       EXPECT_NE(second.outcome(), AcquireOutcome::acquired) << surplus;
     }
     sleep_for(3s);
-    EXPECT_FALSE(truth.exists("free")) << surplus;
+    EXPECT_FALSE(raw.exists("free")) << surplus;
   }
 }
 
@@ -277,7 +277,7 @@ TEST(SlotMigration, WaitingWriterKeepsItsPosition) {
 TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
   std::deque<RedisServer> servers(3);
   FaultProxy proxy(servers[0].url());
-  RawClient truth(servers[0].unix_url());
+  RawClient raw(servers[0].unix_url());
   Client client(fmt::format("quorum:{},{},{}", proxy.url(), servers[1].url(), servers[2].url()), {.quarantine = 0ms});
   LeaseGuard guard(client, "job", {.ttl = 3s});
   ASSERT_TRUE(renewed_again(guard));
@@ -286,10 +286,10 @@ TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
   ASSERT_TRUE(renewed_again(guard));
   ASSERT_EQ(guard.release(), ReleaseOutcome::released);
   sleep_for(10ms);
-  truth.del(meta_of("job"));  // the mark of this release is lost, as it is by the withdrawal of another token
+  raw.del(meta_key_of("job"));  // the mark of this release is lost, as it is by the withdrawal of another token
   proxy.heal();
-  ASSERT_TRUE(eventually([&] { return truth.exists("job"); }, 100ms));
-  EXPECT_TRUE(eventually([&] { return !truth.exists("job"); }, 1'500ms));
+  ASSERT_TRUE(eventually([&] { return raw.exists("job"); }, 100ms));
+  EXPECT_TRUE(eventually([&] { return !raw.exists("job"); }, 1'500ms));
 }
 
 }  // namespace redlease::testing_support::sick_connection

@@ -21,7 +21,7 @@ struct Size {
   std::uint64_t up, down;
 };
 
-class CutConnection : public OverBothWays {
+class CutConnection : public EachTransport {
  protected:
   // Behind each byte (or every step-th) of an exchange of this size, the last included.
   static std::vector<Cut> cuts(const Size& size, std::uint64_t step = 1) {
@@ -69,14 +69,14 @@ class CutConnection : public OverBothWays {
   void acquire_and_check(const Client& client, const std::string& of, const Cut& cut) {
     auto result = client.try_acquire<Lease>(of, options);
     ASSERT_TRUE(proxy.settled());
-    const auto on_server = truth.get(of);
+    const auto on_server = raw.get(of);
     const std::string where = describe(result) + text(cut);
     ++seen[static_cast<std::size_t>(result.outcome())];
     switch (result.outcome()) {
       case AcquireOutcome::acquired: {
         Lease lease = lease_of(std::move(result));
         EXPECT_EQ(on_server, lease.token().str()) << where;
-        const std::string remembered = truth.get(meta_of(of)).value_or("");
+        const std::string remembered = raw.get(meta_key_of(of)).value_or("");
         EXPECT_TRUE(remembered.starts_with("v1 " + std::to_string(fence_of(lease)) + " " + lease.token().str()))
             << where;
         proxy.heal();  // a cut that was not reached
@@ -86,11 +86,11 @@ class CutConnection : public OverBothWays {
       case AcquireOutcome::busy: ADD_FAILURE() << "a free key told busy: " << where; break;
       case AcquireOutcome::unavailable:
         EXPECT_EQ(on_server, std::nullopt) << where;
-        expect_for_people(result.unavailable()->error, of, "");
+        expect_helpful_error(result.unavailable()->error, of, "");
         never.insert(of);
         break;
       case AcquireOutcome::unknown: {
-        expect_for_people(result.error(), of, "");
+        expect_helpful_error(result.error(), of, "");
         proxy.heal();
         expect_withdrawn(client, of, cut);
       }
@@ -99,25 +99,25 @@ class CutConnection : public OverBothWays {
 
   // Returns when the Client has ended its withdrawal, so that none of it meets the next cut.
   void expect_withdrawn(const Client& client, const std::string& of, const Cut& cut) {
-    truth.exists(meta_of(of)) ? ++executed : ++not_executed;  // the fence outlasts the withdrawal
+    raw.exists(meta_key_of(of)) ? ++executed : ++not_executed;  // the fence outlasts the withdrawal
     // Sometimes the caller tries again, and a withdrawal must not end that lease.
     std::optional<Lease> next;
     if (cut.bytes % 61 == 7) next = lease_of(client.try_acquire<Lease>(of, {.ttl = 50s, .wait = 5s}));
     std::this_thread::sleep_for(not_after);
     EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn >= metrics->snapshot().unknown; }));
-    EXPECT_EQ(truth.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
+    EXPECT_EQ(raw.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
   }
 
   // What was told as not executed stays so when its time is over.
   void expect_never_executed() {
     std::this_thread::sleep_for(not_after);
-    for (const std::string& of : never) EXPECT_FALSE(truth.exists(of)) << of;
+    for (const std::string& of : never) EXPECT_FALSE(raw.exists(of)) << of;
   }
 
   int count(AcquireOutcome outcome) const { return seen[static_cast<std::size_t>(outcome)]; }
 
   static constexpr Millis op_timeout = 2s, not_after = op_timeout + 200ms;
-  const LeaseOptions options = limited(op_timeout, 50s);
+  const LeaseOptions options = with_op_timeout(op_timeout, 50s);
   FaultProxy proxy{url};
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
   Client cut_off{proxy.url(), {.observer = metrics}};
@@ -126,7 +126,7 @@ class CutConnection : public OverBothWays {
   int executed{0}, not_executed{0};
   std::set<std::string> never;
 };
-INSTANTIATE_TEST_SUITE_P(Over, CutConnection, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, CutConnection, all_transports, transport_name);
 
 TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
   lease_of(cut_off.try_acquire<Lease>(name(), options)).release();  // the server knows the scripts now
@@ -171,7 +171,7 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
 
 TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
   lease_of(cut_off.try_acquire<Lease>(name(), options)).release();
-  truth.command({"SCRIPT", "FLUSH"});
+  raw.command({"SCRIPT", "FLUSH"});
   const std::string measured = name();
   std::optional<Lease> lease;
   const Size whole = measure([&] { lease = lease_of(cut_off.try_acquire<Lease>(measured, options)); });
@@ -179,7 +179,7 @@ TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
   ASSERT_GT(whole.up, 1'500U) << "the text was not sent";
   for (const Cut& cut : cuts(whole, 23)) {
     warm_up();
-    truth.command({"SCRIPT", "FLUSH"});
+    raw.command({"SCRIPT", "FLUSH"});
     const std::string of = name();
     cut_newest_at(cut);
     acquire_and_check(cut_off, of, cut);
@@ -189,7 +189,7 @@ TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
 }
 
 TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
-  truth.command({"SET", key, "another", "PX", "600000"});
+  raw.command({"SET", key, "another", "PX", "600000"});
   lease_of(cut_off.try_acquire<Lease>(name(), options)).release();
   const Size whole = measure([&] { busy_of(cut_off.try_acquire<Lease>(key, options)); });
   for (const Cut& cut : cuts(whole)) {
@@ -198,7 +198,7 @@ TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
     const auto result = cut_off.try_acquire<Lease>(key, options);
     ++seen[static_cast<std::size_t>(result.outcome())];
     ASSERT_TRUE(proxy.settled());
-    ASSERT_EQ(truth.get(key), "another") << text(cut);
+    ASSERT_EQ(raw.get(key), "another") << text(cut);
   }
   EXPECT_EQ(count(AcquireOutcome::acquired), 0);
   EXPECT_GT(count(AcquireOutcome::busy), 0);
@@ -214,7 +214,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
       ASSERT_EQ(lease.renew(), RenewOutcome::renewed);  // the backoffs between connections add up to several ttls
-      truth.command({"PEXPIRE", key, "30000"});
+      raw.command({"PEXPIRE", key, "30000"});
       const Deadline before = lease.deadline();
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
@@ -222,7 +222,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
       const RenewOutcome outcome = lease.renew();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];
-      const bool longer = truth.pttl(key) > 40'000;
+      const bool longer = raw.pttl(key) > 40'000;
       const auto where = std::string(to_string(outcome)) + text(cut) + ": " + lease.last_error().detail;
       ASSERT_NE(outcome, RenewOutcome::lost) << where;
       EXPECT_TRUE(lease.held()) << where;
@@ -231,7 +231,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
         EXPECT_GT(lease.deadline(), before) << where;
       } else {
         EXPECT_EQ(lease.deadline(), before) << where;
-        expect_for_people(lease.last_error(), key, "");
+        expect_helpful_error(lease.last_error(), key, "");
       }
       if (outcome == RenewOutcome::unavailable) {
         EXPECT_FALSE(longer) << where;
@@ -262,14 +262,14 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];
-      const bool there = truth.exists(of);
+      const bool there = raw.exists(of);
       const auto where = std::string(to_string(outcome)) + text(cut) + ": " + lease.last_error().detail;
       EXPECT_FALSE(lease.held()) << where;
       ASSERT_NE(outcome, ReleaseOutcome::not_held) << where;
       if (outcome == ReleaseOutcome::released) {
         EXPECT_FALSE(there) << where;
       } else {
-        expect_for_people(lease.last_error(), of, "");
+        expect_helpful_error(lease.last_error(), of, "");
       }
       if (outcome == ReleaseOutcome::unavailable) {
         EXPECT_TRUE(there) << where;
@@ -277,7 +277,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       if (comes_back) {
         EXPECT_FALSE(there) << "with a server to be reached it is released: " << where;
       }
-      truth.del(of);
+      raw.del(of);
     }
   }
   EXPECT_GT(outcomes[static_cast<std::size_t>(ReleaseOutcome::released)], 0);

@@ -9,7 +9,7 @@ using namespace testing_support;
 
 class DnsOutage : public KeptLease {
  protected:
-  void cut_all() { (void)truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}); }
+  void cut_all() { (void)raw.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}); }
 
   static constexpr Millis ttl{1'500};
   const sim::DnsRecord healthy{.ip = "127.0.0.1"}, denied{}, slow{.ip = "127.0.0.1", .delay = ttl / 3};
@@ -20,7 +20,7 @@ class DnsOutage : public KeptLease {
 };
 
 TEST_F(DnsOutage, LeaseSurvivesDnsOutageWhileConnected) {
-  pause_for(ttl / 2);
+  sleep_for(ttl / 2);
   record = denied;
   expect_renewed_for(guard, ttl, 10 * ttl);
 }
@@ -31,7 +31,7 @@ TEST_F(DnsOutage, LeaseSurvivesShortDnsOutageDuringReconnect) {
     ASSERT_TRUE(eventually([&] { return events->renewals > before; }));
     record = outage;
     cut_all();
-    pause_for(ttl * 2 / 3);
+    sleep_for(ttl * 2 / 3);
     record = healthy;
     expect_renewed_for(guard, ttl, 2 * ttl);
   }
@@ -39,15 +39,16 @@ TEST_F(DnsOutage, LeaseSurvivesShortDnsOutageDuringReconnect) {
 }
 
 TEST_F(DnsOutage, LongDnsOutageLosesLeaseOnTimeAndClientRecovers) {
-  pause_for(ttl / 2);
+  sleep_for(ttl / 2);
   record = denied;
   cut_all();
   ASSERT_TRUE(eventually([&] { return loss.times == 1; }));
-  EXPECT_EQ(fault_of("on_lost", loss.at, guard.deadline()), "");
+  EXPECT_EQ(timing_error("on_lost", loss.at, guard.deadline()), "");
   EXPECT_EQ(guard.loss(), LossCause::deadline);
 
   const Stopwatch watch;
-  expect_for_people(error_of(client.try_acquire<Lease>("another", limited(100ms))), "another", "leases.test");
+  expect_helpful_error(error_of(client.try_acquire<Lease>("another", with_op_timeout(100ms))), "another",
+                       "leases.test");
   EXPECT_LE(watch.elapsed_ms(), 100ms);
 
   record = healthy;

@@ -10,16 +10,16 @@ namespace {
 
 using namespace testing_support;
 
-class ClientConnections : public OverBothWays {
+class ClientConnections : public EachTransport {
  protected:
   FaultProxy proxy{url};
 };
-INSTANTIATE_TEST_SUITE_P(Over, ClientConnections, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, ClientConnections, all_transports, transport_name);
 
 TEST_P(ClientConnections, ClientConnectsLazilyAndOnce) {
   Client lazy(proxy.url());
   EXPECT_EQ(proxy.connections(), 0U);
-  for (int i = 0; i < 50; ++i) taken(lazy, key).release();
+  for (int i = 0; i < 50; ++i) acquire_lease(lazy, key).release();
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
@@ -27,11 +27,11 @@ TEST_P(ClientConnections, ManyThreadsShareOneConnection) {
   Client shared(proxy.url());
   std::atomic<int> done{0};
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int t = 0; t < 12; ++t) {
-      crew.emplace_back([&, t] {
+      workers.emplace_back([&, t] {
         for (int i = 0; i < 25; ++i) {
-          Lease lease = taken(shared, key + std::to_string(t), limited(10s, 60s));
+          Lease lease = acquire_lease(shared, key + std::to_string(t), with_op_timeout(10s, 60s));
           if (lease.renew() == RenewOutcome::renewed && lease.release() == ReleaseOutcome::released) ++done;
         }
       });
@@ -59,9 +59,9 @@ TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
 }
 
 TEST_P(ClientConnections, ClosedConnectionsAreReplacedBeforeWriting) {
-  Lease lease = taken(client, key);
+  Lease lease = acquire_lease(client, key);
   const auto close_idle = [&] {
-    EXPECT_GE(truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}).integer, 1);
+    EXPECT_GE(raw.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}).integer, 1);
   };
   close_idle();
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
@@ -74,9 +74,9 @@ TEST_P(ClientConnections, ConnectionsCloseWithClient) {
   {
     Client named(url, {.name = "passing"});
     ASSERT_TRUE(reachable(named));
-    EXPECT_TRUE(contains(truth.command({"CLIENT", "LIST"}).text, "name=passing "));
+    EXPECT_TRUE(contains(raw.command({"CLIENT", "LIST"}).text, "name=passing "));
   }
-  EXPECT_TRUE(eventually([&] { return !contains(truth.command({"CLIENT", "LIST"}).text, "name=passing "); }));
+  EXPECT_TRUE(eventually([&] { return !contains(raw.command({"CLIENT", "LIST"}).text, "name=passing "); }));
 }
 
 TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
@@ -86,8 +86,8 @@ TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
     ASSERT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
     const std::string of = key + std::to_string(i);
-    unknown_of(doubtful.try_acquire<Lease>(of, limited(300ms)));
-    EXPECT_TRUE(eventually([&] { return !truth.exists(of); })) << "withdrawn behind it";
+    unknown_of(doubtful.try_acquire<Lease>(of, with_op_timeout(300ms)));
+    EXPECT_TRUE(eventually([&] { return !raw.exists(of); })) << "withdrawn behind it";
   }
   EXPECT_EQ(proxy.connections(), bound + 1);
   EXPECT_TRUE(eventually([&] { return !proxy.stats(0).open; }));
@@ -109,22 +109,22 @@ TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
     proxy.retarget(former.url());
     Client moved(proxy.url());
     ASSERT_TRUE(eventually([&] { return moved.ping().has_value(); }));
-    const Stopped gone(former);
+    const ServerPause gone(former);
     proxy.retarget(url);
     if (by_ping) {
       EXPECT_FALSE(moved.ping().has_value());
     } else {
-      EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, limited(500ms))), AcquireOutcome::unknown);
+      EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, with_op_timeout(500ms))), AcquireOutcome::unknown);
     }
-    EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, limited(10s, 60s))), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, with_op_timeout(10s, 60s))), AcquireOutcome::acquired);
   }
 }
 
 TEST_P(ClientConnections, TheSameNameInTwoDatabasesIsTwoLeases) {
-  const std::string other = GetParam() == Way::tcp ? url + "/1" : url + "?db=1";
+  const std::string other = GetParam() == Transport::tcp ? url + "/1" : url + "?db=1";
   Client elsewhere(other);
-  const Lease here = taken(client, key, limited(10s));
-  const Lease there = taken(elsewhere, key, limited(10s));
+  const Lease here = acquire_lease(client, key, with_op_timeout(10s));
+  const Lease there = acquire_lease(elsewhere, key, with_op_timeout(10s));
   EXPECT_TRUE(here.held() && there.held());
 }
 

@@ -17,7 +17,7 @@ class SharedConnection : public ::testing::Test {
   static constexpr std::size_t callers = 20;
 
   SharedConnection() {
-    Lease lease = taken(client, "scripts", limited(10s));
+    Lease lease = acquire_lease(client, "scripts", with_op_timeout(10s));
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   }
 
@@ -42,11 +42,11 @@ class SharedConnection : public ::testing::Test {
   }
   void expect_own_grant(std::size_t caller, const Acquisition& outcome) {
     const auto fence = static_cast<std::uint64_t>(std::get<Granted>(outcome).fence);
-    EXPECT_TRUE(truth.get(meta_of(key(caller))).value().starts_with("v1 " + std::to_string(fence))) << caller;
+    EXPECT_TRUE(raw.get(meta_key_of(key(caller))).value().starts_with("v1 " + std::to_string(fence))) << caller;
   }
 
   RedisServer server;
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   FaultProxy proxy{server.url()};
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
   Client client{proxy.url(), {.observer = metrics}};
@@ -67,7 +67,7 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
 
 // The others in flight keep the connection read, and load the script.
 TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
-  truth.command({"SCRIPT", "FLUSH"});
+  raw.command({"SCRIPT", "FLUSH"});
   proxy.withhold_replies();
   std::stop_source stop;  // after a timeout the server would refuse a resend anyway
   auto stopped = start([&] {
@@ -82,13 +82,13 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
   EXPECT_FALSE(client.inspect("stopped").value().held);
-  EXPECT_FALSE(truth.exists(meta_of("stopped"))) << "it was granted";
+  EXPECT_FALSE(raw.exists(meta_key_of("stopped"))) << "it was granted";
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
 TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
-  Lease renewed = taken(client, "renewed", limited(30s, 100s)),
-        released = taken(client, "released", limited(30s, 100s));
+  Lease renewed = acquire_lease(client, "renewed", with_op_timeout(30s, 100s)),
+        released = acquire_lease(client, "released", with_op_timeout(30s, 100s));
   const FaultProxy::Stats before = proxy.newest();
   proxy.withhold_requests();
   auto results = start_acquires();
@@ -106,7 +106,7 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   for (std::size_t i = 0; i < answered; ++i) expect_own_grant(i, results[i].get());
   for (std::size_t i = answered; i < callers; ++i) {
     EXPECT_TRUE(std::holds_alternative<InDoubt>(results[i].get())) << i;
-    EXPECT_EQ(truth.exists(key(i)), i < executed) << i;
+    EXPECT_EQ(raw.exists(key(i)), i < executed) << i;
   }
   EXPECT_EQ(proxy.connections(), 2U);
 }

@@ -48,7 +48,7 @@ TEST(SlowNetwork, SharedSubscriptionGetsTheOpTimeout) {
   const RedisServer server;
   FaultProxy network(server.url());
   Client client(network.url());
-  const Lease lease = taken(client, "job");
+  const Lease lease = acquire_lease(client, "job");
   network.on_new({.down = {.delay = 1'200ms}});
   const std::jthread waiter([&](const std::stop_token& stop) {
     (void)client.try_acquire<Lease>("job", {.wait = 60s, .op_timeout = 10s}, stop);

@@ -60,11 +60,11 @@ class Acl : public ::testing::Test {
     return "redis://" + user + ":" + password + "@127.0.0.1:" + std::to_string(server.port());
   }
   void make_user(const std::vector<std::string>& rules, const std::string& keys = "~*") {
-    std::vector<std::string> command{"ACL", "SETUSER", "limited", "reset", "on", ">" + secret, keys};
+    std::vector<std::string> command{"ACL", "SETUSER", "limited", "reset", "on", ">" + test_password, keys};
     for (const std::string& rule : rules) {
       if (knows_channels || !rule.starts_with('&')) command.push_back(rule);
     }
-    ASSERT_EQ(truth.command(command).text, "OK");
+    ASSERT_EQ(raw.command(command).text, "OK");
   }
   // Returns the commands in acl.md that this server understands, the one for the newest servers first.
   std::vector<std::string> rules_of_the_guide() const {
@@ -82,8 +82,8 @@ class Acl : public ::testing::Test {
     std::vector<std::string> command{std::istream_iterator<std::string>(words), {}};
     std::ranges::replace(command, std::string("billing"), name);
     std::ranges::replace(command, std::string("~billing:*"), "~" + name + ":*");
-    truth.command({"ACL", "DELUSER", name});
-    EXPECT_EQ(truth.command(command).text, "OK") << rule;
+    raw.command({"ACL", "DELUSER", name});
+    EXPECT_EQ(raw.command(command).text, "OK") << rule;
   }
   std::vector<std::string> all_but(const std::string& rule) const {
     std::vector<std::string> rules;
@@ -99,26 +99,26 @@ class Acl : public ::testing::Test {
   void expect_denied(const Error& error, const std::string& what) {
     EXPECT_EQ(error.code, Errc::denied) << error.detail;
     EXPECT_TRUE(contains(error.detail, what)) << "\"" << what << "\" is not in: " << error.detail;
-    expect_for_people(error, key, "127.0.0.1:" + std::to_string(server.port()));
+    expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(server.port()));
   }
 
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
-  const bool knows_channels{truth.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK"};  // not Redis 6.0
+  RawClient raw{server.url()};
+  const bool knows_channels{raw.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK"};  // not Redis 6.0
   const std::string key{fresh_key()};
-  const std::string as_limited{url_as("limited", secret)};
+  const std::string as_limited{url_as("limited", test_password)};
   Client client{as_limited, {.call_timeout = 10s}};
 };
 
 TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   make_user(documented, "~app:*");
-  truth.command({"ACL", "LOG", "RESET"});
+  raw.command({"ACL", "LOG", "RESET"});
   Client user(as_limited, {.name = "", .key_prefix = "app:", .call_timeout = 10s});
-  Lease lease = taken(user, key, limited(10s));
-  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
+  Lease lease = acquire_lease(user, key, with_op_timeout(10s));
+  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(user.inspect(key).value().held);
-  Lease adopted = user.adopt(key, lease.token(), limited(10s));
+  Lease adopted = user.adopt(key, lease.token(), with_op_timeout(10s));
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   adopted.abandon();
   auto waiter =
@@ -127,10 +127,10 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   EXPECT_FALSE(user.break_lease(key).value());
-  EXPECT_EQ(taken(user, key, {.op_timeout = 10s, .fenced = false}).release(), ReleaseOutcome::released);
-  const SemaphoreGuard permit{user, key, {.limit = 1}, limited(10s)};
-  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
-  const RawReply log = truth.command({"ACL", "LOG"});
+  EXPECT_EQ(acquire_lease(user, key, {.op_timeout = 10s, .fenced = false}).release(), ReleaseOutcome::released);
+  const SemaphoreGuard permit{user, key, {.limit = 1}, with_op_timeout(10s)};
+  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
+  const RawReply log = raw.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
 
@@ -139,10 +139,10 @@ TEST_F(Acl, DocumentedRulesAreAcceptedAndAllowAcquire) {
   EXPECT_FALSE(rules.empty()) << "there is no rule for this server";
   for (const std::string& rule : rules) {
     make_tenant(rule, "billing");
-    truth.command({"ACL", "LOG", "RESET"});
+    raw.command({"ACL", "LOG", "RESET"});
     Client billing(url_as("billing", "password"), {.key_prefix = "billing:"});
-    EXPECT_EQ(taken(billing, key, limited(10s)).release(), ReleaseOutcome::released);
-    const RawReply log = truth.command({"ACL", "LOG"});
+    EXPECT_EQ(acquire_lease(billing, key, with_op_timeout(10s)).release(), ReleaseOutcome::released);
+    const RawReply log = raw.command({"ACL", "LOG"});
     EXPECT_TRUE(log.elements.empty()) << to_string(log);
   }
 }
@@ -204,7 +204,7 @@ TEST_F(Acl, AnotherTenantCannotForgeAGrantFromWhatItHears) {
   make_tenant(rule, "billing");
   make_tenant(rule, "shop");
   const Client billing(url_as("billing", "password"), {.key_prefix = "billing:", .call_timeout = 10s});
-  Lease holder = taken(billing, key, {.op_timeout = 10s, .min_hold = 1h});
+  Lease holder = acquire_lease(billing, key, {.op_timeout = 10s, .min_hold = 1h});
   const auto enqueue = [&](std::size_t position) {
     auto waiter = std::async(std::launch::async,
                              [&] { return billing.try_acquire<Lease>(key, {.wait = 1min, .op_timeout = 10s}); });
@@ -216,7 +216,7 @@ TEST_F(Acl, AnotherTenantCannotForgeAGrantFromWhatItHears) {
 
   // The rule hides the names of the channels, but the lease must be safe from a tenant that knows them too.
   std::vector<std::string> channels;
-  for (const RawReply& name : truth.command({"PUBSUB", "CHANNELS"}).elements) channels.push_back(name.text);
+  for (const RawReply& name : raw.command({"PUBSUB", "CHANNELS"}).elements) channels.push_back(name.text);
   Eavesdropper shop(server, channels, "billing:" + key);
   EXPECT_FALSE(shop.may_list_channels());
 
@@ -233,7 +233,7 @@ TEST_F(Acl, AnotherTenantCannotForgeAGrantFromWhatItHears) {
     heard.push_back(shop.hear());
     shop.answer(heard.back());
     Lease lease = lease_of(waiter->get());
-    EXPECT_EQ(truth.get("billing:" + key), lease.token().str());
+    EXPECT_EQ(raw.get("billing:" + key), lease.token().str());
     EXPECT_EQ(lease.fencing_token(), billing.inspect(key).value().fence);
     for (const std::string& message : heard) EXPECT_FALSE(contains(message, lease.token().str())) << message;
     if (waiter == &first) {
@@ -254,7 +254,7 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
   const auto observer = std::make_shared<PollingObserver>();
   Client user(as_limited, {.observer = observer, .call_timeout = 10s});
   for (int i = 0; i < 2; ++i) {
-    Lease first = taken(user, key, limited(10s));
+    Lease first = acquire_lease(user, key, with_op_timeout(10s));
     auto waiter =
         std::async(std::launch::async, [&] { return user.try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}); });
     EXPECT_TRUE(eventually([&] { return observer->times > 0; }, 20s));
@@ -269,7 +269,7 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
 
 TEST_F(Acl, DeniedClientCommandOnlyLeavesNameUnset) {
   make_user(documented);
-  EXPECT_EQ(taken(client, key, limited(10s)).release(), ReleaseOutcome::released);
+  EXPECT_EQ(acquire_lease(client, key, with_op_timeout(10s)).release(), ReleaseOutcome::released);
 }
 
 TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
@@ -283,7 +283,7 @@ TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
   const auto refused = fenced_set(client, key, "w", FencingToken{2});
   ASSERT_FALSE(refused.has_value());
   expect_denied(refused.error(), "HGET");
-  EXPECT_EQ(truth.command({"HGET", key, "value"}).text, "v");
+  EXPECT_EQ(raw.command({"HGET", key, "value"}).text, "v");
   const auto ping = client.ping();
   ASSERT_FALSE(ping.has_value());
   EXPECT_EQ(ping.error().code, Errc::denied);
@@ -296,29 +296,29 @@ TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
     const Error error = error_of(client.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     expect_denied(error, upper_case(command));
     EXPECT_TRUE(contains(error.detail, "+" + command)) << "the rule is not in: " << error.detail;
-    EXPECT_TRUE(truth.keys("*" + key + "*").empty());
+    EXPECT_TRUE(raw.keys("*" + key + "*").empty());
   }
 }
 
 TEST_F(Acl, CommandRefusedInBusyAcquireIsNamed) {
-  truth.command({"SET", key, "another", "PX", "60000"});
+  raw.command({"SET", key, "another", "PX", "60000"});
   make_user(all_but("+pttl"));
-  expect_denied(error_of(client.try_acquire<Lease>(key, limited(10s))), "PTTL");
-  EXPECT_EQ(truth.get(key), "another");
+  expect_denied(error_of(client.try_acquire<Lease>(key, with_op_timeout(10s))), "PTTL");
+  EXPECT_EQ(raw.get(key), "another");
 }
 
 TEST_F(Acl, ACommandRefusedInsideARenewalIsNamedAndTheLeaseIsAsItWas) {
   for (const std::string command : {"get", "pttl", "pexpire"}) {
     make_user(documented);
-    Lease lease = taken(client, key, limited(10s));
-    truth.command({"PEXPIRE", key, "20000"});
+    Lease lease = acquire_lease(client, key, with_op_timeout(10s));
+    raw.command({"PEXPIRE", key, "20000"});
     const Deadline before = lease.deadline();
     make_user(all_but("+" + command));
     EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
     expect_denied(lease.last_error(), upper_case(command));
     EXPECT_TRUE(lease.held());
     EXPECT_EQ(lease.deadline(), before);
-    EXPECT_LE(truth.pttl(key), 20'000);
+    EXPECT_LE(raw.pttl(key), 20'000);
     make_user(documented);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -328,73 +328,74 @@ TEST_F(Acl, ACommandRefusedInsideARenewalIsNamedAndTheLeaseIsAsItWas) {
 TEST_F(Acl, ACommandRefusedInsideAReleaseIsNamedAndTheKeyStays) {
   for (const std::string command : {"get", "del"}) {
     make_user(documented);
-    Lease lease = taken(client, key, limited(10s));
+    Lease lease = acquire_lease(client, key, with_op_timeout(10s));
     make_user(all_but("+" + command));
     EXPECT_EQ(lease.release(), ReleaseOutcome::unavailable);
     expect_denied(lease.last_error(), upper_case(command));
-    EXPECT_EQ(truth.get(key), lease.token().str());
-    truth.del(key);
+    EXPECT_EQ(raw.get(key), lease.token().str());
+    raw.del(key);
   }
 }
 
 TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
   for (const std::string rule : {"+eval", "+evalsha"}) {
-    truth.command({"SCRIPT", "FLUSH"});
+    raw.command({"SCRIPT", "FLUSH"});
     make_user(all_but(rule));
     const Error error = error_of(client.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     expect_denied(error, "NOPERM");
     EXPECT_TRUE(contains(error.detail, rule)) << error.detail;
-    EXPECT_FALSE(truth.exists(key));
+    EXPECT_FALSE(raw.exists(key));
   }
 }
 
 TEST_F(Acl, AKeyOutsideTheUsersPatternIsDenied) {
   make_user(documented, "~app:*");
-  expect_denied(error_of(client.try_acquire<Lease>(key, limited(10s))), "NOPERM");
-  EXPECT_FALSE(truth.exists(key));
+  expect_denied(error_of(client.try_acquire<Lease>(key, with_op_timeout(10s))), "NOPERM");
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(Acl, AWrongPasswordAndAnUnknownUserAreDenied) {
   make_user(documented);
-  for (const std::string& url : {url_as("limited", secret + "x"), url_as("nobody", secret), url_as("limited", "")}) {
+  for (const std::string& url :
+       {url_as("limited", test_password + "x"), url_as("nobody", test_password), url_as("limited", "")}) {
     Client wrong(url, {.call_timeout = 10s});
     expect_denied(error_of(wrong.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s})), "WRONGPASS");
     EXPECT_EQ(wrong.ping().error().code, Errc::denied);
-    EXPECT_FALSE(contains(wrong.ping().error().detail, secret));
+    EXPECT_FALSE(contains(wrong.ping().error().detail, test_password));
   }
 }
 
 TEST_F(Acl, MissingPasswordIsDenied) {
-  RedisServer locked({"requirepass " + secret});
+  RedisServer locked({"requirepass " + test_password});
   const std::string port = std::to_string(locked.port());
   Client without(locked.url());
   const Error error = error_of(without.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "NOAUTH")) << error.detail;
   EXPECT_TRUE(contains(error.detail, "password")) << error.detail;
-  expect_for_people(error, key, "127.0.0.1:" + port);
-  Client with("redis://:" + secret + "@127.0.0.1:" + port + "/3");
-  Lease lease = taken(with, key, limited(10s));
-  RawClient raw(locked.url());
-  raw.auth(secret);
-  EXPECT_FALSE(raw.exists(key));
-  raw.command({"SELECT", "3"});
-  EXPECT_EQ(raw.get(key), lease.token().str());
+  expect_helpful_error(error, key, "127.0.0.1:" + port);
+  Client with("redis://:" + test_password + "@127.0.0.1:" + port + "/3");
+  Lease lease = acquire_lease(with, key, with_op_timeout(10s));
+  RawClient admin(locked.url());
+  admin.auth(test_password);
+  EXPECT_FALSE(admin.exists(key));
+  admin.command({"SELECT", "3"});
+  EXPECT_EQ(admin.get(key), lease.token().str());
   // Every reconnect introduces itself again.
-  raw.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
+  admin.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  Client nowhere("redis://:" + secret + "@127.0.0.1:" + port + "/99");
+  Client nowhere("redis://:" + test_password + "@127.0.0.1:" + port + "/99");
   const Error no_db = error_of(nowhere.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(no_db.code, Errc::unsupported) << no_db.detail;
-  expect_for_people(no_db, key, "127.0.0.1:" + port);
+  expect_helpful_error(no_db, key, "127.0.0.1:" + port);
 }
 
 TEST_F(Acl, APasswordThatChangedIsAClearErrorOnceTheConnectionIsGone) {
   make_user(documented);
-  Lease lease = taken(client, key, limited(10s));
-  truth.command({"ACL", "SETUSER", "limited", "resetpass", ">other"});
-  truth.command({"CLIENT", "KILL", "USER", "limited"});
+  Lease lease = acquire_lease(client, key, with_op_timeout(10s));
+  raw.command({"ACL", "SETUSER", "limited", "resetpass", ">other"});
+  raw.command({"CLIENT", "KILL", "USER", "limited"});
   // Within a millisecond of the last reply, a renewal is sent without a look at the connection, and ends as unknown.
   std::this_thread::sleep_for(5ms);
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
@@ -406,11 +407,11 @@ TEST_F(Acl, ClientSendsNoRestrictedCommands) {
   Monitor monitor(server.url());
   {
     Client named(server.url(), {.name = "worker-7"});
-    Lease lease = taken(named, key, limited(10s));
+    Lease lease = acquire_lease(named, key, with_op_timeout(10s));
     lease.renew();
     (void)named.inspect(key);
     (void)named.ping();
-    busy_of(named.try_acquire<Lease>(key, limited(10s)));
+    busy_of(named.try_acquire<Lease>(key, with_op_timeout(10s)));
     lease.release();
     (void)named.break_lease(key);
   }

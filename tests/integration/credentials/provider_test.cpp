@@ -10,6 +10,7 @@
 #include "framework/process/children.hpp"
 #include "framework/process/sanitized.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "secret_store.hpp"
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/simulated_servers.hpp"
 #include "secret_store.hpp"
@@ -92,7 +93,7 @@ TEST_P(Rotation, NoConnectionOutlivesItsCredentials) {
   };
   Client client(url_, {.quarantine = 0ms, .credentials = provider}), other(url_, secrets_.options());
   const LeaseGuard guard(client, "guarded", {.ttl = 9s});
-  Lease held = taken(other, "contended", {.ttl = 1min});
+  Lease held = acquire_lease(other, "contended", {.ttl = 1min});
   const std::jthread waiter([&] {
     EXPECT_EQ(outcome_of(client.try_acquire<Lease>("contended", {.ttl = 10min, .wait = 1min})),
               AcquireOutcome::acquired);

@@ -47,7 +47,7 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
 // The release may still be on its way.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
   set_replies({granted, whole, closed, released});
-  EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", limited(10s, 60s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", with_op_timeout(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
@@ -68,28 +68,28 @@ TEST_F(ReplicaAckRules, RenewalIsUnknownIfAckConnectionBreaks) {
 class GroupCommit : public ::testing::Test {
  protected:
   GroupCommit() {
-    truth.config_set("repl-diskless-sync-delay", "0");
+    raw.config_set("repl-diskless-sync-delay", "0");
     replicate_from(primary.port());
   }
   void replicate_from(std::uint16_t port) {
     RawClient(replica.url()).command({"REPLICAOF", "127.0.0.1", std::to_string(port)});
     EXPECT_TRUE(eventually(
         [&] {
-          truth.set("probe", "1");
-          return truth.command({"WAIT", "1", "100"}).integer == 1;
+          raw.set("probe", "1");
+          return raw.command({"WAIT", "1", "100"}).integer == 1;
         },
         30s));
   }
   // Returns when the server has granted it, and the backend has read that.
   std::future<Acquisition> start_acquire(const std::string& key) {
     auto result = std::async(std::launch::async, [=, this] { return backend.acquire(request_for(key), within(50s)); });
-    EXPECT_TRUE(eventually([&] { return truth.exists(key); }));
+    EXPECT_TRUE(eventually([&] { return raw.exists(key); }));
     EXPECT_TRUE(backend.ping(within(10s)).has_value());
     return result;
   }
 
   RedisServer primary, replica;
-  RawClient truth{primary.url()};
+  RawClient raw{primary.url()};
   FaultProxy proxy{primary.url()};
   BlockingBackend backend{proxy.url(), {.acks = 1}};
 };
@@ -117,7 +117,7 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
   replica.pause();
   auto first = start_acquire("first"), before = start_acquire("before"), gone = start_acquire("gone"),
        after = start_acquire("after");
-  truth.del("gone");
+  raw.del("gone");
   replica.resume();
   EXPECT_EQ(std::get<Error>(gone.get()).code, Errc::too_few_acks);
   for (auto* other : {&first, &before, &after}) EXPECT_TRUE(std::holds_alternative<Granted>(other->get()));
@@ -126,8 +126,8 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
 TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   replica.pause();
   auto long_timeout = start_acquire("patient");
-  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("hasty", limited(3s))).code, Errc::too_few_acks);
-  EXPECT_FALSE(truth.exists("hasty"));
+  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("hasty", with_op_timeout(3s))).code, Errc::too_few_acks);
+  EXPECT_FALSE(raw.exists("hasty"));
   replica.resume();
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
 }
@@ -152,7 +152,7 @@ TEST_F(GroupCommit, AckConnectionToWrongServerIsReplaced) {
   ASSERT_TRUE(backend.ping(within(10s)).has_value());
   const RedisServer other;
   proxy.retarget(other.url());
-  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("first", limited(2s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(backend.client().try_acquire<Lease>("first", with_op_timeout(2s))).code, Errc::too_few_acks);
   proxy.retarget(primary.url());
   EXPECT_TRUE(std::holds_alternative<Granted>(start_acquire("second").get()));
 }

@@ -10,7 +10,7 @@ class ClusterResharding : public ::testing::Test {
   TestCluster cluster{3, true, nullptr, {"cluster-replica-no-failover yes"}, true};  // a stall must not cause one
   const std::string key{cluster.key_at(0)};
   Client holder{cluster.url(), {.acks = 1}};
-  Lease lease{taken(holder, key, limited(5s, 300s))};
+  Lease lease{acquire_lease(holder, key, with_op_timeout(5s, 300s))};
 };
 
 TEST_F(ClusterResharding, FenceGrowsIfTheSourceFailsOver) {
@@ -21,7 +21,7 @@ TEST_F(ClusterResharding, FenceGrowsIfTheSourceFailsOver) {
     GTEST_SKIP() << "this server replicates the state of a migration";
   }
   Client rival(cluster.url(), {.acks = 1});
-  EXPECT_GT(fence_of(taken(rival, key, limited(5s))), fence_of(lease));
+  EXPECT_GT(fence_of(acquire_lease(rival, key, with_op_timeout(5s))), fence_of(lease));
   EXPECT_TRUE(lease.held());
 }
 
@@ -40,7 +40,7 @@ TEST_F(ClusterResharding, FenceGrowsIfTheTargetDiesBeforeItsReplicaHasTheKeys) {
   cluster.node(1).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 2) == 4; }, 60s));
   Client rival(cluster.url(2));
-  EXPECT_GT(fence_of(taken(rival, key, limited(5s))), fence_of(lease));
+  EXPECT_GT(fence_of(acquire_lease(rival, key, with_op_timeout(5s))), fence_of(lease));
   EXPECT_TRUE(lease.held());
 }
 

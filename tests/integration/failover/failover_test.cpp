@@ -49,7 +49,7 @@ TEST_P(Failover, GracefulFailoverIsFollowedImmediatelyAndKeepsLease) {
     std::this_thread::sleep_for(1s);
   }
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_GT(fence_of(taken(client, key)), to_integer(guard.fencing_token()));
+  EXPECT_GT(fence_of(acquire_lease(client, key)), to_integer(guard.fencing_token()));
 }
 
 TEST_P(Failover, ServiceResumesWithinASecondAfterPrimaryCrash) {
@@ -113,7 +113,7 @@ TEST(ClusterFailover, HungOrDeadNodeDelaysNoCallOrRenewalAtOtherNodes) {
   cluster.primary(1).host().pause();
   sim::after(6s, [&] { cluster.primary(1).kill(); });
   std::vector<std::jthread> callers(1'000);
-  const auto call = [&, key = cluster.key_at(1)] { (void)client.try_acquire<Lease>(key, limited(5s)); };
+  const auto call = [&, key = cluster.key_at(1)] { (void)client.try_acquire<Lease>(key, with_op_timeout(5s)); };
   for (std::jthread& caller : callers) caller = std::jthread(call);
   for (; hung.held(); std::this_thread::sleep_for(50ms)) EXPECT_TRUE(cluster.grants(client, 100ms));
   EXPECT_TRUE(healthy.held());

@@ -20,7 +20,7 @@ class Acks : public OnItsOwnServer {
   bool replica_has(const std::string& name) { return at_replica.exists(name); }
 
   // Otherwise the server waits five seconds for more replicas before it sends its data.
-  const bool at_once{(truth.config_set("repl-diskless-sync-delay", "0"), true)};
+  const bool at_once{(raw.config_set("repl-diskless-sync-delay", "0"), true)};
   RedisServer replica{{"replicaof 127.0.0.1 " + std::to_string(server.port())}};
   RawClient at_replica{replica.unix_url()};
 };
@@ -29,9 +29,9 @@ TEST_F(Acks, AReplicaHasTheLeaseWhenTheCallReturns) {
   Client client = client_with(1);
   for (int i = 0; i < 20; ++i) {
     const std::string name = "job-" + std::to_string(i);
-    Lease lease = taken(client, name, limited(10s));
+    Lease lease = acquire_lease(client, name, with_op_timeout(10s));
     EXPECT_TRUE(replica_has(name));
-    truth.command({"PEXPIRE", name, "10000"});
+    raw.command({"PEXPIRE", name, "10000"});
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_GE(at_replica.pttl(name), 15'000);
   }
@@ -41,25 +41,25 @@ TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   Client client = client_with(2);  // there is one
   (void)client.ping();
   const Stopwatch watch;
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(2s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(2s)));
   EXPECT_LE(watch.elapsed_ms(), 2s);
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
-  expect_for_people(error, key, server.socket_path());
+  expect_helpful_error(error, key, server.socket_path());
   EXPECT_TRUE(contains(error.detail, " of the 2 replicas")) << error.detail;
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 // A replica counts for what a connection has written itself, and these come and go between threads.
 TEST_F(Acks, AckCountsForNoOtherRequest) {
   Client client = client_with(1);
-  for (int i = 0; i < 8; ++i) (void)taken(client, fresh_key());
-  const Stopped hung(replica);
+  for (int i = 0; i < 8; ++i) (void)acquire_lease(client, fresh_key());
+  const ServerPause hung(replica);
   std::atomic<int> refused{0};
   std::vector<std::jthread> threads;
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([&, name = fresh_key()] {
       for (int j = 0; j < 3; ++j) {
-        const auto result = client.try_acquire<Lease>(name, limited(500ms));
+        const auto result = client.try_acquire<Lease>(name, with_op_timeout(500ms));
         EXPECT_NE(result.outcome(), AcquireOutcome::acquired);
         refused += result.unavailable() != nullptr && result.unavailable()->error.code == Errc::too_few_acks;
       }
@@ -71,10 +71,10 @@ TEST_F(Acks, AckCountsForNoOtherRequest) {
 
 TEST_F(Acks, ARenewalThatNoReplicaHasDoesNotMoveTheDeadline) {
   Client client = client_with(1);
-  Lease lease = taken(client, key, {.ttl = 20s, .op_timeout = 2s});
+  Lease lease = acquire_lease(client, key, {.ttl = 20s, .op_timeout = 2s});
   const Deadline deadline = lease.deadline();
   {
-    const Stopped hung(replica);
+    const ServerPause hung(replica);
     EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
     EXPECT_EQ(lease.last_error().code, Errc::too_few_acks) << lease.last_error().detail;
     EXPECT_EQ(lease.deadline(), deadline);
@@ -87,9 +87,9 @@ TEST_F(Acks, ARenewalThatNoReplicaHasDoesNotMoveTheDeadline) {
 TEST_F(Acks, WaitersLeaseIsReplicated) {
   Client holder = client_with(1), client = client_with(1);
   for (int i = 0; i < 10; ++i) {
-    Lease first = taken(holder, key);
+    Lease first = acquire_lease(holder, key);
     std::jthread later([&] {
-      pause_for(50ms);
+      sleep_for(50ms);
       (void)first.release();
     });
     Lease second = lease_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 10s}));
@@ -102,14 +102,14 @@ TEST_F(Acks, WaitersLeaseIsReplicated) {
 // The release of a lease that did not count might arrive after the next grant, if its reply was lost.
 TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
   Client client = client_with(1);
-  std::optional<Stopped> hung(std::in_place, replica);
+  std::optional<ServerPause> hung(std::in_place, replica);
   std::optional<BasicAcquireResult<Lease>> result;
   std::jthread waiter([&] { result = client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 20s, .op_timeout = 100ms}); });
-  ASSERT_TRUE(eventually([&] { return truth.exists(key); }));
-  const std::string token = truth.get(key).value_or("");
+  ASSERT_TRUE(eventually([&] { return raw.exists(key); }));
+  const std::string token = raw.get(key).value_or("");
   for (int i = 0; i < 100; ++i) {
-    pause_for(5ms);
-    ASSERT_EQ(truth.get(key), token) << "after " << i << " looks";
+    sleep_for(5ms);
+    ASSERT_EQ(raw.get(key), token) << "after " << i << " looks";
   }
   hung.reset();
   waiter.join();
@@ -122,20 +122,20 @@ TEST_F(Acks, WaitEndingWithTooFewAcksReleasesLease) {
   Client client = client_with(2);  // there is one
   const Error error = error_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 // Behind each batch of renewals goes one request about replicas.
 TEST_F(Acks, ManyGuardsShareWaitCommands) {
   Client client = client_with(1);
   std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 200; ++i) guards.push_back(guarded(client, "key" + std::to_string(i), with_ttl(3s)));
+  for (int i = 0; i < 200; ++i) guards.push_back(acquire_guard(client, "key" + std::to_string(i), with_ttl(3s)));
   const auto calls = [&](const std::string& command) {
-    const std::string line = truth.info("cmdstat_" + command);
+    const std::string line = raw.info("cmdstat_" + command);
     return std::stol(line.substr(line.find("calls=") + 6));
   };
   const auto waits = calls("wait"), renewals = calls("evalsha");
-  pause_for(4s);
+  sleep_for(4s);
   EXPECT_GE(calls("evalsha") - renewals, 200);
   EXPECT_GE(calls("wait") - waits, 1);
   EXPECT_LE(calls("wait") - waits, (calls("evalsha") - renewals) / 2);
@@ -145,37 +145,37 @@ TEST_F(Acks, ManyGuardsShareWaitCommands) {
 TEST_F(Acks, WithoutItsReplicaAGuardIsLostAtItsDeadlineAndNoSooner) {
   Client client = client_with(1);
   LossRecorder loss;
-  LeaseGuard guard = guarded(client, fresh_key(), {.ttl = 2s, .on_lost = loss.recorder()});
-  const Stopped hung(replica);
-  pause_for(100ms);
+  LeaseGuard guard = acquire_guard(client, fresh_key(), {.ttl = 2s, .on_lost = loss.recorder()});
+  const ServerPause hung(replica);
+  sleep_for(100ms);
   const Deadline deadline = guard.deadline();
   ASSERT_TRUE(eventually([&] { return loss.times > 0; }, 10s));
   EXPECT_EQ(guard.deadline(), deadline);
-  EXPECT_EQ(fault_of("the loss", loss.at, deadline), "");
+  EXPECT_EQ(timing_error("the loss", loss.at, deadline), "");
 }
 
 TEST_F(Acks, ARefusedWaitIsAClearErrorAtOnce) {
-  truth.command({"ACL", "SETUSER", "default", "-wait"});
+  raw.command({"ACL", "SETUSER", "default", "-wait"});
   Client client = client_with(1);
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::denied) << error.detail;
   EXPECT_TRUE(contains(error.detail, "WAIT")) << error.detail;
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(Acks, AcksCountWhenAllSentinelsAreDown) {
   const std::string watch = "sentinel monitor mymaster 127.0.0.1 " + std::to_string(server.port()) + " 1";
   RedisServer sentinel({.config = {watch}, .arguments = {"--sentinel"}});
   Client client("redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster", {.acks = 1});
-  Lease lease = taken(client, key, limited(10s));
+  Lease lease = acquire_lease(client, key, with_op_timeout(10s));
   sentinel.kill();
-  truth.command({"CLIENT", "KILL", "TYPE", "normal"});
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
+  raw.command({"CLIENT", "KILL", "TYPE", "normal"});
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  const Lease next = taken(client, fresh_key());
+  const Lease next = acquire_lease(client, fresh_key());
   EXPECT_TRUE(replica_has(next.key().str()));
-  const Stopped hung(replica);
-  EXPECT_NE(outcome_of(client.try_acquire<Lease>(fresh_key(), limited(500ms))), AcquireOutcome::acquired);
+  const ServerPause hung(replica);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>(fresh_key(), with_op_timeout(500ms))), AcquireOutcome::acquired);
 }
 
 TEST(ClientWithAcks, AcksAreRejectedForBackendsWithoutReplicas) {

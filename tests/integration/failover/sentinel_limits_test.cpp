@@ -8,7 +8,7 @@
 #include "framework/servers/client_list.hpp"
 #include "framework/servers/sentinel_group.hpp"
 #include "framework/servers/wall_clock.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease {
 namespace {
@@ -58,12 +58,12 @@ TEST_F(SentinelLimits, PrimaryPartitionedWithClientAllowsSecondHolder) {
   const std::size_t former = group.primary();
   const std::string port = std::to_string(group.sentinel(0).port());
   Client cut_off("redis+sentinel://127.0.0.1:" + port + "/mymaster");
-  lease_of(cut_off.try_acquire<Lease>("another key", limited(10s))).release();
+  lease_of(cut_off.try_acquire<Lease>("another key", with_op_timeout(10s))).release();
   group.set_down_after(2s);
   group.sentinel(0).kill();
   cut_off_from_replicas_and_sentinels(group.server(former));
   ASSERT_TRUE(eventually([&] { return group.primary() != former; }, 90s));
-  const Lease lease = lease_of(cut_off.try_acquire<Lease>(key, limited(10s, 60s)));
+  const Lease lease = lease_of(cut_off.try_acquire<Lease>(key, with_op_timeout(10s, 60s)));
   const Lease next = acquire(0);
   EXPECT_TRUE(lease.held());
   EXPECT_GT(next.fencing_token(), lease.fencing_token());

@@ -21,18 +21,18 @@ ClientOptions retaining(Millis retention) {
 
 // Ends a lease in each way. All have ended, or their min_hold has, within a minute.
 void end_leases_in_every_way(Client& client) {
-  taken(client, "released", long_timeout).release();
-  taken(client, "min_hold", {.op_timeout = 10s, .min_hold = 1min}).release();
-  taken(client, "broken", long_timeout).abandon();
+  acquire_lease(client, "released", long_timeout).release();
+  acquire_lease(client, "min_hold", {.op_timeout = 10s, .min_hold = 1min}).release();
+  acquire_lease(client, "broken", long_timeout).abandon();
   EXPECT_TRUE(client.break_lease("broken").value());
 
-  Lease giver = taken(client, "adopted", long_timeout);
+  Lease giver = acquire_lease(client, "adopted", long_timeout);
   giver.abandon();
   Lease adopted = client.adopt("adopted", giver.token(), long_timeout);
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   adopted.release();
 
-  Lease first = taken(client, "handed_over", long_timeout);
+  Lease first = acquire_lease(client, "handed_over", long_timeout);
   auto waiter = std::async(std::launch::async, [&] { const LeaseGuard guard(client, "handed_over", {.wait = 20s}); });
   (void)eventually([&] { return client.inspect("handed_over").value().waiters == 1; }, 300ms);  // a quorum has no queue
   first.release();
@@ -67,7 +67,7 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
   }
   bool nothing_left() const { return servers.count_empty() == servers.size(); }
   Lease acquire_everywhere() {
-    Lease lease = taken(client, "order", long_timeout);
+    Lease lease = acquire_lease(client, "order", long_timeout);
     EXPECT_TRUE(servers.renew_until_all_hold(lease));
     return lease;
   }
@@ -99,7 +99,7 @@ TEST_P(FenceRetention, ReleaseAfterExpiryDoesNotProlongMeta) {
   advance(1min);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   for (RedisServer* server : all) {
-    EXPECT_TRUE(eventually([&] { return Millis(RawClient(server->unix_url()).pttl(meta_of("order"))) < 20min; }));
+    EXPECT_TRUE(eventually([&] { return Millis(RawClient(server->unix_url()).pttl(meta_key_of("order"))) < 20min; }));
   }
 }
 
@@ -113,7 +113,7 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
   advance(2min);
   EXPECT_TRUE(nothing_left());
   advance(-10min);
-  EXPECT_GT(fence_of(taken(client, "order", long_timeout)), fence);
+  EXPECT_GT(fence_of(acquire_lease(client, "order", long_timeout)), fence);
 }
 
 // A release knows its fence, and says when meta may expire. Here the server has to work that out.
@@ -135,7 +135,7 @@ TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
   ASSERT_EQ(second.release(), ReleaseOutcome::released);
   first.release();
   advance(11h);
-  EXPECT_GT(fence_of(taken(client, "order", long_timeout)), fence_of(first));
+  EXPECT_GT(fence_of(acquire_lease(client, "order", long_timeout)), fence_of(first));
 }
 
 TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
@@ -143,8 +143,8 @@ TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
   ClientOptions options = retaining(ClientOptions().fence_retention);
   options.clock = &clock;
   Client leader(url, options);
-  Lease plain = taken(leader, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
-  Lease minimum = taken(leader, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});
+  Lease plain = acquire_lease(leader, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
+  Lease minimum = acquire_lease(leader, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});
   for (int i = 0; i < 120; ++i) {
     advance(8h);
     clock.advance(8h);
@@ -163,38 +163,38 @@ TEST(SingleServerFenceRetention, LeaseWithoutAFenceLeavesTheLastFenceAlone) {
   Client client(server.unix_url(), retaining(10min));
   RawClient raw(server.unix_url());
   const LeaseOptions unfenced{.wait = 1min, .op_timeout = 10s, .fenced = false};
-  Lease first = taken(client, "order", long_timeout);
+  Lease first = acquire_lease(client, "order", long_timeout);
   auto waiter = std::async(std::launch::async, [&] { return client.acquire<Lease>("order", unfenced); });
   ASSERT_TRUE(eventually([&] { return client.inspect("order").value().waiters == 1; }, 20s));
   first.release();
   Lease late = waiter.get();
   raw.del("order");  // as if it had expired
   EXPECT_EQ(late.release(), ReleaseOutcome::not_held);
-  EXPECT_GT(Millis(raw.pttl(meta_of("order"))), 9min);
+  EXPECT_GT(Millis(raw.pttl(meta_key_of("order"))), 9min);
 
   EXPECT_EQ(client.acquire<Lease>("order", unfenced).release(), ReleaseOutcome::released);
-  EXPECT_GT(Millis(raw.pttl(meta_of("order"))), 9min);
+  EXPECT_GT(Millis(raw.pttl(meta_key_of("order"))), 9min);
 }
 
 TEST(SingleServerFenceRetention, RetentionAlsoLimitsTheQueue) {
   RedisServer server;
   Client client(server.unix_url(), retaining(1min));
   RawClient raw(server.unix_url());
-  const Lease lease = taken(client, "order", long_timeout);
+  const Lease lease = acquire_lease(client, "order", long_timeout);
   const std::jthread waiter(
       [&](std::stop_token stop) { (void)client.try_acquire<Lease>("order", {.ttl = 6s, .wait = 1min}, stop); });
   ASSERT_TRUE(eventually([&] { return raw.exists("order:{order}lease:seen"); }, 20s));
   EXPECT_LE(Millis(raw.pttl("order:{order}lease:seen")), 1min);
-  EXPECT_LE(Millis(raw.pttl(queue_of("order"))), 1min);
+  EXPECT_LE(Millis(raw.pttl(queue_key_of("order"))), 1min);
 }
 
 TEST(QuorumFenceRetention, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   QuorumServers servers(3);
   Client client(servers.url(), retaining(1s));
-  Lease first = taken(client, "order", {.ttl = 1min, .op_timeout = 10s});
+  Lease first = acquire_lease(client, "order", {.ttl = 1min, .op_timeout = 10s});
   ASSERT_TRUE(client.break_lease("order").value());
-  taken(client, "order", long_timeout).release();
-  ASSERT_TRUE(eventually([&] { return servers.holding(meta_of("order"), "") >= 2; }, 20s));
+  acquire_lease(client, "order", long_timeout).release();
+  ASSERT_TRUE(eventually([&] { return servers.holding(meta_key_of("order"), "") >= 2; }, 20s));
   EXPECT_EQ(first.renew(), RenewOutcome::lost);
 }
 
@@ -210,7 +210,7 @@ TEST(ClusterFenceRetention, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
   Client client(cluster.url(), {.clock = &clock});
   const std::string tag = "{" + cluster.key_at(0) + "}";
   const LeaseOptions options{.ttl = 3h, .op_timeout = 10s};
-  Lease moved = taken(client, tag + "a", options), stayed = taken(client, tag + "b", options);
+  Lease moved = acquire_lease(client, tag + "a", options), stayed = acquire_lease(client, tag + "b", options);
   const LeaseGuard moved_guard(client, tag + "c", options), stayed_guard(client, tag + "d", options);
   const auto renew_all = [&] {
     clock.advance(90min);
@@ -238,9 +238,9 @@ TEST(ClusterFenceRetention, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
 TEST(FenceRetentionInMemory, RetentionCountsFromEndOfLease) {
   ManualClock clock;
   Client client("memory:", {.clock = &clock, .fence_retention = 20min});
-  Lease lease = taken(client, "order", {.ttl = 2h});
+  Lease lease = acquire_lease(client, "order", {.ttl = 2h});
   const std::uint64_t fence = fence_of(lease);
-  taken(client, "ahead", {.fence_floor = FencingToken{fence * 2}}).release();
+  acquire_lease(client, "ahead", {.fence_floor = FencingToken{fence * 2}}).release();
   clock.advance(1h);
   lease.release();
   clock.advance(19min);
@@ -248,7 +248,7 @@ TEST(FenceRetentionInMemory, RetentionCountsFromEndOfLease) {
   clock.advance(1min);
   EXPECT_EQ(client.inspect("order").value().fence, FencingToken{0});
   EXPECT_EQ(client.inspect("ahead").value().fence, FencingToken{fence * 2 + 1});
-  EXPECT_GT(fence_of(taken(client, "order")), fence);
+  EXPECT_GT(fence_of(acquire_lease(client, "order")), fence);
 }
 
 TEST(FenceRetentionOption, RetentionIsBetweenASecondAndAYear) {

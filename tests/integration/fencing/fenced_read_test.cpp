@@ -1,7 +1,7 @@
 // fenced_get() with a fence, which makes a safe read-modify-write together with fenced_set().
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using FencedRead = EachBackend;
@@ -45,4 +45,4 @@ TEST_P(FencedRead, OtherKeysAndImpossibleFencesAreRefused) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -8,7 +8,7 @@ namespace {
 
 using namespace testing_support;
 
-class FencingTokens : public OverBothWays {
+class FencingTokens : public EachTransport {
  protected:
   std::uint64_t grant(Client& by) {
     Lease lease = lease_of(by.try_acquire<Lease>(key, {.ttl = 30s, .wait = 10s, .op_timeout = 10s}));
@@ -16,7 +16,7 @@ class FencingTokens : public OverBothWays {
     return fence_of(lease);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, FencingTokens, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, FencingTokens, all_transports, transport_name);
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
@@ -30,21 +30,21 @@ TEST_P(FencingTokens, FenceGrowsAcrossReleaseExpiryBreakFlushAndHelperLoss) {
   for (int round = 0; round < 3; ++round) {
     expect_grown("release");
     {
-      Lease lease = taken(client, key, limited(100ms, 300ms));
+      Lease lease = acquire_lease(client, key, with_op_timeout(100ms, 300ms));
       EXPECT_GT(fence_of(lease), last);
       last = fence_of(lease);
       lease.abandon();
     }
     expect_grown("expiry");
     {
-      const Lease lease = taken(client, key);
+      const Lease lease = acquire_lease(client, key);
       last = fence_of(lease);
       EXPECT_TRUE(client.break_lease(key).value());
     }
     expect_grown("break");
-    truth.flushall();
+    raw.flushall();
     expect_grown("FLUSHALL");
-    EXPECT_TRUE(truth.del(meta_of(key)));
+    EXPECT_TRUE(raw.del(meta_key_of(key)));
     expect_grown("deletion of the helper key");
   }
 }
@@ -62,9 +62,9 @@ TEST_P(FencingTokens, FenceGrowsAcrossRestartWithoutPersistence) {
 }
 
 TEST_P(FencingTokens, FenceIsCapturedAtGrantAndNeverReread) {
-  Lease lease = taken(client, key);
+  Lease lease = acquire_lease(client, key);
   const std::uint64_t fence = fence_of(lease);
-  truth.set(meta_of(key), "v1 1 nonsense 1 x");
+  raw.set(meta_key_of(key), "v1 1 nonsense 1 x");
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(fence_of(lease), fence);
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
@@ -74,17 +74,17 @@ TEST_P(FencingTokens, FenceIsCapturedAtGrantAndNeverReread) {
 TEST_P(FencingTokens, FenceSurvivesCorruptHelperKey) {
   const std::uint64_t before = grant(client);
   for (const std::string nonsense : {"", "x", "v1 -5 a b", "v1 12", "v1 99999999999999999999 a 1 b", "\xff\xff"}) {
-    truth.command({"SET", meta_of(key), nonsense, "PX", "100000"});
-    const auto result = client.try_acquire<Lease>(key, limited(10s));
+    raw.command({"SET", meta_key_of(key), nonsense, "PX", "100000"});
+    const auto result = client.try_acquire<Lease>(key, with_op_timeout(10s));
     if (result.outcome() == AcquireOutcome::unavailable) {
       EXPECT_EQ(error_of(result).code, Errc::server_error) << describe(result);
       EXPECT_TRUE(nonsense.starts_with("v1 999")) << nonsense;
-      EXPECT_FALSE(truth.exists(key));
+      EXPECT_FALSE(raw.exists(key));
     } else {
       EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
     }
   }
-  truth.del(meta_of(key));
+  raw.del(meta_key_of(key));
   EXPECT_GT(grant(client), before);
 }
 
@@ -92,12 +92,12 @@ TEST_P(FencingTokens, FloorRaisesFenceAboveWhatResourceHasSeen) {
   const std::uint64_t floor = (std::uint64_t{1} << 52) - 1;
   LeaseOptions raised;
   raised.fence_floor = FencingToken{23};
-  Lease lease = taken(client, key, raised);
+  Lease lease = acquire_lease(client, key, raised);
   EXPECT_GT(fence_of(lease), std::uint64_t{23});
   const std::uint64_t plain = fence_of(lease);
   lease.release();
   raised.fence_floor = FencingToken{floor};
-  lease = taken(client, key, raised);
+  lease = acquire_lease(client, key, raised);
   EXPECT_GT(fence_of(lease), floor);
   EXPECT_GT(fence_of(lease), plain);
   const std::uint64_t high = fence_of(lease);
@@ -106,18 +106,18 @@ TEST_P(FencingTokens, FloorRaisesFenceAboveWhatResourceHasSeen) {
 }
 
 TEST_P(FencingTokens, FenceStopsAtLargestExactNumber) {
-  truth.command({"SET", meta_of(key), "v1 " + std::to_string(highest - 1) + " t 1 h", "PX", "100000"});
+  raw.command({"SET", meta_key_of(key), "v1 " + std::to_string(highest - 1) + " t 1 h", "PX", "100000"});
   EXPECT_EQ(grant(client), highest);
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::server_error);
-  expect_for_people(error, key, place_of(url));
+  expect_helpful_error(error, key, host_or_path_of(url));
   EXPECT_TRUE(contains(error.detail, "2^53 - 2")) << error.detail;
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_TRUE(truth.get(meta_of(key))->starts_with("v1 " + std::to_string(highest))) << "regressed or rounded";
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_TRUE(raw.get(meta_key_of(key))->starts_with("v1 " + std::to_string(highest))) << "regressed or rounded";
 }
 
 TEST_P(FencingTokens, FenceRejectsStaleWriter) {
-  Lease stale = taken(client, key, limited(100ms, 300ms));
+  Lease stale = acquire_lease(client, key, with_op_timeout(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
   const Lease current = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   const std::string resource = key + "-resource";
@@ -125,8 +125,8 @@ TEST_P(FencingTokens, FenceRejectsStaleWriter) {
   const Fenced refused = fenced_set(client, resource, "old", *stale.fencing_token()).value();
   EXPECT_FALSE(refused.accepted);
   EXPECT_EQ(refused.highest_seen, *current.fencing_token());
-  EXPECT_EQ(truth.command({"HGET", resource, "value"}).text, "new");
-  EXPECT_EQ(truth.pttl(resource), -1) << "it is the user's data";
+  EXPECT_EQ(raw.command({"HGET", resource, "value"}).text, "new");
+  EXPECT_EQ(raw.pttl(resource), -1) << "it is the user's data";
   EXPECT_TRUE(fenced_set(client, resource, "newer", *current.fencing_token()).value().accepted);
 }
 

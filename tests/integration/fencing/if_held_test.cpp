@@ -79,7 +79,7 @@ TEST_F(IfHeld, ReplyHasTheReplyOfEachCommand) {
 TEST_F(IfHeld, PartsMakeUpTheCommand) {
   const auto lease = client.acquire("lock", patient);
   const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});
-  Words words{"EVAL", write.script(), "6", "app:lock", meta_of("app:lock"), "a", "b", "c", "d"};
+  Words words{"EVAL", write.script(), "6", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
   EXPECT_EQ(Words(write.keys().begin(), write.keys().end()), Words(words.begin() + 3, words.end()));
   words.insert(words.end(), write.arguments().begin(), write.arguments().end());
   EXPECT_EQ(Words(write.begin(), write.end()), words);
@@ -152,7 +152,7 @@ TEST_F(IfHeld, TokenThatReturnsAfterAnotherHolderCannotWrite) {
 
 TEST_F(IfHeld, HolderCanWriteAlthoughMetaWasEvicted) {
   const auto lease = client.acquire("lock", patient);
-  ASSERT_TRUE(data.del(meta_of("app:lock")));
+  ASSERT_TRUE(data.del(meta_key_of("app:lock")));
   EXPECT_EQ(to_string(send(data, increment(lease))), "[1]");
 }
 
@@ -200,7 +200,7 @@ TEST_F(IfHeld, MistakesAreRefusedWithAdvice) {
   EXPECT_TRUE(is_refused(lease, {{"INCR", "count"}, {}}, "a command is empty"));
   EXPECT_TRUE(is_refused(lease, {{"SET", "app:b", "1"}}, "another name"));
   EXPECT_TRUE(is_refused(lease, {{"DEL", "count", "app:a"}}, "another name"));
-  EXPECT_TRUE(is_refused(lease, {{"DEL", meta_of("app:a")}}, "another name"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", meta_key_of("app:a")}}, "another name"));
   EXPECT_NO_THROW((void)if_held(lease, {{"SET", "a", "app:a"}}));
   EXPECT_TRUE(is_refused(client.acquire(shared_lease("c"), patient), {{"INCR", "count"}}, "exclusive lease"));
   EXPECT_TRUE(
@@ -292,7 +292,7 @@ class CommandTable : public IfHeld {
     std::set<std::string> flags;
   };
 
-  std::vector<Entry> entries() {
+  std::vector<Entry> table_entries() {
     const RawReply all = data.command({"COMMAND"});
     return {all.elements.begin(), all.elements.end()};
   }
@@ -308,7 +308,7 @@ class CommandTable : public IfHeld {
 
 TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
   int known = 0;
-  for (const Entry& entry : entries()) {
+  for (const Entry& entry : table_entries()) {
     const std::size_t ours = detail::min_words(detail::Keyword(entry.name));
     if (ours == 1) continue;
     EXPECT_EQ(ours, entry.min_words) << entry.name;
@@ -346,7 +346,7 @@ TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
   const std::set<std::string> left_out{"xread", "xreadgroup", "migrate", "lolwut", "trimslots", "stralgo"};
 
   int compared = 0;
-  for (const Entry& entry : entries()) {
+  for (const Entry& entry : table_entries()) {
     const auto example = std::ranges::find(examples, entry.name, [](const Words& words) { return words.front(); });
     if (example != examples.end()) {
       expect_same_keys(*example);

@@ -9,7 +9,7 @@
 #include "framework/sim/kernel/network.hpp"
 #include "redlease/once.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using Unfenced = EachBackend;
@@ -17,7 +17,7 @@ INSTANTIATE_TEST_SUITE_P(, Unfenced, all_backends, backend_name);
 
 TEST_P(Unfenced, GuardIsRenewedAndLostAsUsualButHasNoFence) {
   const LeaseGuard guard{client, "cache", {.ttl = 1s, .fenced = false}};
-  EXPECT_TRUE(says(thrown_by<std::logic_error>([&] { (void)guard.fencing_token(); }), "fenced = false"));
+  EXPECT_TRUE(contains(thrown_by<std::logic_error>([&] { (void)guard.fencing_token(); }).what(), "fenced = false"));
   EXPECT_EQ(guard.grants().at(0).fence, 0U);
   sleep_for(5s);
   EXPECT_NO_THROW(guard.ensure_held());
@@ -145,7 +145,8 @@ TEST_F(UnfencedRequests, LostReplyIsUnknownAndWithdrawn) {
 
 TEST_F(UnfencedRequests, RefusalOfSetIsReportedAndSharesAreBusy) {
   const SharedLeaseGuard reader{other, "catalog"};
-  EXPECT_TRUE(says(thrown_by([&] { (void)LeaseGuard(client, "catalog", {.fenced = false}); }), "no holder is left"));
+  EXPECT_TRUE(
+      contains(thrown_by([&] { (void)LeaseGuard(client, "catalog", {.fenced = false}); }).what(), "no holder is left"));
   servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
   EXPECT_EQ(thrown_by([&] { (void)LeaseGuard(client, "cache", {.fenced = false}); }).code(), Errc::not_ready);
 }
@@ -182,14 +183,16 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
   for (const LeaseOptions& options :
        {LeaseOptions{.min_hold = 1s, .fenced = false}, LeaseOptions{.fence_floor = FencingToken{7}, .fenced = false},
         LeaseOptions{.fenced = false, .label = "x"}})
-    EXPECT_TRUE(says(refused([&] { (void)client.try_acquire<Lease>("cache", options); }), "fenced = false"));
+    EXPECT_TRUE(contains(refused([&] { (void)client.try_acquire<Lease>("cache", options); }).what(), "fenced = false"));
   const LeaseOptions plain{.fenced = false};
   const auto work = [](const LeaseGuard&, const RunRecord&) { return 0; };
-  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "cache", plain); }), "fenced = false"));
-  EXPECT_TRUE(says(refused([&] { (void)run_once(client, "cache", {.period = 1h}, plain, work); }), "fenced = false"));
+  EXPECT_TRUE(contains(refused([&] { (void)SharedLeaseGuard(client, "cache", plain); }).what(), "fenced = false"));
+  EXPECT_TRUE(contains(refused([&] { (void)run_once(client, "cache", {.period = 1h}, plain, work); }).what(),
+                       "fenced = false"));
   EXPECT_TRUE(commands.empty());
   auto lease = client.acquire<Lease>("cache", plain);
-  EXPECT_TRUE(says(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }), "fenced = false"));
+  EXPECT_TRUE(contains(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }).what(),
+                       "fenced = false"));
 }
 
 // The key moves to another node between SET and the read behind it, so that the read is answered with ASK for 5 s.
@@ -253,4 +256,4 @@ TEST(UnfencedReplies, SurplusOkIsNoGrant) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

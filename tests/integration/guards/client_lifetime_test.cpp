@@ -110,7 +110,7 @@ TEST_F(ClientHandle, LastHandleThatAStopCallbackDropsWaitsForTheReleases) {
     guards.clear();
     was_free = !info().held;
   });
-  EXPECT_TRUE(detail::eventually([&] { return was_free.load(); }, 20s));
+  EXPECT_TRUE(eventually([&] { return was_free.load(); }, 20s));
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ class LeaseGuards : public ::testing::Test {
   void pass_deadline(const LeaseGuard& guard) { clock.advance(guard.deadline() - clock.now()); }
 
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::string key{fresh_key()};
   ManualClock clock;
   Client client{server.unix_url(), {.clock = &clock}};
@@ -28,24 +28,24 @@ TEST_F(LeaseGuards, GuardHoldsLeaseForItsScope) {
     EXPECT_TRUE(guard.owns());
     EXPECT_TRUE(guard.held());
     EXPECT_NO_THROW(guard.ensure_held());
-    EXPECT_EQ(truth.get(key), guard.token().str());
+    EXPECT_EQ(raw.get(key), guard.token().str());
     EXPECT_EQ(guard.key().str(), key);
     EXPECT_GT(guard.fencing_token(), FencingToken{0});
     EXPECT_FALSE(guard.stop_token().stop_requested());
     EXPECT_EQ(guard.loss(), std::nullopt);
   }
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(LeaseGuards, GuardReleasesDuringUnwindingWithoutMaskingException) {
   for (const bool lost : {false, true}) {
     try {
       const LeaseGuard guard(client, key);
-      if (lost) truth.command({"SET", key, "another", "PX", "60000"});
+      if (lost) raw.command({"SET", key, "another", "PX", "60000"});
       throw std::logic_error("the body's own");
     } catch (const std::logic_error& error) {
       EXPECT_STREQ(error.what(), "the body's own");
-      EXPECT_EQ(truth.get(key), lost ? std::optional<std::string>("another") : std::nullopt);
+      EXPECT_EQ(raw.get(key), lost ? std::optional<std::string>("another") : std::nullopt);
     }
   }
 }
@@ -122,9 +122,9 @@ TEST_F(LeaseGuards, GuardCanBeQueriedConcurrently) {
   options.on_lost = [&](LossCause) { ++notified; };
   const LeaseGuard guard(client, key, options);
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int i = 0; i < 4; ++i) {
-      crew.emplace_back([&] {
+      workers.emplace_back([&] {
         while (guard.held()) (void)guard.stop_token();
       });
     }
@@ -189,38 +189,38 @@ TEST_F(LeaseGuards, AMovedGuardHoldsAndTheOtherIsEmpty) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_TRUE(moved.held());
-  EXPECT_TRUE(truth.exists(key));
+  EXPECT_TRUE(raw.exists(key));
   LeaseGuard over(client, key + "over");
   over = std::move(moved);
-  EXPECT_FALSE(truth.exists(key + "over")) << "what it held before was not released";
+  EXPECT_FALSE(raw.exists(key + "over")) << "what it held before was not released";
   EXPECT_TRUE(over.held());
   EXPECT_FALSE(stop.stop_requested());
 }
 
 TEST_F(LeaseGuards, GuardTakesOverHeldLease) {
-  Lease lease = taken(client, key);
+  Lease lease = acquire_lease(client, key);
   const FencingToken fence = *lease.fencing_token();
   {
     const LeaseGuard guard(client, std::move(lease), {.ttl = 60s});
     EXPECT_TRUE(guard.held());
     EXPECT_EQ(guard.fencing_token(), fence);
   }
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(LeaseGuards, GuardTakesOverAdoptedLeaseByRenewingOnce) {
-  Lease giver = taken(client, key);
+  Lease giver = acquire_lease(client, key);
   giver.abandon();
   const LeaseGuard guard(client, client.adopt(key, giver.token()), {.ttl = 60s});
   EXPECT_TRUE(guard.held());
   EXPECT_EQ(guard.fencing_token(), giver.fencing_token());
-  EXPECT_GT(truth.pttl(key), 40'000) << "with the options given";
+  EXPECT_GT(raw.pttl(key), 40'000) << "with the options given";
 }
 
 TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   Lease gone = client.adopt(key, OwnerToken("nobody's"));
   EXPECT_THROW((void)LeaseGuard(client, std::move(gone)), LeaseLost);
-  Lease released = taken(client, key);
+  Lease released = acquire_lease(client, key);
   released.release();
   try {
     const LeaseGuard guard(client, std::move(released));
@@ -228,16 +228,16 @@ TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   } catch (const LeaseLost& lost) {
     EXPECT_TRUE(contains(lost.what(), "it was released")) << lost.what();
   }
-  Lease expired = taken(client, key);
+  Lease expired = acquire_lease(client, key);
   clock.advance(30s);
   EXPECT_THROW((void)LeaseGuard(client, std::move(expired)), LeaseLost);
 }
 
 TEST_F(LeaseGuards, GuardTakesOverOnlyLeasesOfItsClientOrACopy) {
   const Client other(server.unix_url());
-  EXPECT_THROW((void)LeaseGuard(other, taken(client, key)), std::invalid_argument);
-  EXPECT_FALSE(truth.exists(key)) << "the lease was not released";
-  const LeaseGuard guard(Client(client), taken(client, key));
+  EXPECT_THROW((void)LeaseGuard(other, acquire_lease(client, key)), std::invalid_argument);
+  EXPECT_FALSE(raw.exists(key)) << "the lease was not released";
+  const LeaseGuard guard(Client(client), acquire_lease(client, key));
   EXPECT_TRUE(guard.held());
 }
 

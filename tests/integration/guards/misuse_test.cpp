@@ -7,7 +7,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 template <class T>
@@ -97,8 +97,8 @@ TEST_F(WithoutALease, FailedTryTellsNameAndHolder) {
     EXPECT_TRUE(result.busy()->holder.ends_with(" nightly run")) << result.busy()->holder;
     const AcquireError error = thrown_by([&] { result->ensure_held(); });
     EXPECT_EQ(error.code(), Errc::busy);
-    EXPECT_TRUE(says(error, "\"job\""));
-    EXPECT_TRUE(says(error, "nightly run"));
+    EXPECT_TRUE(contains(error.what(), "\"job\""));
+    EXPECT_TRUE(contains(error.what(), "nightly run"));
   };
   check(client.try_acquire<Guard>("job"));
   check(client.try_acquire("job"));
@@ -146,4 +146,4 @@ TEST_F(WithoutALease, ResultThrowsItsErrorInsteadOfGivingAHolder) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -7,7 +7,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using SeveralNames = EachBackend;
@@ -44,7 +44,7 @@ TEST_P(SeveralNames, OneDeadlineCoversAllWhileEarlierNamesAreRenewed) {
   const AcquireError error = thrown_by([&] { (void)MultiLeaseGuard(client, {"a", "b"}, {.ttl = 1s, .wait = 5s}); });
   EXPECT_EQ(std::chrono::round<std::chrono::seconds>(sim::now() - begin), 5s);
   EXPECT_EQ(error.outcome(), AcquireOutcome::busy);
-  EXPECT_TRUE(says(error, "\"b\""));
+  EXPECT_TRUE(contains(error.what(), "\"b\""));
   EXPECT_FALSE(info("a").held);
 }
 
@@ -94,7 +94,7 @@ TEST_P(SeveralNames, LossOfAnyNameIsSignalledOnce) {
   sleep_for(4s);
   EXPECT_TRUE(stop.stop_requested() && !guard.held() && guard.loss());
   EXPECT_EQ(losses, 1);
-  EXPECT_TRUE(says(thrown_by<LeaseLost>([&] { guard.ensure_held(); }), "\"b\""));
+  EXPECT_TRUE(contains(thrown_by<LeaseLost>([&] { guard.ensure_held(); }).what(), "\"b\""));
   EXPECT_TRUE(info("a").held);
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
   EXPECT_FALSE(info("a").held);
@@ -336,4 +336,4 @@ TEST(SeveralNamesFaults, EarliestDeadlineStopsTheWork) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

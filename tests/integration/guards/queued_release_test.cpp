@@ -5,7 +5,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 const LeaseOptions not_awaited{.await_release = false};
@@ -71,9 +71,10 @@ TEST_F(QueuedReleaseFarAway, EndOfTheClientWaitsForIt) {
 }
 
 TEST_F(QueuedReleaseFarAway, IsRefusedForALease) {
-  EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { (void)client.acquire<Lease>("job", not_awaited); }),
-                   "await_release"));
+  EXPECT_TRUE(
+      contains(thrown_by<std::invalid_argument>([&] { (void)client.acquire<Lease>("job", not_awaited); }).what(),
+               "await_release"));
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -13,7 +13,7 @@
 #include "framework/servers/test_cluster.hpp"
 #include "redlease/redlease.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using namespace std::chrono_literals;
@@ -84,4 +84,4 @@ TEST(NewClient, FirstBlockingAndFirstAsynchronousGuardMayComeAtTheSameMoment) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -11,7 +11,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using ShortestCall = EachBackend;
@@ -145,7 +145,8 @@ TEST_F(NaturalCall, LeaseOptionsServeAnAsynchronousCallUnlessTheyHaveOnLost) {
   sleep_for(4s);
   EXPECT_FALSE(guard.held());
   options.on_lost = [](LossCause) {};
-  EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { (void)caller.acquire("job", options); }), "stop_token()"));
+  EXPECT_TRUE(
+      contains(thrown_by<std::invalid_argument>([&] { (void)caller.acquire("job", options); }).what(), "stop_token()"));
 }
 
 TEST_F(NaturalCall, GuardHoldsAllNamesOfARange) {
@@ -189,4 +190,4 @@ TEST_F(NaturalCall, EmptyJobUsesUpNoAttempt) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -6,7 +6,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/sim/kernel/network.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 // Work is no template, whatever the kind of its guard and the call that it came from.
@@ -132,4 +132,4 @@ TEST_F(Targets, GrantsTellTheStateOfEachName) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

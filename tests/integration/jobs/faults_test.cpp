@@ -7,7 +7,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using enum OnceOutcome;
@@ -297,4 +297,4 @@ TEST_F(JobFaults, StepsSayWhatTheyWaitFor) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -5,7 +5,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/servers/raw_client.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 struct Replicas {
@@ -165,4 +165,4 @@ TEST_F(ElectionAtServer, WrongPasswordIsThrown) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -7,8 +7,8 @@ namespace {
 
 using namespace testing_support;
 
-class FourOutcomes : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, FourOutcomes, both_ways, name_of);
+class FourOutcomes : public EachTransport {};
+INSTANTIATE_TEST_SUITE_P(Over, FourOutcomes, all_transports, transport_name);
 
 TEST_P(FourOutcomes, AFreeKeyIsAcquired) {
   auto result = client.try_acquire<Lease>(key);
@@ -17,11 +17,11 @@ TEST_P(FourOutcomes, AFreeKeyIsAcquired) {
   EXPECT_EQ(result.unavailable(), nullptr);
   const Lease lease = lease_of(std::move(result));
   EXPECT_TRUE(lease.held());
-  EXPECT_EQ(truth.get(key), lease.token().str());
+  EXPECT_EQ(raw.get(key), lease.token().str());
 }
 
 TEST_P(FourOutcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
-  const Lease lease = taken(client, key, {.ttl = 30s, .label = "nightly run"});
+  const Lease lease = acquire_lease(client, key, {.ttl = 30s, .label = "nightly run"});
   Client other(url);
   const Busy busy = busy_of(other.try_acquire<Lease>(key));
   ASSERT_TRUE(busy.remaining);
@@ -37,10 +37,10 @@ TEST_P(FourOutcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
     const std::string name = key + (executed ? "yes" : "no");
     ASSERT_TRUE(reachable(cut_off));
     executed ? proxy.withhold_replies() : proxy.withhold_requests();
-    const Error error = unknown_of(cut_off.try_acquire<Lease>(name, limited(1s)));
-    EXPECT_EQ(truth.exists(meta_of(name)), executed) << "a grant leaves its fence there, even if it is withdrawn";
+    const Error error = unknown_of(cut_off.try_acquire<Lease>(name, with_op_timeout(1s)));
+    EXPECT_EQ(raw.exists(meta_key_of(name)), executed) << "a grant leaves its fence there, even if it is withdrawn";
     EXPECT_EQ(error.code, Errc::unknown_outcome);
-    expect_for_people(error, name, place_of(proxy.url()));
+    expect_helpful_error(error, name, host_or_path_of(proxy.url()));
     proxy.heal();
   }
 }
@@ -51,12 +51,12 @@ TEST_P(FourOutcomes, UnreachableServerIsUnavailable) {
   Client nobody(proxy.url());
   const Error error = error_of(nobody.try_acquire<Lease>(key));
   EXPECT_EQ(error.code, Errc::connect_failed);
-  expect_for_people(error, key, place_of(proxy.url()));
+  expect_helpful_error(error, key, host_or_path_of(proxy.url()));
   EXPECT_TRUE(contains(error.detail, "nothing was sent")) << error.detail;
 }
 
 TEST_P(FourOutcomes, AGuardNeverRunsItsScopeWithoutTheLease) {
-  const Lease lease = taken(client, key);
+  const Lease lease = acquire_lease(client, key);
   Client other(url);
   bool ran = false;
   try {
@@ -77,17 +77,17 @@ TEST_P(FourOutcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
   ASSERT_TRUE(reachable(cut_off));
   proxy.withhold_replies();
   try {
-    LeaseGuard guard(cut_off, key, limited(1s));
+    LeaseGuard guard(cut_off, key, with_op_timeout(1s));
     FAIL() << "a lease without an answer";
   } catch (const AcquireError& error) {
     EXPECT_EQ(error.outcome(), AcquireOutcome::unknown);
     EXPECT_EQ(error.code(), Errc::unknown_outcome);
   }
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "the request was not withdrawn";
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); })) << "the request was not withdrawn";
   proxy.cut_all();
   proxy.refuse();
   try {
-    LeaseGuard guard(cut_off, key, limited(1s));
+    LeaseGuard guard(cut_off, key, with_op_timeout(1s));
     FAIL() << "a lease without a server";
   } catch (const AcquireError& error) {
     EXPECT_EQ(error.outcome(), AcquireOutcome::unavailable);

@@ -8,14 +8,14 @@ namespace {
 
 using namespace testing_support;
 
-class OneDeadlinePerCall : public OverBothWays {
+class OneDeadlinePerCall : public EachTransport {
  protected:
   // Each verb in turn, on a connection that stands and that this does harm to.
   template <class Harm>
   void expect_each_call_within(Millis maximum, Harm harm) {
-    const LeaseOptions options = limited(100ms);
+    const LeaseOptions options = with_op_timeout(100ms);
     const auto time = [&](const char* what, auto call) {
-      Lease lease = taken(proxied, fresh_key(), options);
+      Lease lease = acquire_lease(proxied, fresh_key(), options);
       harm();
       const Stopwatch watch;
       call(lease);
@@ -34,7 +34,7 @@ class OneDeadlinePerCall : public OverBothWays {
   FaultProxy proxy{url};
   Client proxied{proxy.url()};
 };
-INSTANTIATE_TEST_SUITE_P(Over, OneDeadlinePerCall, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, OneDeadlinePerCall, all_transports, transport_name);
 
 TEST_P(OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
@@ -59,10 +59,10 @@ TEST_P(OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   proxy.on_new(dribbling);
   Client fresh(proxy.url());
   const Stopwatch watch;
-  const Error error = error_of(fresh.try_acquire<Lease>(key, limited(100ms)));
+  const Error error = error_of(fresh.try_acquire<Lease>(key, with_op_timeout(100ms)));
   EXPECT_LE(watch.elapsed_ms(), 150ms);
   EXPECT_EQ(error.code, Errc::timed_out);
-  expect_for_people(error, key, place_of(proxy.url()));
+  expect_helpful_error(error, key, host_or_path_of(proxy.url()));
 }
 
 TEST_P(OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
@@ -71,24 +71,24 @@ TEST_P(OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
   dribbling.down.every = 1ms;
   proxy.on_new(dribbling);
   Client fresh(proxy.url());
-  EXPECT_EQ(taken(fresh, key, limited(5s)).release(), ReleaseOutcome::released);
+  EXPECT_EQ(acquire_lease(fresh, key, with_op_timeout(5s)).release(), ReleaseOutcome::released);
 }
 
 TEST_P(OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
-  Lease lease = taken(proxied, key, limited(100ms));
+  Lease lease = acquire_lease(proxied, key, with_op_timeout(100ms));
   Faults late;
   late.down.delay = 500ms;
   proxy.on_newest(late);
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
-  truth.command({"SET", key, "another", "PX", "60000"});
+  raw.command({"SET", key, "another", "PX", "60000"});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost) << "it believed the first renewal's answer";
   EXPECT_EQ(lease.loss(), LossCause::taken);
 }
 
 TEST_P(OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond) {
   ASSERT_TRUE(reachable(client));
-  const Stopped stopped(server);
-  const std::string where = place_of(url);
+  const ServerPause stopped(server);
+  const std::string where = host_or_path_of(url);
   std::vector<std::jthread> calls;
   const auto expect_in_time = [&](const char* what, std::function<Error()> call) {
     calls.emplace_back([=] {
@@ -110,7 +110,7 @@ TEST_P(OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   proxy.cut_all();
   Client nobody(proxy.url());
   const Stopwatch watch;
-  EXPECT_EQ(error_of(nobody.try_acquire<Lease>(key, limited(5s))).code, Errc::connect_failed);
+  EXPECT_EQ(error_of(nobody.try_acquire<Lease>(key, with_op_timeout(5s))).code, Errc::connect_failed);
   EXPECT_LE(watch.elapsed_ms(), 1s);
 }
 

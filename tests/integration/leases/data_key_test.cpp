@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "framework/contains.hpp"
 #include "framework/servers/quorum_servers.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "redlease/redlease.hpp"
@@ -18,8 +19,6 @@ const std::string key = "user:1";
 const std::string secret = R"({"name":"private"})";
 const std::string own_token = "0123456789abcdef.0123456789abcdef0123456789abcdef";
 const LeaseOptions one_try{.ttl = 1min, .op_timeout = 20s};
-
-bool mentions(const Error& error, const std::string& text) { return error.detail.find(text) != std::string::npos; }
 
 // The parameter is the number of servers: one, or a quorum of three.
 class DataKey : public ::testing::TestWithParam<std::size_t> {
@@ -52,10 +51,10 @@ TEST_P(DataKey, AcquireSaysThatAForeignValueWithoutExpiryMayBeData) {
   ASSERT_NE(result.busy(), nullptr);
   EXPECT_TRUE(result.busy()->may_be_data);
   const Error& error = result.error();
-  EXPECT_TRUE(mentions(error, "may be data")) << error.detail;
-  EXPECT_TRUE(mentions(error, "lock:user:1")) << error.detail;
-  EXPECT_TRUE(mentions(error, "key_prefix")) << error.detail;
-  EXPECT_FALSE(mentions(error, "private")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "may be data")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "lock:user:1")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "key_prefix")) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "private")) << error.detail;
 
   const LeaseInfo info = client.inspect(key).value();
   EXPECT_TRUE(info.held);
@@ -68,7 +67,7 @@ TEST_P(DataKey, ForeignValueWithExpiryIsAnOrdinaryBusyLock) {
   const auto result = client.try_acquire<Lease>(key, one_try);
   ASSERT_NE(result.busy(), nullptr);
   EXPECT_FALSE(result.busy()->may_be_data);
-  EXPECT_TRUE(mentions(result.error(), "is held by another")) << result.error().detail;
+  EXPECT_TRUE(contains(result.error().detail, "is held by another")) << result.error().detail;
 
   const LeaseInfo info = client.inspect(key).value();
   EXPECT_TRUE(info.foreign);
@@ -97,9 +96,9 @@ TEST_P(DataKey, BreakRefusesDataThatReplacedALease) {
   ASSERT_EQ(earlier.outcome(), AcquireOutcome::acquired);
   run_everywhere({"SET", key, secret});
   const Error error = expect_refusal(BreakMode::leases_only);
-  EXPECT_TRUE(mentions(error, "may be data")) << error.detail;
-  EXPECT_TRUE(mentions(error, key)) << error.detail;
-  EXPECT_FALSE(mentions(error, "private")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "may be data")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, key)) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "private")) << error.detail;
   EXPECT_TRUE(is_everywhere(secret));
 }
 
@@ -116,7 +115,7 @@ TEST_P(DataKey, BreakRefusesValuesThatOnlyResembleAToken) {
 TEST_P(DataKey, OnlyAForcedBreakRemovesAForeignLock) {
   run_everywhere({"SET", key, "theirs", "PX", "600000"});
   const Error error = expect_refusal(BreakMode::leases_only);
-  EXPECT_TRUE(mentions(error, "BreakMode::force")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "BreakMode::force")) << error.detail;
   EXPECT_TRUE(is_everywhere("theirs"));
   EXPECT_TRUE(client.break_lease(key, BreakMode::force).value());
   EXPECT_FALSE(client.inspect(key).value().held);
@@ -129,7 +128,7 @@ TEST_P(DataKey, ForcedBreakSparesLongValuesAndOtherTypes) {
     run_everywhere({"DEL", key});
     run_everywhere(make);
     const Error error = expect_refusal(BreakMode::force);
-    EXPECT_TRUE(mentions(error, "may be data")) << error.detail;
+    EXPECT_TRUE(contains(error.detail, "may be data")) << error.detail;
     EXPECT_TRUE(RawClient(servers[0].unix_url()).exists(key)) << make[0];
   }
 }

@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-class Destructors : public OverBothWays {
+class Destructors : public EachTransport {
  protected:
   static constexpr Millis op_timeout = 600ms;
   template <class Destroy>
@@ -20,20 +20,20 @@ class Destructors : public OverBothWays {
     EXPECT_LE(watch.elapsed_ms(), op_timeout + 50ms) << what;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Destructors, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Destructors, all_transports, transport_name);
 
 static_assert(std::is_nothrow_destructible_v<Lease> && std::is_nothrow_destructible_v<LeaseGuard> &&
               std::is_nothrow_destructible_v<Client>);
 
 TEST_P(Destructors, DestructorsAreBoundedWhenServerHangs) {
   auto other = std::make_unique<Client>(url);
-  const LeaseOptions options = limited(op_timeout);
-  std::optional<Lease> lease = taken(client, key + "1", options);
+  const LeaseOptions options = with_op_timeout(op_timeout);
+  std::optional<Lease> lease = acquire_lease(client, key + "1", options);
   std::optional<LeaseGuard> guard;
   guard.emplace(client, key + "2", options);
-  std::optional<Lease> of_other = taken(*other, key + "3", options);
+  std::optional<Lease> of_other = acquire_lease(*other, key + "3", options);
   ASSERT_TRUE(reachable(client));
-  const Stopped stopped(server);
+  const ServerPause stopped(server);
   (void)unknown_of(client.try_acquire<Lease>(key + "4", options));
   expect_within_one_op_timeout("Lease", [&] { lease.reset(); });
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
@@ -44,8 +44,8 @@ TEST_P(Destructors, DestructorsAreBoundedWhenServerHangs) {
 TEST_P(Destructors, DestructorsAreBoundedWhenServerIsDown) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
-  const LeaseOptions options = limited(op_timeout);
-  std::optional<Lease> lease = taken(cut_off, key + "1", options);
+  const LeaseOptions options = with_op_timeout(op_timeout);
+  std::optional<Lease> lease = acquire_lease(cut_off, key + "1", options);
   std::optional<LeaseGuard> guard;
   guard.emplace(cut_off, key + "2", options);
   proxy.withhold_replies();
@@ -58,8 +58,8 @@ TEST_P(Destructors, DestructorsAreBoundedWhenServerIsDown) {
 
 TEST_P(Destructors, LeaseOutlivesClientAndStillReleases) {
   auto mortal = std::make_unique<Client>(url);
-  Lease released = taken(*mortal, key + "1");
-  std::optional<Lease> dropped = taken(*mortal, key + "2");
+  Lease released = acquire_lease(*mortal, key + "1");
+  std::optional<Lease> dropped = acquire_lease(*mortal, key + "2");
   std::optional<LeaseGuard> guard;
   guard.emplace(*mortal, key + "3");
   mortal.reset();
@@ -68,7 +68,7 @@ TEST_P(Destructors, LeaseOutlivesClientAndStillReleases) {
   EXPECT_EQ(released.release(), ReleaseOutcome::released);
   dropped.reset();
   guard.reset();
-  for (const char* suffix : {"1", "2", "3"}) EXPECT_FALSE(truth.exists(key + suffix));
+  for (const char* suffix : {"1", "2", "3"}) EXPECT_FALSE(raw.exists(key + suffix));
 }
 
 TEST_P(Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
@@ -76,17 +76,17 @@ TEST_P(Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   auto mortal = std::make_unique<Client>(proxy.url());
   ASSERT_TRUE(reachable(*mortal));
   proxy.withhold_replies();
-  (void)unknown_of(mortal->try_acquire<Lease>(key, limited(op_timeout)));
+  (void)unknown_of(mortal->try_acquire<Lease>(key, with_op_timeout(op_timeout)));
   expect_within_one_op_timeout("Client", [&] { mortal.reset(); });
-  EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_TRUE(raw.exists(meta_key_of(key))) << "it was never granted";
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_P(Destructors, DestroyingLostLeaseCostsNothing) {
   for (const std::string fate : {"gone", "taken", "released", "abandoned"}) {
-    std::optional<Lease> lease = taken(client, key + fate);
-    if (fate == "gone") truth.del(key + fate);
-    if (fate == "taken") truth.set(key + fate, "another's");
+    std::optional<Lease> lease = acquire_lease(client, key + fate);
+    if (fate == "gone") raw.del(key + fate);
+    if (fate == "taken") raw.set(key + fate, "another's");
     if (fate == "released") (void)lease->release();
     if (fate == "abandoned") lease->abandon();
     ASSERT_EQ(lease->renew(), RenewOutcome::lost);
@@ -108,14 +108,14 @@ TEST_P(Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   {
     FaultProxy proxy(url);
     Client cut_off(proxy.url());
-    std::optional<Lease> lease = std::move(cut_off.try_acquire<Lease>(key, limited(op_timeout))).lease();
+    std::optional<Lease> lease = std::move(cut_off.try_acquire<Lease>(key, with_op_timeout(op_timeout))).lease();
     Faults reset;
     reset.reset = true;
     proxy.on_newest(reset);
     proxy.cut_all();
     proxy.refuse();
     if (lease) (void)lease->renew();
-    (void)cut_off.try_acquire<Lease>(key, limited(op_timeout));
+    (void)cut_off.try_acquire<Lease>(key, with_op_timeout(op_timeout));
     if (lease) (void)lease->release();
     (void)cut_off.ping();
   }

@@ -178,14 +178,15 @@ TEST_F(Bounds, InvalidUrlsAreRejected) {
        {std::string(), std::string("127.0.0.1"), std::string("http://") + host, std::string("redis://"),
         std::string("redis://127.0.0.1:0"), std::string("redis://127.0.0.1:70000"), std::string("redis://127.0.0.1:"),
         std::string("redis://") + host + "/x", std::string("redis://") + host + "/-1",
-        std::string("redis://") + host + "?database=1", std::string("redis://user:") + secret + "@" + host + "?nope=1",
-        std::string("redis://user:") + secret + "@:99", std::string("unix://"), std::string("unix:///a?port=1"),
+        std::string("redis://") + host + "?database=1",
+        std::string("redis://user:") + test_password + "@" + host + "?nope=1",
+        std::string("redis://user:") + test_password + "@:99", std::string("unix://"), std::string("unix:///a?port=1"),
         std::string("redis+sentinel://") + host, std::string("redis+cluster://") + host + "/3",
         std::string("quorum:redis://") + host}) {
     const std::string text = refusal([&] { const Client never(url); });
     EXPECT_NE(text, "") << url;
     EXPECT_EQ(validate_url(url), text);
-    EXPECT_FALSE(contains(text, secret)) << text;
+    EXPECT_FALSE(contains(text, test_password)) << text;
   }
   EXPECT_TRUE(
       contains(refusal([&] { const Client never("redis://" + host + "?nope=1"); }), "unknown parameter 'nope'"));
@@ -216,7 +217,7 @@ TEST(BoundaryValues, ExtremeLimitsDoNotOverflow) {
   RedisServer& server = shared_server();
   Client client(server.unix_url());
   const std::string key = fresh_key();
-  taken(client, key, {.ttl = 2s}).abandon();
+  acquire_lease(client, key, {.ttl = 2s}).abandon();
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, {.wait = std::chrono::seconds::max()})),
             AcquireOutcome::acquired);
   LeaseOptions options;

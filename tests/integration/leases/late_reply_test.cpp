@@ -20,7 +20,7 @@ class LateLeaseReply : public ::testing::Test {
  protected:
   // Time passes while the backend does this.
   void take_for(std::string_view what, LeaseClock::duration time) {
-    spy.behind = [=, this](std::string_view verb) {
+    spy.after = [=, this](std::string_view verb) {
       if (verb == what) clock.advance(time);
     };
   }
@@ -31,7 +31,7 @@ class LateLeaseReply : public ::testing::Test {
 };
 
 TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
-  Lease lease = taken(client, "key", {.ttl = 10s});
+  Lease lease = acquire_lease(client, "key", {.ttl = 10s});
   clock.advance(5s);
   take_for("renew", 6s);
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
@@ -42,7 +42,7 @@ TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
 // The server may say that another holds it now. That is due to the deadline, and not to anybody who took it away.
 TEST_F(LateLeaseReply, LateReleaseReplyReportsPassedDeadline) {
   for (const auto& [late, cause] : {std::pair(4s, LossCause::gone), std::pair(6s, LossCause::deadline)}) {
-    Lease lease = taken(client, "key", {.ttl = 10s});
+    Lease lease = acquire_lease(client, "key", {.ttl = 10s});
     clock.advance(5s);
     ASSERT_TRUE(client.break_lease("key").value());
     take_for("release", late);
@@ -55,7 +55,7 @@ TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
   const auto metrics = std::make_shared<Metrics>();
   Client counted = spy.client("memory:late", {.observer = metrics, .clock = &clock});
   for (const auto late : {4s, 6s}) {
-    Lease lease = taken(counted, "key", {.ttl = 10s});
+    Lease lease = acquire_lease(counted, "key", {.ttl = 10s});
     clock.advance(5s);
     ASSERT_TRUE(client.break_lease("key").value());
     take_for("release", late);
@@ -96,7 +96,7 @@ TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
 
 // The first renewal of an adopted lease has no earlier deadline.
 TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
-  Lease giver = taken(client, "key", {.ttl = 10s});
+  Lease giver = acquire_lease(client, "key", {.ttl = 10s});
   giver.abandon();
   take_for("renew", 11s);
   Lease lease = client.adopt("key", giver.token(), {.ttl = 10s});
@@ -116,7 +116,7 @@ TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
 
 TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
   int acquires = 0;
-  spy.behind = [&](std::string_view verb) {
+  spy.after = [&](std::string_view verb) {
     if (verb == "acquire" && ++acquires <= 2) clock.advance(11s);
   };
   const Lease lease = lease_of(client.try_acquire<Lease>("key", {.ttl = 10s, .wait = 1min}));
@@ -130,15 +130,15 @@ TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
 
 TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {
   FaultProxy proxy(shared_server().url());
-  RawClient truth(shared_server().url());
+  RawClient raw(shared_server().url());
   Client client(proxy.url());
   ASSERT_TRUE(reachable(client));
   proxy.cut_after(1, 0);  // for all that the waiter knows, its first request may arrive within the op_timeout
   Lease lease = lease_of(client.try_acquire<Lease>("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
   const std::string token = lease.token().str();
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
-  truth.set("late", token);
-  EXPECT_TRUE(eventually([&] { return !truth.exists("late"); }, 20s));
+  raw.set("late", token);
+  EXPECT_TRUE(eventually([&] { return !raw.exists("late"); }, 20s));
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ using namespace testing_support;
 
 class LeaseStates : public ::testing::Test {
  protected:
-  Lease held() { return taken(client, key, limited(500ms)); }
+  Lease held() { return acquire_lease(client, key, with_op_timeout(500ms)); }
   void pass_deadline(const Lease& lease) { clock.advance(lease.deadline() - clock.now()); }
   std::size_t requests() {
     std::size_t count = 0;
@@ -23,7 +23,7 @@ class LeaseStates : public ::testing::Test {
   }
 
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::string key{fresh_key()};
   ManualClock clock;
   Client client{server.unix_url(), {.clock = &clock}};
@@ -43,7 +43,7 @@ TEST_F(LeaseStates, HeldLeaseRenewsAndReleases) {
     EXPECT_GT(lease.deadline(), before);
   }
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(LeaseStates, HeldLeaseIsLostAtDeadline) {
@@ -56,7 +56,7 @@ TEST_F(LeaseStates, HeldLeaseIsLostAtDeadline) {
   EXPECT_EQ(lease.last_error().code, Errc::lost);
   EXPECT_EQ(requests(), 0U);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
-  EXPECT_FALSE(truth.exists(key)) << "it is still released on the server";
+  EXPECT_FALSE(raw.exists(key)) << "it is still released on the server";
   EXPECT_EQ(lease.loss(), LossCause::deadline);
   EXPECT_TRUE(contains(lease.last_error().detail, "deadline passed")) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
@@ -67,7 +67,7 @@ TEST_F(LeaseStates, DestructorReleasesLeasePastItsDeadline) {
     const Lease lease = held();
     pass_deadline(lease);
   }
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(LeaseStates, AdoptedLeaseIsHeldOnlyAfterRenewal) {
@@ -76,7 +76,7 @@ TEST_F(LeaseStates, AdoptedLeaseIsHeldOnlyAfterRenewal) {
   EXPECT_FALSE(giver.held());
   EXPECT_EQ(giver.release(), ReleaseOutcome::not_held);
   requests();
-  Lease lease = client.adopt(key, giver.token(), limited(500ms));
+  Lease lease = client.adopt(key, giver.token(), with_op_timeout(500ms));
   EXPECT_EQ(requests(), 0U) << "adopt sends nothing";
   EXPECT_FALSE(lease.held());
   EXPECT_EQ(lease.loss(), std::nullopt);
@@ -97,7 +97,7 @@ TEST_F(LeaseStates, DroppedAdoptedLeaseReleasesNothing) {
   requests();
   { const Lease lease = client.adopt(key, giver.token()); }
   EXPECT_EQ(requests(), 0U);
-  EXPECT_EQ(truth.get(key), giver.token().str());
+  EXPECT_EQ(raw.get(key), giver.token().str());
 }
 
 TEST_F(LeaseStates, ReleaseOfAdoptedLeaseReportsServerOutcome) {
@@ -134,7 +134,7 @@ TEST_F(LeaseStates, FailedAdoptionIsNotCountedAsLoss) {
 
 TEST_F(LeaseStates, LostLeaseSendsNoMoreRequests) {
   Lease lease = held();
-  truth.del(key);
+  raw.del(key);
   ASSERT_EQ(lease.renew(), RenewOutcome::lost);
   const Lease next = held();
   requests();
@@ -169,7 +169,7 @@ TEST_F(LeaseStates, SecondReleaseLeavesNextHolderAlone) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   EXPECT_TRUE(contains(lease.last_error().detail, "was released")) << lease.last_error().detail;
   lease.abandon();
-  EXPECT_EQ(truth.get(key), next.token().str());
+  EXPECT_EQ(raw.get(key), next.token().str());
 }
 
 TEST_F(LeaseStates, MovedFromLeaseIsEmpty) {
@@ -189,15 +189,15 @@ TEST_F(LeaseStates, MovedFromLeaseIsEmpty) {
 
 TEST_F(LeaseStates, MoveAssignmentReleasesPreviousLease) {
   Lease lease = held();
-  Lease other = taken(client, key + "other");
+  Lease other = acquire_lease(client, key + "other");
   lease = std::move(other);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(lease.key().str(), key + "other");
   EXPECT_TRUE(lease.held());
   Lease& itself = lease;
   lease = std::move(itself);
   EXPECT_TRUE(lease.held());
-  EXPECT_TRUE(truth.exists(key + "other"));
+  EXPECT_TRUE(raw.exists(key + "other"));
 }
 
 TEST_F(LeaseStates, TakingLeaseFromResultLeavesEmptyLease) {
@@ -209,7 +209,7 @@ TEST_F(LeaseStates, TakingLeaseFromResultLeavesEmptyLease) {
   ASSERT_TRUE(second);
   EXPECT_FALSE(second->held());
   EXPECT_EQ(second->release(), ReleaseOutcome::not_held);
-  EXPECT_TRUE(truth.exists(key));
+  EXPECT_TRUE(raw.exists(key));
 }
 
 }  // namespace

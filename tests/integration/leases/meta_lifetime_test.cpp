@@ -4,7 +4,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/servers/raw_client.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 struct MetaLifetime : OneServer {
@@ -80,4 +80,4 @@ TEST_F(MetaLifetime, ReaderThatIsJoinedByOneWithAShorterRetention) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -14,9 +14,9 @@ class MinHold : public OnItsOwnServer {
  protected:
   // The key is there with its token for what is left of the minimum, and for no longer.
   void expect_still_held(const std::string& token, Millis min_hold = minimum) {
-    EXPECT_EQ(truth.get(key), token);
-    EXPECT_GT(truth.pttl(key), min_hold.count() / 2);
-    EXPECT_LE(truth.pttl(key), min_hold.count());
+    EXPECT_EQ(raw.get(key), token);
+    EXPECT_GT(raw.pttl(key), min_hold.count() / 2);
+    EXPECT_LE(raw.pttl(key), min_hold.count());
     const LeaseInfo info = client.inspect(key).value();
     EXPECT_TRUE(info.held);
     EXPECT_TRUE(info.released);
@@ -28,7 +28,7 @@ class MinHold : public OnItsOwnServer {
 };
 
 TEST_F(MinHold, ALeaseThatIsReleasedEarlyIsNotHeldAndStaysBusy) {
-  Lease lease = taken(client, key, short_job());
+  Lease lease = acquire_lease(client, key, short_job());
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_FALSE(lease.held());
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
@@ -39,20 +39,20 @@ TEST_F(MinHold, ALeaseThatIsReleasedEarlyIsNotHeldAndStaysBusy) {
 TEST_F(MinHold, DestructorsRespectMinHold) {
   std::string token;
   {
-    const Lease lease = taken(client, key, short_job());
+    const Lease lease = acquire_lease(client, key, short_job());
     token = lease.token().str();
   }
   expect_still_held(token);
   EXPECT_TRUE(client.break_lease(key).value());
   {
-    const LeaseGuard guard = guarded(client, key, short_job());
+    const LeaseGuard guard = acquire_guard(client, key, short_job());
     token = guard.token().str();
   }
   expect_still_held(token);
 }
 
 TEST_F(MinHold, GuardReleaseRespectsMinHold) {
-  LeaseGuard guard = guarded(client, key, short_job());
+  LeaseGuard guard = acquire_guard(client, key, short_job());
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   EXPECT_FALSE(guard.held());
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
@@ -60,36 +60,36 @@ TEST_F(MinHold, GuardReleaseRespectsMinHold) {
 }
 
 TEST_F(MinHold, LeaseHeldPastMinHoldIsFreedImmediately) {
-  LeaseGuard guard = guarded(client, key, short_job(3s, 300ms));
-  pause_for(400ms);
+  LeaseGuard guard = acquire_guard(client, key, short_job(3s, 300ms));
+  sleep_for(400ms);
   EXPECT_TRUE(eventually([&] { return events->renewals > 0; }));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(MinHold, CrashedHolderLeavesKeyForMinHold) {
-  taken(client, key, short_job()).abandon();  // nothing more is sent, as by one that died
-  EXPECT_GT(truth.pttl(key), minimum.count() / 2);
-  truth.del(key);
-  taken(client, key, short_job(minimum, 1s)).abandon();
-  EXPECT_GT(truth.pttl(key), minimum.count() / 2) << "a short minimum shortens no ttl";
+  acquire_lease(client, key, short_job()).abandon();  // nothing more is sent, as by one that died
+  EXPECT_GT(raw.pttl(key), minimum.count() / 2);
+  raw.del(key);
+  acquire_lease(client, key, short_job(minimum, 1s)).abandon();
+  EXPECT_GT(raw.pttl(key), minimum.count() / 2) << "a short minimum shortens no ttl";
 }
 
 TEST_F(MinHold, ObserverIsNotifiedOfReleaseImmediately) {
   const auto metrics = std::make_shared<Metrics>();
   Client counted(server.url(), {.observer = metrics});
-  EXPECT_EQ(taken(counted, key, short_job()).release(), ReleaseOutcome::released);
+  EXPECT_EQ(acquire_lease(counted, key, short_job()).release(), ReleaseOutcome::released);
   EXPECT_EQ(metrics->snapshot().released, 1U);
   EXPECT_EQ(metrics->snapshot().held, 0U);
 }
 
 TEST_F(MinHold, MinHoldDoesNotExtendHolderDeadline) {
-  const Lease lease = taken(client, key, short_job(3s));
+  const Lease lease = acquire_lease(client, key, short_job(3s));
   EXPECT_LT(lease.remaining(), 3s);
 }
 
 TEST_F(MinHold, MinHoldAppliesToServedWaiter) {
-  Lease first = taken(client, key);
+  Lease first = acquire_lease(client, key);
   std::jthread next([&] {
     LeaseOptions options = short_job();
     options.wait = 30s;
@@ -98,12 +98,12 @@ TEST_F(MinHold, MinHoldAppliesToServedWaiter) {
   ASSERT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   (void)first.release();
   next.join();
-  EXPECT_GT(truth.pttl(key), minimum.count() / 2);
+  EXPECT_GT(raw.pttl(key), minimum.count() / 2);
 }
 
 TEST_F(MinHold, GuardInheritsOrOverridesMinHoldOfLease) {
   for (const bool own : {false, true}) {
-    Lease lease = taken(client, key, own ? with_ttl(3s) : short_job());
+    Lease lease = acquire_lease(client, key, own ? with_ttl(3s) : short_job());
     const std::string token = lease.token().str();
     { const LeaseGuard guard(client, std::move(lease), own ? short_job() : with_ttl(3s)); }
     expect_still_held(token);
@@ -112,7 +112,7 @@ TEST_F(MinHold, GuardInheritsOrOverridesMinHoldOfLease) {
 }
 
 TEST_F(MinHold, MinHoldCountsFromGrantAfterHandOver) {
-  Lease first = taken(client, key, with_ttl(30s));
+  Lease first = acquire_lease(client, key, with_ttl(30s));
   const OwnerToken token = first.token();
   first.abandon();
   Lease second = client.adopt(key, token, short_job());
@@ -129,7 +129,7 @@ TEST_F(MinHold, MinHoldCountsFromGrantAfterHandOver) {
 class MinHoldFaults : public MinHold {
  protected:
   MinHoldFaults() {
-    Lease lease = taken(client, "first", short_job());  // so that the server knows the scripts
+    Lease lease = acquire_lease(client, "first", short_job());  // so that the server knows the scripts
     (void)lease.renew();
     (void)lease.release();
   }
@@ -140,7 +140,7 @@ class MinHoldFaults : public MinHold {
 TEST_F(MinHoldFaults, RetryOfUnsentReleaseRespectsMinHold) {
   std::string token;
   {
-    const LeaseGuard guard = guarded(cut_off, key, short_job());
+    const LeaseGuard guard = acquire_guard(cut_off, key, short_job());
     token = guard.token().str();
     proxy.refuse();
     proxy.cut_all();
@@ -153,7 +153,7 @@ TEST_F(MinHoldFaults, RetryOfUnsentReleaseRespectsMinHold) {
 }
 
 TEST_F(MinHoldFaults, RetryOfUnconfirmedReleaseRespectsMinHold) {
-  Lease lease = taken(cut_off, key, short_job());
+  Lease lease = acquire_lease(cut_off, key, short_job());
   proxy.withhold_replies();
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
@@ -161,7 +161,7 @@ TEST_F(MinHoldFaults, RetryOfUnconfirmedReleaseRespectsMinHold) {
 }
 
 TEST_F(MinHoldFaults, ReleaseOfLostLeaseRespectsMinHold) {
-  const LeaseGuard guard = guarded(cut_off, key, short_job(600ms));
+  const LeaseGuard guard = acquire_guard(cut_off, key, short_job(600ms));
   proxy.refuse();
   proxy.cut_all();
   ASSERT_TRUE(eventually([&] { return guard.loss() == LossCause::deadline; }));
@@ -177,19 +177,19 @@ TEST_F(MinHoldFaults, WithdrawnAcquireIgnoresMinHold) {
   options.op_timeout = 1s;
   unknown_of(cut_off.try_acquire<Lease>(key, options));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   proxy.heal();
   ASSERT_TRUE(reachable(cut_off));
   proxy.withhold_replies();
   EXPECT_THROW(const LeaseGuard guard(cut_off, key, options), AcquireError);
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 2; }));
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(MinHoldFaults, RenewalAfterReleaseDoesNotExtendLease) {
   LeaseOptions options = short_job(30s, 10s);
   options.op_timeout = 1s;
-  Lease lease = taken(cut_off, key, options);
+  Lease lease = acquire_lease(cut_off, key, options);
   proxy.withhold_requests();
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
   const std::size_t late = proxy.connections() - 1;
@@ -198,11 +198,11 @@ TEST_F(MinHoldFaults, RenewalAfterReleaseDoesNotExtendLease) {
   ASSERT_LT(before.up, before.up_received);
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return proxy.stats(late).down > before.down; })) << "it was not answered";
-  EXPECT_LE(truth.pttl(key), 10'000);
+  EXPECT_LE(raw.pttl(key), 10'000);
 }
 
 TEST_F(MinHoldFaults, GuardLosesLeaseReleasedElsewhereWithItsToken) {
-  const LeaseGuard guard = guarded(client, key, short_job(3s));
+  const LeaseGuard guard = acquire_guard(client, key, short_job(3s));
   Lease same = client.adopt(key, guard.token(), short_job());
   EXPECT_EQ(same.release(), ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return guard.loss().has_value(); }));

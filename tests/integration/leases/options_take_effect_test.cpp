@@ -5,7 +5,7 @@
 
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 struct TakeOverOptions : OneServer {
@@ -30,13 +30,13 @@ TEST_F(TakeOverOptions, TtlOf30SecondsReplacesAnother) {
 }
 
 TEST_F(TakeOverOptions, FenceCannotBeChanged) {
-  EXPECT_TRUE(says(refusal({}, {.fence_floor = FencingToken{(1ULL << 52) - 1}}), "fence_floor"));
-  EXPECT_TRUE(says(refusal({.fenced = false}, {.fence_floor = FencingToken{1}}), "fence_floor"));
-  EXPECT_TRUE(says(refusal({}, {.fenced = false}), "fenced = false"));
+  EXPECT_TRUE(contains(refusal({}, {.fence_floor = FencingToken{(1ULL << 52) - 1}}).what(), "fence_floor"));
+  EXPECT_TRUE(contains(refusal({.fenced = false}, {.fence_floor = FencingToken{1}}).what(), "fence_floor"));
+  EXPECT_TRUE(contains(refusal({}, {.fenced = false}).what(), "fenced = false"));
 }
 
 TEST_F(TakeOverOptions, HeldLeaseCannotBecomeLongLived) {
-  EXPECT_TRUE(says(refusal({}, {.long_lived = true}), "Pass long_lived to the acquire"));
+  EXPECT_TRUE(contains(refusal({}, {.long_lived = true}).what(), "Pass long_lived to the acquire"));
 }
 
 TEST_F(TakeOverOptions, LeaseKeepsItsOpTimeout) {
@@ -97,4 +97,4 @@ TEST_F(LongestDuration, BoundedOptionsRefuseIt) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

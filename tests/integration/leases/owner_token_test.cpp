@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-class OwnerTokenUse : public OverBothWays {
+class OwnerTokenUse : public EachTransport {
  protected:
   static bool is_acquire(const MonitorLine& line) {
     if (line.by_script() || !line.name().starts_with("EVAL")) return false;
@@ -37,18 +37,18 @@ class OwnerTokenUse : public OverBothWays {
     EXPECT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
     const std::jthread other([&] {
-      ASSERT_TRUE(eventually([&] { return truth.exists(key); }));
-      const std::string token = truth.get(key).value();
+      ASSERT_TRUE(eventually([&] { return raw.exists(key); }));
+      const std::string token = raw.get(key).value();
       std::this_thread::sleep_for(1'500ms);
       meanwhile(token);
     });
     return doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 1s});
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, OwnerTokenUse, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, OwnerTokenUse, all_transports, transport_name);
 
 TEST_P(OwnerTokenUse, BusyReplyAlsoConsumesToken) {
-  truth.command({"SET", key, "another", "PX", "60000"});
+  raw.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
   for (int i = 0; i < 5; ++i) busy_of(client.try_acquire<Lease>(key));
   const auto tokens = tokens_of(monitor.lines());
@@ -61,7 +61,7 @@ TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
-  truth.command({"SCRIPT", "LOAD", std::string(detail::Scripts::queue_acquire.source())});  // for the second request
+  raw.command({"SCRIPT", "LOAD", std::string(detail::Scripts::queue_acquire.source())});  // for the second request
   proxy.withhold_replies();
   Monitor monitor(server.url());
   std::vector<std::string> second;
@@ -81,10 +81,9 @@ TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   });
   (void)unknown_of(doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
   cutter.join();
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
-  EXPECT_TRUE(eventually([&] { return truth.command(second), truth.exists(key); })) << "it is refused already";
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 10s))
-      << "nobody holds it for " << truth.pttl(key) << " ms";
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 1s));
+  EXPECT_TRUE(eventually([&] { return raw.command(second), raw.exists(key); })) << "it is refused already";
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 10s)) << "nobody holds it for " << raw.pttl(key) << " ms";
 }
 
 TEST_P(OwnerTokenUse, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
@@ -92,12 +91,12 @@ TEST_P(OwnerTokenUse, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   std::string token, fence_on_server;
   Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
     token = first;
-    fence_on_server = truth.get(meta_of(key)).value();
+    fence_on_server = raw.get(meta_key_of(key)).value();
     proxy.heal();
   }));
   EXPECT_EQ(lease.token().str(), token);
   EXPECT_TRUE(fence_on_server.starts_with("v1 " + std::to_string(fence_of(lease)) + " ")) << fence_on_server;
-  EXPECT_EQ(truth.get(meta_of(key)), fence_on_server) << "the retry made another fence";
+  EXPECT_EQ(raw.get(meta_key_of(key)), fence_on_server) << "the retry made another fence";
   EXPECT_EQ(proxy.connections(), 1U) << "it went elsewhere";
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
@@ -108,7 +107,7 @@ TEST_P(OwnerTokenUse, WaitWithdrawsNothingWhileItGoesOn) {
   const Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
     token = first;
     proxy.on_new({.down = {.withhold = true}});
-    for (int i = 0; i < 50; ++i, std::this_thread::sleep_for(100ms)) EXPECT_EQ(truth.get(key), token);
+    for (int i = 0; i < 50; ++i, std::this_thread::sleep_for(100ms)) EXPECT_EQ(raw.get(key), token);
     proxy.heal();
   }));
   EXPECT_EQ(lease.token().str(), token);
@@ -124,20 +123,20 @@ TEST_P(OwnerTokenUse, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
   }));
   EXPECT_EQ(lease.token().str(), token);
   std::this_thread::sleep_for(5s);
-  EXPECT_EQ(truth.get(key), token);
+  EXPECT_EQ(raw.get(key), token);
 }
 
 TEST_P(OwnerTokenUse, AWithdrawnTokenIsNeverSentAgain) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Monitor monitor(server.url());
-  (void)unanswered(doubtful, proxy, key);
+  (void)acquire_without_reply(doubtful, proxy, key);
   const std::string token = tokens_of(monitor.lines()).at(0);
   proxy.heal();
   std::this_thread::sleep_for(1s);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   monitor.clear();
-  const Lease lease = taken(doubtful, key);
+  const Lease lease = acquire_lease(doubtful, key);
   EXPECT_NE(lease.token().str(), token);
   for (const auto& line : monitor.lines()) EXPECT_FALSE(contains(line.line, token)) << line.line;
 }

@@ -1,7 +1,7 @@
 // Lease::renew(ttl), for a holder that learns only later how long it needs.
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using RenewWithTtl = EachBackend;
@@ -60,7 +60,7 @@ TEST_F(RenewWithTtlAtServer, GuardThatTakesOverALongLeaseOutlastsAnOutageOfManyT
 TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {
   auto lease = client.acquire<Lease>("job");
   for (const Millis ttl : {Millis(9), Millis(25h), Millis::max(), Millis::min()})
-    EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { lease.renew(ttl); }), "\"job\": ttl must be"));
+    EXPECT_TRUE(contains(thrown_by<std::invalid_argument>([&] { lease.renew(ttl); }).what(), "\"job\": ttl must be"));
   EXPECT_TRUE(lease.held());
 }
 
@@ -100,4 +100,4 @@ TEST(RenewWithTtlAtQuorum, TtlBeyondTheQuarantineIsRefused) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

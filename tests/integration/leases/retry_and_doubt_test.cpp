@@ -133,7 +133,7 @@ class InDoubtAcquireRules : public ScriptedBackend {
   // On the proxy's second connection.
   void try_without_reply() {
     EXPECT_TRUE(reachable(client));
-    unknown_of(client.try_acquire<Lease>("key", limited(300ms)));
+    unknown_of(client.try_acquire<Lease>("key", with_op_timeout(300ms)));
   }
 
   InDoubtRequests in_doubt_requests;

@@ -8,59 +8,59 @@ namespace {
 
 using namespace testing_support;
 
-class TokenComparison : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, TokenComparison, both_ways, name_of);
+class TokenComparison : public EachTransport {};
+INSTANTIATE_TEST_SUITE_P(Over, TokenComparison, all_transports, transport_name);
 
 TEST_P(TokenComparison, DestructorLeavesNextHolderAlone) {
   {
-    const Lease replaced = taken(client, key);
-    truth.command({"SET", key, "another", "PX", "60000"});
+    const Lease replaced = acquire_lease(client, key);
+    raw.command({"SET", key, "another", "PX", "60000"});
   }
-  EXPECT_EQ(truth.get(key), "another");
+  EXPECT_EQ(raw.get(key), "another");
 }
 
 TEST_P(TokenComparison, RenewalDistinguishesGoneFromTaken) {
-  Lease gone = taken(client, key);
-  truth.del(key);
+  Lease gone = acquire_lease(client, key);
+  raw.del(key);
   EXPECT_EQ(gone.renew(), RenewOutcome::lost);
   EXPECT_EQ(gone.loss(), LossCause::gone);
   EXPECT_FALSE(gone.held());
-  EXPECT_FALSE(truth.exists(key)) << "resurrected";
+  EXPECT_FALSE(raw.exists(key)) << "resurrected";
   EXPECT_EQ(gone.last_error().code, Errc::lost);
-  expect_for_people(gone.last_error(), key, "");
+  expect_helpful_error(gone.last_error(), key, "");
 
-  Lease replaced = taken(client, key);
-  truth.command({"SET", key, "another", "PX", "60000"});
+  Lease replaced = acquire_lease(client, key);
+  raw.command({"SET", key, "another", "PX", "60000"});
   EXPECT_EQ(replaced.renew(), RenewOutcome::lost);
   EXPECT_EQ(replaced.loss(), LossCause::taken);
   EXPECT_FALSE(replaced.held());
-  EXPECT_EQ(truth.get(key), "another");
-  EXPECT_LE(truth.pttl(key), 60'000);
+  EXPECT_EQ(raw.get(key), "another");
+  EXPECT_LE(raw.pttl(key), 60'000);
   EXPECT_EQ(replaced.renew(), RenewOutcome::lost) << "lost once, lost for good";
   EXPECT_EQ(replaced.loss(), LossCause::taken);
 }
 
 TEST_P(TokenComparison, ReleaseDistinguishesGoneFromTaken) {
-  Lease gone = taken(client, key);
-  truth.del(key);
+  Lease gone = acquire_lease(client, key);
+  raw.del(key);
   EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(gone.loss(), LossCause::gone);
   EXPECT_EQ(gone.last_error().code, Errc::lost);
   EXPECT_TRUE(contains(gone.last_error().detail, "no longer has it")) << gone.last_error().detail;
-  expect_for_people(gone.last_error(), key, "");
-  Lease replaced = taken(client, key);
-  truth.command({"SET", key, "another", "PX", "60000"});
+  expect_helpful_error(gone.last_error(), key, "");
+  Lease replaced = acquire_lease(client, key);
+  raw.command({"SET", key, "another", "PX", "60000"});
   EXPECT_EQ(replaced.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(replaced.loss(), LossCause::taken);
   EXPECT_TRUE(contains(replaced.last_error().detail, "another holds it")) << replaced.last_error().detail;
-  EXPECT_EQ(truth.get(key), "another");
+  EXPECT_EQ(raw.get(key), "another");
 }
 
 TEST_P(TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   for (const bool by_renewal : {true, false}) {
-    Lease lease = taken(client, key);
-    truth.del(key);
-    truth.command({"HSET", key, "field", "value"});
+    Lease lease = acquire_lease(client, key);
+    raw.del(key);
+    raw.command({"HSET", key, "field", "value"});
     if (by_renewal) {
       EXPECT_EQ(lease.renew(), RenewOutcome::lost);
     } else {
@@ -68,40 +68,40 @@ TEST_P(TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
     }
     EXPECT_EQ(lease.loss(), LossCause::taken);
     EXPECT_FALSE(lease.held());
-    EXPECT_EQ(truth.command({"HGET", key, "field"}).text, "value");
-    truth.del(key);
+    EXPECT_EQ(raw.command({"HGET", key, "field"}).text, "value");
+    raw.del(key);
   }
 }
 
 TEST_P(TokenComparison, PersistedKeyRegainsExpiry) {
-  Lease lease = taken(client, key, limited(500ms, 10s));
-  truth.command({"PERSIST", key});
-  ASSERT_EQ(truth.pttl(key), -1);
+  Lease lease = acquire_lease(client, key, with_op_timeout(500ms, 10s));
+  raw.command({"PERSIST", key});
+  ASSERT_EQ(raw.pttl(key), -1);
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
-  EXPECT_GT(truth.pttl(key), 0);
-  EXPECT_LE(truth.pttl(key), 10'000);
+  EXPECT_GT(raw.pttl(key), 0);
+  EXPECT_LE(raw.pttl(key), 10'000);
 }
 
 TEST_P(TokenComparison, EarlyExpiryByServerClockIsALoss) {
-  Lease lease = taken(client, key, limited(10s));
-  truth.command({"PEXPIREAT", key, "1"});
+  Lease lease = acquire_lease(client, key, with_op_timeout(10s));
+  raw.command({"PEXPIREAT", key, "1"});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_EQ(lease.loss(), LossCause::gone);
 }
 
 TEST_P(TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
-  const auto flush = [&] { truth.command({"SCRIPT", "FLUSH"}); };
+  const auto flush = [&] { raw.command({"SCRIPT", "FLUSH"}); };
   for (int i = 0; i < 5; ++i) {
     flush();
-    Lease lease = taken(client, key, limited(10s));
+    Lease lease = acquire_lease(client, key, with_op_timeout(10s));
     flush();
-    EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
     flush();
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     flush();
     EXPECT_TRUE(client.inspect(key).value().held);
     flush();
-    Lease adopted = client.adopt(key, lease.token(), limited(10s));
+    Lease adopted = client.adopt(key, lease.token(), with_op_timeout(10s));
     EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
     EXPECT_EQ(adopted.fencing_token(), lease.fencing_token());
     flush();

@@ -9,27 +9,27 @@ namespace {
 
 using namespace testing_support;
 
-class UnknownOutcomes : public OverBothWays {
+class UnknownOutcomes : public EachTransport {
  protected:
   void expect_gone_within_a_second(const std::string& name) {
-    EXPECT_TRUE(eventually([&] { return !truth.exists(name); }, 1s)) << truth.get(name).value_or("");
+    EXPECT_TRUE(eventually([&] { return !raw.exists(name); }, 1s)) << raw.get(name).value_or("");
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, UnknownOutcomes, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, UnknownOutcomes, all_transports, transport_name);
 
 TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndLeavesNoKey) {
   EXPECT_TRUE(reachable(client));
-  Stopped stopped(server);
+  ServerPause stopped(server);
   const Stopwatch watch;
-  (void)unknown_of(client.try_acquire<Lease>(key, limited(300ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key, with_op_timeout(300ms)));
   EXPECT_LE(watch.elapsed_ms(), 350ms);
   EXPECT_GE(watch.elapsed_ms(), 299ms);
-  stopped.go_on();
+  stopped.resume();
   expect_gone_within_a_second(key);
   // By token: whoever comes next is left alone by whatever is still on its way.
   const Lease next = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   std::this_thread::sleep_for(500ms);
-  EXPECT_EQ(truth.get(key), next.token().str());
+  EXPECT_EQ(raw.get(key), next.token().str());
 }
 
 TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
@@ -38,7 +38,7 @@ TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
   ASSERT_TRUE(reachable(doubtful));
   Monitor monitor(server.url());
   proxy.withhold_replies();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(1s)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(1s)));
   std::string token;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() && line.name() == "SET" && line.argv[1] == key) token = line.argv[2];
@@ -59,7 +59,7 @@ TEST_P(UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(150ms)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(150ms)));
   std::this_thread::sleep_for(300ms);
   Monitor monitor(server.url());
   const auto before = proxy.stats(0).down;
@@ -73,22 +73,22 @@ TEST_P(UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   }
   EXPECT_TRUE(arrived);
   EXPECT_EQ(writes, 0U) << "an acquire from the past was carried out";
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_P(UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
-  Stopped stopped(server);
+  ServerPause stopped(server);
   const std::jthread resumer([&] {
     std::this_thread::sleep_for(400ms);  // the not-after of the first request is over
-    stopped.go_on();
+    stopped.resume();
   });
   Lease lease = lease_of(client.try_acquire<Lease>(key, {.wait = 5s, .op_timeout = 150ms}));
-  EXPECT_EQ(truth.get(key), lease.token().str());
+  EXPECT_EQ(raw.get(key), lease.token().str());
   const auto is_grant = [&](const MonitorLine& line) { return line.name() == "SET" && line.argv[1] == key; };
   EXPECT_EQ(std::ranges::count_if(monitor.lines(), is_grant), 1);
-  const std::string remembered = truth.get(meta_of(key)).value();
+  const std::string remembered = raw.get(meta_key_of(key)).value();
   EXPECT_TRUE(remembered.starts_with("v1 " + std::to_string(fence_of(lease)) + " ")) << remembered;
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -101,7 +101,7 @@ TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRe
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
   const Deadline begun = LeaseClock::now();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(300ms)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(300ms)));
   proxy.cut_all();  // the request dies on the way, which nobody here can know
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
@@ -111,11 +111,11 @@ TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRe
 TEST_P(UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
-  Lease lease = taken(doubtful, key, limited(1s));
+  Lease lease = acquire_lease(doubtful, key, with_op_timeout(1s));
   const Deadline before = lease.deadline();
   proxy.withhold_replies();
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
-  expect_for_people(lease.last_error(), key, "");
+  expect_helpful_error(lease.last_error(), key, "");
   EXPECT_EQ(lease.deadline(), before);
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(lease.loss(), std::nullopt);
@@ -126,25 +126,25 @@ TEST_P(UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
 }
 
 TEST_P(UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
-  Lease lease = taken(client, key, limited(200ms));
-  Stopped stopped(server);
+  Lease lease = acquire_lease(client, key, with_op_timeout(200ms));
+  ServerPause stopped(server);
   const Stopwatch watch;
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
   EXPECT_LE(watch.elapsed_ms(), 250ms);
   EXPECT_FALSE(lease.held());
-  expect_for_people(lease.last_error(), key, "");
-  stopped.go_on();
+  expect_helpful_error(lease.last_error(), key, "");
+  stopped.resume();
   expect_gone_within_a_second(key);
 }
 
 TEST_P(UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
-  const Stopped stopped(server);
+  const ServerPause stopped(server);
   Client fresh(url);
   const Stopwatch watch;
-  const Error error = error_of(fresh.try_acquire<Lease>(key, limited(200ms)));
+  const Error error = error_of(fresh.try_acquire<Lease>(key, with_op_timeout(200ms)));
   EXPECT_LE(watch.elapsed_ms(), 250ms);
   EXPECT_EQ(error.code, Errc::timed_out);
-  expect_for_people(error, key, place_of(url));
+  expect_helpful_error(error, key, host_or_path_of(url));
 }
 
 }  // namespace

@@ -10,13 +10,13 @@ namespace {
 
 using namespace testing_support;
 
-class LeaseValidity : public OverBothWays {
+class LeaseValidity : public EachTransport {
  protected:
   ManualClock clock;
   Spy spy;
   Client spied{spy.client(url, {.clock = &clock})};
 };
-INSTANTIATE_TEST_SUITE_P(Over, LeaseValidity, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, LeaseValidity, all_transports, transport_name);
 
 TEST_P(LeaseValidity, ValidityCountsFromRequestNotReply) {
   FaultProxy proxy(url);
@@ -26,7 +26,7 @@ TEST_P(LeaseValidity, ValidityCountsFromRequestNotReply) {
   late.down.delay = 150ms;
   proxy.on_newest(late);
   const Deadline before = LeaseClock::now();
-  const Lease lease = taken(slow, key, limited(3s));
+  const Lease lease = acquire_lease(slow, key, with_op_timeout(3s));
   const Deadline after = LeaseClock::now();
   const Deadline counted_from = lease.deadline() - (30s - 300ms - 2ms);
   EXPECT_GE(counted_from, before);
@@ -36,7 +36,7 @@ TEST_P(LeaseValidity, ValidityCountsFromRequestNotReply) {
 TEST_P(LeaseValidity, RenewedValidityCountsFromRequest) {
   FaultProxy proxy(url);
   Client slow(proxy.url());
-  Lease lease = taken(slow, key, limited(3s));
+  Lease lease = acquire_lease(slow, key, with_op_timeout(3s));
   Faults late;
   late.down.delay = 150ms;
   proxy.on_newest(late);
@@ -51,12 +51,12 @@ TEST_P(LeaseValidity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   for (const double drift : {0.0, 0.01, 0.4}) {
     Client drifting(url, {.drift = drift});
     const Deadline before = LeaseClock::now();
-    Lease lease = taken(drifting, key, limited(1s, 10s));
+    Lease lease = acquire_lease(drifting, key, with_op_timeout(1s, 10s));
     const auto margin = std::chrono::nanoseconds(static_cast<long long>(10e9 * drift)) + 2ms;
     EXPECT_GE(lease.deadline(), before + 10s - margin);
     EXPECT_LE(lease.deadline(), LeaseClock::now() + 10s - margin);
     const Millis mine = lease.remaining();
-    const Millis theirs(truth.pttl(key));
+    const Millis theirs(raw.pttl(key));
     // The server rounds, and was asked later.
     EXPECT_LT(mine - std::chrono::duration_cast<Millis>(margin) - 1s, theirs);
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -64,7 +64,7 @@ TEST_P(LeaseValidity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
 }
 
 TEST_P(LeaseValidity, LeaseWithNoTimeRemainingIsNotHeld) {
-  Lease lease = taken(spied, key, limited(1s, 10s));
+  Lease lease = acquire_lease(spied, key, with_op_timeout(1s, 10s));
   clock.advance(lease.deadline() - clock.now() - 1ns);
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(lease.loss(), std::nullopt);
@@ -76,7 +76,7 @@ TEST_P(LeaseValidity, LeaseWithNoTimeRemainingIsNotHeld) {
 }
 
 TEST_P(LeaseValidity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
-  Lease lease = taken(spied, key, limited(1s, 10s));
+  Lease lease = acquire_lease(spied, key, with_op_timeout(1s, 10s));
   Millis last = lease.remaining();
   EXPECT_EQ(last, 10s - 100ms - 2ms);
   for (int i = 0; i < 120; ++i) {
@@ -88,7 +88,7 @@ TEST_P(LeaseValidity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
 }
 
 TEST_P(LeaseValidity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
-  Lease lease = taken(spied, key, limited(1s));
+  Lease lease = acquire_lease(spied, key, with_op_timeout(1s));
   int releases = 0;
   spy.before = [&](std::string_view verb) {
     if (verb != "release") return;
@@ -111,28 +111,28 @@ TEST_P(LeaseValidity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
 }
 
 TEST_P(LeaseValidity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
-  spy.behind = [&](std::string_view verb) {
+  spy.after = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
-  const Error error = error_of(spied.try_acquire<Lease>(key, limited(1s)));
+  const Error error = error_of(spied.try_acquire<Lease>(key, with_op_timeout(1s)));
   EXPECT_EQ(error.code, Errc::timed_out);
-  expect_for_people(error, key, spied.server());
-  EXPECT_FALSE(truth.exists(key));
+  expect_helpful_error(error, key, spied.server());
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_P(LeaseValidity, LateGrantThatCannotBeReleasedIsUnknown) {
   ASSERT_TRUE(reachable(spied));
-  std::optional<Stopped> stopped;
-  spy.behind = [&](std::string_view verb) {
+  std::optional<ServerPause> stopped;
+  spy.after = [&](std::string_view verb) {
     if (verb != "acquire") return;
     clock.advance(30s);
     stopped.emplace(server);
   };
-  const Error error = unknown_of(spied.try_acquire<Lease>(key, limited(500ms)));
-  expect_for_people(error, key, spied.server());
+  const Error error = unknown_of(spied.try_acquire<Lease>(key, with_op_timeout(500ms)));
+  expect_helpful_error(error, key, spied.server());
   EXPECT_EQ(error.code, Errc::unknown_outcome);
   stopped.reset();
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
 }
 
 }  // namespace

@@ -11,17 +11,17 @@ class TokenLeftOnServer : public OnItsOwnServer {
   TokenLeftOnServer() {
     // So that the server knows the scripts, and a request whose reply is withheld was carried out.
     Client first(server.unix_url());
-    Lease lease = taken(first, "first");
+    Lease lease = acquire_lease(first, "first");
     (void)lease.release();
   }
 
   // Gone in a moment, told once, and no longer in anybody's way.
   void expect_withdrawn(int times = 1) {
-    EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "it stands";
+    EXPECT_TRUE(eventually([&] { return !raw.exists(key); })) << "it stands";
     EXPECT_TRUE(eventually([&] { return events->withdrawn == times; })) << "told " << events->withdrawn << " times";
-    (void)truth.command({"SET", key, "another's", "PX", "60000"});
-    pause_for(400ms);
-    EXPECT_EQ(truth.get(key), "another's");
+    (void)raw.command({"SET", key, "another's", "PX", "60000"});
+    sleep_for(400ms);
+    EXPECT_EQ(raw.get(key), "another's");
     EXPECT_EQ(events->withdrawn, times);
     EXPECT_EQ(events->given_up, 0);
   }
@@ -30,10 +30,10 @@ class TokenLeftOnServer : public OnItsOwnServer {
 TEST_F(TokenLeftOnServer, AcquireWithoutReplyIsWithdrawn) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  (void)unanswered(client, proxy, key);
-  ASSERT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
+  (void)acquire_without_reply(client, proxy, key);
+  ASSERT_TRUE(raw.exists(meta_key_of(key))) << "it was never granted";
   const Stopwatch watch;
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_LE(watch.elapsed_ms(), 2s);
   proxy.heal();
   expect_withdrawn();
@@ -46,34 +46,34 @@ TEST_F(TokenLeftOnServer, TokenIsWithdrawnOverNewConnectionAfterDisconnect) {
     EXPECT_TRUE(eventually([&] { return RawClient(server.unix_url()).exists(key); }));
     proxy.withhold_requests();  // so that the first withdrawal dies with the connection
   });
-  (void)unanswered(client, proxy, key);
-  ASSERT_TRUE(truth.exists(key));
+  (void)acquire_without_reply(client, proxy, key);
+  ASSERT_TRUE(raw.exists(key));
   proxy.cut_all();
   expect_withdrawn();
 }
 
 TEST_F(TokenLeftOnServer, RefusedReleaseIsRetriedUntilAccepted) {
   Client client(server.url(), {.observer = events});
-  LeaseGuard guard = guarded(client, key, with_ttl(30s));
-  truth.config_set("min-replicas-to-write", "1");
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(30s));
+  raw.config_set("min-replicas-to-write", "1");
   EXPECT_NE(guard.release(), ReleaseOutcome::released);
   EXPECT_FALSE(guard.held());
-  pause_for(300ms);
-  EXPECT_TRUE(truth.exists(key));
+  sleep_for(300ms);
+  EXPECT_TRUE(raw.exists(key));
   EXPECT_EQ(events->withdrawn, 0);
-  truth.config_set("min-replicas-to-write", "0");
+  raw.config_set("min-replicas-to-write", "0");
   expect_withdrawn();
 }
 
 TEST_F(TokenLeftOnServer, UnsentReleaseIsRetriedWhenServerReturns) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  std::optional<LeaseGuard> guard(guarded(client, key, limited(300ms)));
+  std::optional<LeaseGuard> guard(acquire_guard(client, key, with_op_timeout(300ms)));
   proxy.refuse();
   proxy.cut_all();
   guard.reset();
-  pause_for(300ms);
-  EXPECT_TRUE(truth.exists(key));
+  sleep_for(300ms);
+  EXPECT_TRUE(raw.exists(key));
   proxy.refuse(false);
   expect_withdrawn();
 }
@@ -81,7 +81,7 @@ TEST_F(TokenLeftOnServer, UnsentReleaseIsRetriedWhenServerReturns) {
 TEST_F(TokenLeftOnServer, ReleaseWithoutReplyIsFollowedByWithdrawal) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  Lease lease = taken(client, key, limited(300ms));
+  Lease lease = acquire_lease(client, key, with_op_timeout(300ms));
   proxy.withhold_replies();
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
   expect_withdrawn();
@@ -92,7 +92,7 @@ TEST_F(TokenLeftOnServer, WithdrawalIsDroppedAfterTtlIfServerStaysDown) {
   Client client(proxy.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
   proxy.withhold_replies();
-  (void)unknown_of(client.try_acquire<Lease>(key, limited(100ms, 500ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key, with_op_timeout(100ms, 500ms)));
   proxy.refuse();
   proxy.cut_all();
   EXPECT_TRUE(eventually([&] { return events->given_up == 1; }));
@@ -117,39 +117,39 @@ class WithdrawalsAtShutdown : public TokenLeftOnServer {
 TEST_F(WithdrawalsAtShutdown, ShutdownWithdrawsTokenIfServerReplies) {
   FaultProxy proxy(server.url());
   const Millis took = end_of_client(proxy.url(), [&](Client& client) {
-    std::optional<Lease> lease = taken(client, key, limited(1s));
+    std::optional<Lease> lease = acquire_lease(client, key, with_op_timeout(1s));
     proxy.refuse();
     proxy.cut_all();
     lease.reset();
-    EXPECT_TRUE(truth.exists(key));
+    EXPECT_TRUE(raw.exists(key));
     proxy.refuse(false);
   });
   EXPECT_LE(took, op_timeout + 50ms);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   for (const Millis before : {0ms, 500ms}) {
-    std::optional<Stopped> stopped;
+    std::optional<ServerPause> stopped;
     const Millis took = end_of_client(server.url(), [&](Client& client) {
       ASSERT_TRUE(reachable(client));
-      std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
+      std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
       stopped.emplace(server);
       lease.reset();
-      pause_for(before);
+      sleep_for(before);
     });
     EXPECT_LE(took, op_timeout + 50ms) << "after " << before.count() << " ms";
   }
 }
 
 TEST_F(WithdrawalsAtShutdown, ShutdownGivesWithdrawalOneOpTimeoutDespiteBackoff) {
-  std::optional<Stopped> stopped;
+  std::optional<ServerPause> stopped;
   const Millis took = end_of_client(server.url(), [&](Client& client) {
-    std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
-    truth.config_set("min-replicas-to-write", "1");
+    std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
+    raw.config_set("min-replicas-to-write", "1");
     lease.reset();
-    pause_for(1'700ms);  // five tries, each with a longer pause behind it
-    truth.config_set("min-replicas-to-write", "0");
+    sleep_for(1'700ms);  // five tries, each with a longer pause behind it
+    raw.config_set("min-replicas-to-write", "0");
     stopped.emplace(server);
   });
   EXPECT_LE(took, op_timeout + 50ms);
@@ -162,12 +162,12 @@ TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
       proxy.refuse(false);
       proxy.on_new({});
       ASSERT_TRUE(reachable(client));
-      std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
+      std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
       if (hangs) proxy.on_new(black_hole());
       if (!hangs) proxy.refuse();
       proxy.cut_all();
       lease.reset();
-      pause_for(300ms);
+      sleep_for(300ms);
     });
     EXPECT_LE(took, op_timeout + 50ms) << (hangs ? "hanging" : "refused");
   }

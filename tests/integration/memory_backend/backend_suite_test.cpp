@@ -149,7 +149,7 @@ TEST(MemoryBackend, ErrorsNameTheKeyTheBackendAndWhatToDo) {
 TEST(MemoryBackend, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
   BlockingBackend backend("memory:");
   ASSERT_TRUE(takes(backend, "k", "a"));
-  expect_well_in_child([&] { require(takes(backend, "k", "b"), "the parent holds it"); });
+  expect_success_in_child([&] { require(takes(backend, "k", "b"), "the parent holds it"); });
   EXPECT_EQ(backend.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
 }
 
@@ -176,7 +176,7 @@ TEST(NamedMemoryBackend, SharedBackendLivesWhileReferenced) {
 TEST(NamedMemoryBackend, InAForkedChildOneNameIsStillOneBackend) {
   const BlockingBackend inherited("memory:forked");
   ASSERT_TRUE(takes(inherited, "k", "a"));
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     require(takes(inherited, "k", "b"), "the parent holds it");
     require(!takes(BlockingBackend("memory:forked"), "k", "c"), "there are two backends");
   });

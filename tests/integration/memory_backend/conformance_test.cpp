@@ -25,7 +25,7 @@ constexpr Millis default_retention{600'000};
 
 constexpr std::array<std::string_view, 2> names{"lease", "lease or resource"};
 
-Cancellation ample() { return {deadline_in(Millis(60'000)), {}}; }
+Cancellation generous_timeout() { return {deadline_in(Millis(60'000)), {}}; }
 
 // Fences follow the clock of this machine on one side, and that of the server on the other: only their order is the
 // same.
@@ -60,26 +60,26 @@ class MemoryModel {
 
   static std::vector<std::string> channels() { return {"redlease:notify:all"}; }
 
-  Compared step(StillServer& server, Dice dice) {
+  ComparedStep step(FrozenClockServer& server, Dice dice) {
     pass(Millis(10 + 10 * dice.one_of(dice.chance(20) ? 60 : 4)));
     server.move_clock(now_);
     Asker* asker = &askers_[dice.one_of(askers_.size())];
     std::uint64_t what = dice.one_of(100);
     // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this backend also does so at
     // other calls.
-    const Result<LeaseInfo> info = backend_.inspect(names[asker->name], ample());
+    const Result<LeaseInfo> info = backend_.inspect(names[asker->name], generous_timeout());
     if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
       asker = &*std::ranges::find(askers_, first, &Asker::label);
       what = 30;
     }
-    Compared compared = what < 25   ? acquire(server, *asker)
-                        : what < 55 ? ask(server, *asker, what < 50 ? QueueMode::queue : QueueMode::last)
-                        : what < 75 ? release(server, *asker)
-                        : what < 90 ? renew(server, *asker, dice.chance(50))
-                        : what < 95 || asker->name == 0 ? take(server, names[asker->name])
-                                                        : write(server, dice);
-    compared.asked = std::to_string((now_ - beginning) / 1'000) + " ms: " + compared.asked;
+    ComparedStep compared = what < 25   ? acquire(server, *asker)
+                            : what < 55 ? ask(server, *asker, what < 50 ? QueueMode::queue : QueueMode::last)
+                            : what < 75 ? release(server, *asker)
+                            : what < 90 ? renew(server, *asker, dice.chance(50))
+                            : what < 95 || asker->name == 0 ? take(server, names[asker->name])
+                                                            : write(server, dice);
+    compared.asked = std::to_string((now_ - simulated_start_us) / 1'000) + " ms: " + compared.asked;
     if (asker->name == 1) compared = with_value(server, std::move(compared));
     return with_state(server, asker->name, std::move(compared));
   }
@@ -156,26 +156,29 @@ class MemoryModel {
 
   // All requests are sent before any reply is read, so each goes to a script that can deal with all that it may find.
   ScriptKind script_kind() const { return has_shares_ ? ScriptKind::shares : ScriptKind::queue; }
-  void add_acquire(StillServer& server, const Asker& asker, const QueueRequest& queue) {
-    encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), StillServer::deadline, queue);
+  void add_acquire(FrozenClockServer& server, const Asker& asker, const QueueRequest& queue) {
+    encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), FrozenClockServer::deadline,
+                   queue);
   }
 
-  Compared acquire(StillServer& server, Asker& asker) {
+  ComparedStep acquire(FrozenClockServer& server, Asker& asker) {
     add_acquire(server, asker, {});
-    return {asker.label + " tries", explained(backend_.acquire(request_of(asker), ample())),
-            [token = asker.token](StillServer& at) { return explained(decode_acquire(at.response(), token).outcome); }};
+    return {asker.label + " tries", explained(backend_.acquire(request_of(asker), generous_timeout())),
+            [token = asker.token](FrozenClockServer& at) {
+              return explained(decode_acquire(at.response(), token).outcome);
+            }};
   }
 
-  Compared ask(StillServer& server, Asker& asker, QueueMode how) {
+  ComparedStep ask(FrozenClockServer& server, Asker& asker, QueueMode how) {
     if (asker.served) begin(asker);
-    const WaitReply reply = asker.waits->request(how, lifetime, ample());
+    const WaitReply reply = asker.waits->request(how, lifetime, generous_timeout());
     asker.entry = QueueEntry::make(asker.token, request_of(asker), lifetime, "all");
     const auto action = how == QueueMode::last ? QueueRequest::Action::leave : QueueRequest::Action::join;
     add_acquire(server, asker, {action, asker.entry, asker.arrival, lifetime, "all"});
     asker.served = !reply.position;
     if (!asker.served && asker.arrival == 0) asker.arrival = now_;
     return {asker.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"), text_of(reply),
-            [token = asker.token](StillServer& at) {
+            [token = asker.token](FrozenClockServer& at) {
               const AcquireReply real = decode_acquire(at.response(), token);
               return real.position ? text_of(*real.position) : text_of(real.outcome);
             }};
@@ -185,24 +188,24 @@ class MemoryModel {
     if (reply.outcome == ReleaseOutcome::released) return "released";
     return reply.cause == LossCause::gone ? "not held, gone" : "not held, taken";
   }
-  Compared release(StillServer& server, Asker& asker) {
+  ComparedStep release(FrozenClockServer& server, Asker& asker) {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
     const std::string token = asker.token, entry = asker.entry;
     const std::string_view name = names[asker.name];
-    const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
-                           : min_hold ? backend_.release_after(name, asker.token, *min_hold, ample())
-                                      : backend_.release(name, asker.token, ample());
+    const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(generous_timeout())
+                           : min_hold ? backend_.release_after(name, asker.token, *min_hold, generous_timeout())
+                                      : backend_.release(name, asker.token, generous_timeout());
     begin(asker);
 
     // Only the queue's script knows min_hold. It leaves the rest to that of the shares, unless the key remains.
-    const Result<LeaseInfo> info = backend_.inspect(name, ample());
+    const Result<LeaseInfo> info = backend_.inspect(name, generous_timeout());
     const bool remains = info.has_value() && info.value().released;
     const bool sends_both = has_shares_ && min_hold && !remains;
     const ReleaseRequest request{name, token, ReleaseKind::release, min_hold, entry};
     encode_release(server.script(), min_hold ? ScriptKind::queue : script_kind(), default_retention, request);
     if (sends_both) encode_release(server.script(), ScriptKind::shares, default_retention, request);
-    const auto answered = [sends_both](StillServer& at) {
+    const auto answered = [sends_both](FrozenClockServer& at) {
       Response first = at.response();
       if (!sends_both) return text_of(decode_release(first, ReleaseKind::release));
       Response& second = at.response();
@@ -220,16 +223,17 @@ class MemoryModel {
     return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
   // A lease with a min_hold is renewed by adopt, which knows what was released.
-  Compared renew(StillServer& server, Asker& asker, bool adopts) {
+  ComparedStep renew(FrozenClockServer& server, Asker& asker, bool adopts) {
     // A share is adopted by a renewal, with a script in front that only extends meta.
     adopts = (adopts || asker.min_hold > Millis(0)) && asker.share.kind == Share::Kind::exclusive;
     const std::string_view name = names[asker.name];
     const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl});
-    const Renewal reply = adopts ? backend_.adopt(name, asker.token, asker.ttl, ample())
-                                 : backend_.renew(name, asker.token, asker.ttl, ample());
-    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague), [adopts, vague](StillServer& at) {
+    const Renewal reply = adopts ? backend_.adopt(name, asker.token, asker.ttl, generous_timeout())
+                                 : backend_.renew(name, asker.token, asker.ttl, generous_timeout());
+    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague),
+            [adopts, vague](FrozenClockServer& at) {
               return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()), vague);
             }};
   }
@@ -237,10 +241,10 @@ class MemoryModel {
   static std::string text_of(const Result<bool>& reply) {
     return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
   }
-  Compared take(StillServer& server, std::string_view name) {
+  ComparedStep take(FrozenClockServer& server, std::string_view name) {
     encode_break(server.script(), default_retention, name, BreakMode::force);
-    return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, ample())),
-            [](StillServer& at) { return text_of(decode_break(at.response())); }};
+    return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, generous_timeout())),
+            [](FrozenClockServer& at) { return text_of(decode_break(at.response())); }};
   }
 
   static std::string text_of(const Result<Fenced>& reply) {
@@ -248,23 +252,23 @@ class MemoryModel {
     return (reply.value().accepted ? "written, " : "not written, ") +
            std::to_string(static_cast<std::uint64_t>(reply.value().highest_seen));
   }
-  Compared write(StillServer& server, Dice& dice) {
+  ComparedStep write(FrozenClockServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
     const std::string value = "value " + std::to_string(dice.one_of(100));
     encode_fenced_set(server.script(), names[1], value, fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
-            text_of(backend_.fenced_set(names[1], value, fence, ample())),
-            [](StillServer& at) { return text_of(decode_fenced_set(at.response())); }};
+            text_of(backend_.fenced_set(names[1], value, fence, generous_timeout())),
+            [](FrozenClockServer& at) { return text_of(decode_fenced_set(at.response())); }};
   }
 
   static std::string text_of(const Result<std::optional<std::string>>& reply) {
     if (!reply.has_value()) return "\n    no fenced value";
     return "\n    " + reply.value().value_or("nothing to read");
   }
-  Compared with_value(StillServer& server, Compared compared) {
+  ComparedStep with_value(FrozenClockServer& server, ComparedStep compared) {
     encode_fenced_get(server.script(), names[1], std::nullopt);
-    compared.expected += text_of(backend_.fenced_get(names[1], ample()));
-    compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
+    compared.expected += text_of(backend_.fenced_get(names[1], generous_timeout()));
+    compared.answered = [answered = std::move(compared.answered)](FrozenClockServer& at) {
       std::string real = answered(at);
       return real + text_of(decode_fenced_get(at.response(), /*stores_fence=*/false));
     };
@@ -285,10 +289,10 @@ class MemoryModel {
     for (const LeaseInfo::Waiter& waiter : info.waiting) text += " " + waiter.label + " for " + ms(waiter.waited);
     return text;
   }
-  Compared with_state(StillServer& server, std::size_t which, Compared compared) {
+  ComparedStep with_state(FrozenClockServer& server, std::size_t which, ComparedStep compared) {
     encode_inspect(server.script(), names[which]);
-    compared.expected += text_of(backend_.inspect(names[which], ample()), fences_[which]);
-    compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](StillServer& at) {
+    compared.expected += text_of(backend_.inspect(names[which], generous_timeout()), fences_[which]);
+    compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](FrozenClockServer& at) {
       std::string real = answered(at);
       return real + text_of(decode_inspect(at.response()), (*fences)[which]);
     };
@@ -301,12 +305,12 @@ class MemoryModel {
   std::array<Asker, 5> askers_;
   std::array<Fences, names.size()> fences_;
   std::shared_ptr<std::array<Fences, names.size()>> at_server_{std::make_shared<std::array<Fences, names.size()>>()};
-  std::int64_t now_{beginning};
+  std::int64_t now_{simulated_start_us};
 };
 
 TEST(ServerConformance, TheMemoryBackendKeepsTheRulesOfAServer) {
-  AgainstServer<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
-                                           "queued", "refused", "released", "renewed", "written"});
+  ServerComparison<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
+                                              "queued", "refused", "released", "renewed", "written"});
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 #include <memory>
 #include <thread>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/async.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"

@@ -19,17 +19,17 @@ using namespace std::chrono_literals;
 class MemoryQueue : public testing::Test {
  protected:
   // The key is another's to begin with.
-  void SetUp() override { ASSERT_TRUE(takes("another", 1min)); }
+  void SetUp() override { ASSERT_TRUE(try_is_granted("another", 1min)); }
 
-  std::unique_ptr<BlockingWaiter> session(std::string_view label = {}, Millis ttl = 1min,
-                                          std::optional<FencingToken> floor = {}) {
+  std::unique_ptr<BlockingWaiter> make_waiter(std::string_view label = {}, Millis ttl = 1min,
+                                              std::optional<FencingToken> floor = {}) {
     return std::make_unique<BlockingWaiter>(
         backend, AcquireRequest{.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
   }
   // In the queue already.
   std::unique_ptr<BlockingWaiter> queued(std::string_view label = {}, Millis ttl = 1min,
                                          std::optional<FencingToken> floor = {}) {
-    auto one = session(label, ttl, floor);
+    auto one = make_waiter(label, ttl, floor);
     EXPECT_TRUE(ahead_of(*one));
     return one;
   }
@@ -53,7 +53,9 @@ class MemoryQueue : public testing::Test {
   Acquisition take(std::string_view token, Millis ttl = 1min) {
     return backend.acquire({.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = "h:2", .label = {}}, {});
   }
-  bool takes(std::string_view token, Millis ttl = 1min) { return std::holds_alternative<Granted>(take(token, ttl)); }
+  bool try_is_granted(std::string_view token, Millis ttl = 1min) {
+    return std::holds_alternative<Granted>(take(token, ttl));
+  }
   Released release(std::string_view token = "another") { return backend.release(key, token, {}); }
   Released release(const BlockingWaiter& of) { return release(of.token().str()); }
   LeaseInfo info() { return backend.inspect(key, {}).value(); }

@@ -23,7 +23,7 @@ TEST_F(MemoryQueue, LeavingWaiterPassesTurnToNext) {
   EXPECT_EQ(third->leave({}).outcome, ReleaseOutcome::released) << "received, and not wanted";
   EXPECT_EQ(fourth->leave({.deadline = Deadline::min(), .stop = {}}).outcome, ReleaseOutcome::released)
       << "whatever the limits";
-  EXPECT_EQ(session()->leave({}).outcome, ReleaseOutcome::not_held) << "never asked";
+  EXPECT_EQ(make_waiter()->leave({}).outcome, ReleaseOutcome::not_held) << "never asked";
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
@@ -38,7 +38,7 @@ TEST_F(MemoryQueue, DestroyedWaiterLeavesOnlyAnAcceptedLease) {
   third.reset();
   EXPECT_EQ(release(token).outcome, ReleaseOutcome::released) << "it was taken";
   EXPECT_TRUE(free_and_nobody_waits());
-  session().reset();
+  make_waiter().reset();
 }
 
 TEST_F(MemoryQueue, LastRequestLeavesQueue) {
@@ -70,14 +70,14 @@ TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
 TEST_F(MemoryQueue, AKeyThatIsNoLeaseCannotBeWaitedFor) {
   release();
   ASSERT_TRUE(backend.fenced_set(key, "v", FencingToken{1}, {}).value().accepted);
-  EXPECT_EQ(std::get<Error>(ask(*session())).code, Errc::not_a_lease);
+  EXPECT_EQ(std::get<Error>(ask(*make_waiter())).code, Errc::not_a_lease);
 }
 
 TEST_F(MemoryQueue, WaiterObeysRequestLimits) {
   std::stop_source source;
   source.request_stop();
   const Cancellation stopped{.deadline = Deadline::max(), .stop = source.get_token()};
-  const auto one = session();
+  const auto one = make_waiter();
   EXPECT_EQ(std::get<Error>(one->request(QueueMode::queue, 3s, stopped).outcome).code, Errc::cancelled);
   EXPECT_EQ(
       std::get<Error>(one->request(QueueMode::queue, 3s, {.deadline = deadline_in(-1ms), .stop = {}}).outcome).code,
@@ -87,9 +87,9 @@ TEST_F(MemoryQueue, WaiterObeysRequestLimits) {
 
 TEST_F(MemoryQueue, AForkedChildHasAQueueOfItsOwn) {
   auto one = queued(), two = queued();
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     require(free_and_nobody_waits(), "the parent's waiters are here");
-    const auto first = session(), second = session();
+    const auto first = make_waiter(), second = make_waiter();
     require(acquires(*first), "the parent holds it");
     require(ahead_of(*second) == 0, "the parent's waiter is ahead");
     require(release(*first).outcome == ReleaseOutcome::released, "it was not the child's");

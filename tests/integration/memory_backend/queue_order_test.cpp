@@ -13,7 +13,7 @@ using namespace testing_support;
 
 TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
   release();
-  const auto one = session();
+  const auto one = make_waiter();
   EXPECT_TRUE(one->subscribed_at_once());
   const auto reply = ask(*one);
   ASSERT_TRUE(std::holds_alternative<Granted>(reply));
@@ -24,7 +24,7 @@ TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
 }
 
 TEST_F(MemoryQueue, WaiterLearnsQueuePosition) {
-  const auto first = queued(), second = session();
+  const auto first = queued(), second = make_waiter();
   clock.advance(20s + 300ns);
   const auto reply = second->request(QueueMode::queue, 3s, {});
   const auto& busy = std::get<Busy>(reply.outcome);
@@ -42,7 +42,7 @@ TEST_F(MemoryQueue, WaiterLearnsQueuePosition) {
 TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
   std::vector<std::unique_ptr<BlockingWaiter>> sessions;
   for (std::size_t i = 0; i < 5; ++i) {
-    sessions.push_back(session());
+    sessions.push_back(make_waiter());
     EXPECT_EQ(ahead_of(*sessions.back()), i);
   }
   EXPECT_EQ(ahead_of(*sessions[3]), 3U) << "who asks again keeps its place";
@@ -75,13 +75,13 @@ TEST_F(MemoryQueue, TryAcquireDoesNotOvertakeQueue) {
   ASSERT_TRUE(std::holds_alternative<Busy>(busy));
   EXPECT_EQ(std::get<Busy>(busy).holder, "h:1 first");
   EXPECT_TRUE(granted(*one));
-  EXPECT_FALSE(takes("b"));
+  EXPECT_FALSE(try_is_granted("b"));
 }
 
 TEST_F(MemoryQueue, SingleRequestAndFencedSetDoNotOvertakeQueue) {
   const auto one = queued(), two = queued();
   clock.advance(1min);
-  EXPECT_TRUE(std::holds_alternative<Busy>(ask(*session(), QueueMode::once)));
+  EXPECT_TRUE(std::holds_alternative<Busy>(ask(*make_waiter(), QueueMode::once)));
   EXPECT_TRUE(granted(*one));
   clock.advance(1min);
   EXPECT_EQ(backend.fenced_set(key, "v", FencingToken{1}, {}).error().code, Errc::not_a_lease);
@@ -135,7 +135,7 @@ TEST_F(MemoryQueue, WaiterWithExpiredGrantIsNotifiedAndRegainsPosition) {
 }
 
 TEST_F(MemoryQueue, ReservingWaiterIsGrantedAfterRelease) {
-  const auto one = session();
+  const auto one = make_waiter();
   EXPECT_TRUE(ahead_of(*one, QueueMode::reserve));
   release();
   EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, QueueMode::reserve)));

@@ -34,12 +34,12 @@ class MemoryWait : public testing::Test {
 };
 
 TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
-  Lease lease = taken(client, key, long_wait());
+  Lease lease = acquire_lease(client, key, long_wait());
   std::vector<std::size_t> served;  // guarded by the lease
   std::vector<FencingToken> fences;
-  std::vector<std::jthread> crew;
+  std::vector<std::jthread> workers;
   for (std::size_t i = 0; i < 50; ++i) {
-    crew.emplace_back([&, i] {
+    workers.emplace_back([&, i] {
       const Lease mine = lease_of(client.try_acquire<Lease>(key, long_wait()));
       served.push_back(i);
       fences.push_back(*mine.fencing_token());
@@ -47,7 +47,7 @@ TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
     ASSERT_TRUE(wait_for_waiters(i + 1));
   }
   lease.release();
-  crew.clear();
+  workers.clear();
   ASSERT_EQ(served.size(), 50U);
   EXPECT_TRUE(std::ranges::is_sorted(served));
   EXPECT_EQ(std::ranges::adjacent_find(fences, std::greater_equal<>()), fences.end());
@@ -56,7 +56,7 @@ TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
 
 TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
   for (const bool broken : {false, true}) {
-    Lease lease = taken(client, key, long_wait());
+    Lease lease = acquire_lease(client, key, long_wait());
     Deadline got{};
     std::jthread waiter([&] {
       const Lease next = lease_of(client.try_acquire<Lease>(key, long_wait()));
@@ -72,14 +72,14 @@ TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
 
 TEST_F(MemoryWait, WaiterDetectsExpiryPromptly) {
   const Deadline end = LeaseClock::now() + 200ms;
-  taken(client, key, {.ttl = 200ms}).abandon();
+  acquire_lease(client, key, {.ttl = 200ms}).abandon();
   const Lease lease = lease_of(client.try_acquire<Lease>(key, long_wait()));
   EXPECT_GE(LeaseClock::now(), end);
   EXPECT_LE(LeaseClock::now() - end, 50ms);
 }
 
 TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
-  Lease lease = taken(client, key, long_wait());
+  Lease lease = acquire_lease(client, key, long_wait());
   constexpr std::uint64_t floor = std::uint64_t{1} << 51;
   std::jthread waiter([&] {
     LeaseOptions options = long_wait(forever, 20min);
@@ -98,11 +98,11 @@ TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
 
 TEST_F(MemoryWait, ClientsOfOneNameShareTheQueue) {
   Client one("memory:queue"), other("memory:queue"), stranger("memory:another");
-  Lease lease = taken(one, key, long_wait());
+  Lease lease = acquire_lease(one, key, long_wait());
   std::vector<int> served;
-  std::vector<std::jthread> crew;
+  std::vector<std::jthread> workers;
   for (int i = 0; i < 6; ++i) {
-    crew.emplace_back([&, i] {
+    workers.emplace_back([&, i] {
       const Lease mine = lease_of((i % 2 == 0 ? one : other).try_acquire<Lease>(key, long_wait()));
       served.push_back(i);
     });
@@ -111,7 +111,7 @@ TEST_F(MemoryWait, ClientsOfOneNameShareTheQueue) {
   EXPECT_EQ(other.inspect(key).value().waiters, 6U);
   EXPECT_EQ(stranger.inspect(key).value().waiters, 0U);
   lease.release();
-  crew.clear();
+  workers.clear();
   EXPECT_EQ(served, (std::vector<int>{0, 1, 2, 3, 4, 5}));
 }
 
@@ -125,7 +125,7 @@ class ManualClockMemoryWait : public testing::Test {
 };
 
 TEST_F(ManualClockMemoryWait, WaiterAcquiresWhenManualClockExpiresLease) {
-  taken(client, key, {.ttl = 1h}).abandon();
+  acquire_lease(client, key, {.ttl = 1h}).abandon();
   std::atomic<bool> got{false};
   std::jthread waiter([&] {
     const Lease lease = lease_of(client.try_acquire<Lease>(key, {.ttl = 10min, .wait = 2h}));
@@ -145,7 +145,7 @@ TEST_F(ManualClockMemoryWait, WaiterAcquiresWhenManualClockExpiresLease) {
 
 TEST_F(ManualClockMemoryWait, NotifiedGrantCountsFromNoLaterThanGrantTime) {
   for (const auto waited : {0ms, 500ms, 900ms}) {
-    Lease lease = taken(client, key, {.ttl = 10min});
+    Lease lease = acquire_lease(client, key, {.ttl = 10min});
     Deadline deadline{};
     std::jthread waiter([&] {
       const Lease next = lease_of(client.try_acquire<Lease>(key, {.ttl = 1min, .wait = 2h}));
@@ -163,7 +163,7 @@ TEST_F(ManualClockMemoryWait, NotifiedGrantCountsFromNoLaterThanGrantTime) {
 }
 
 TEST_F(ManualClockMemoryWait, WaitTimesOutByManualClock) {
-  const Lease lease = taken(client, key, {.ttl = 24h});
+  const Lease lease = acquire_lease(client, key, {.ttl = 24h});
   std::jthread waiter([&] { busy_of(client.try_acquire<Lease>(key, {.ttl = 10min, .wait = 1h})); });
   ASSERT_TRUE(eventually([&] { return waiters() == 1; }));
   clock.advance(1h);
@@ -174,7 +174,7 @@ TEST_F(ManualClockMemoryWait, WaitTimesOutByManualClock) {
 TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
   std::array<int, 2> acquired{};
   for (int i = 0; i < 200; ++i) {
-    Lease lease = taken(client, key, long_wait());
+    Lease lease = acquire_lease(client, key, long_wait());
     // Every other one ends by its deadline.
     const bool by_stop = i % 2 == 0;
     std::jthread waiter([&](const std::stop_token& stop) {
@@ -197,12 +197,12 @@ TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
 }
 
 TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
-  Lease lease = taken(client, key, long_wait());
+  Lease lease = acquire_lease(client, key, long_wait());
   std::stop_source source;
   std::atomic<int> acquired{0}, unknown{0};
-  std::vector<std::jthread> crew;
+  std::vector<std::jthread> workers;
   for (int i = 0; i < 1'000; ++i) {
-    crew.emplace_back([&] {
+    workers.emplace_back([&] {
       const auto result = client.try_acquire<Lease>(key, long_wait(), source.get_token());
       acquired += result.outcome() == AcquireOutcome::acquired;
       unknown += result.outcome() == AcquireOutcome::unknown;
@@ -211,7 +211,7 @@ TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
   ASSERT_TRUE(wait_for_waiters(1'000));
   source.request_stop();
   lease.release();
-  crew.clear();
+  workers.clear();
   EXPECT_EQ(acquired, 0) << "granted after the stop";
   EXPECT_EQ(unknown, 0);
   EXPECT_TRUE(free_and_nobody_waits());
@@ -221,9 +221,9 @@ TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
   std::atomic<int> inside{0};
   std::vector<std::pair<FencingToken, bool>> entered;  // guarded by the lease
   std::atomic<int> acquired{0};
-  std::vector<std::jthread> crew;
+  std::vector<std::jthread> workers;
   for (unsigned i = 0; i < 200; ++i) {
-    crew.emplace_back([&, i] {
+    workers.emplace_back([&, i] {
       std::minstd_rand random(i + 1);
       for (int turn = 0; turn < 20; ++turn) {
         // A try, a short wait, one that is stopped on the way, and one that gets its turn.
@@ -251,7 +251,7 @@ TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
       }
     });
   }
-  crew.clear();
+  workers.clear();
   EXPECT_EQ(entered.size(), static_cast<std::size_t>(acquired));
   EXPECT_GT(acquired, 200 * 20 / 8);
   EXPECT_EQ(std::ranges::adjacent_find(entered, std::greater_equal<>(), &std::pair<FencingToken, bool>::first),

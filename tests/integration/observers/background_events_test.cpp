@@ -17,9 +17,9 @@ using Kind = Event::Kind;
 struct Slow : Observer {
   explicit Slow(Millis each) : takes(each) {}
   void on_event(const Event& event) noexcept override {
-    misplaced += on_the_thread_that_renews();
-    if (!on_a_thread_of_the_library() || event.kind == Kind::dropped) return;
-    pause_for(takes);
+    misplaced += on_renewal_thread();
+    if (!on_library_thread() || event.kind == Kind::dropped) return;
+    sleep_for(takes);
     const std::scoped_lock lock(mutex);
     calls.push_back(event.kind);
   }
@@ -38,17 +38,17 @@ TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
   FaultProxy proxy(server.url());
   const auto slow = std::make_shared<Slow>(1'500ms);
   Client client(proxy.url(), {.observer = slow});
-  Lease connected = taken(client, "connected");
-  const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
-  const LeaseGuard lost = guarded(client, "lost", watched(1'200ms));
+  Lease connected = acquire_lease(client, "connected");
+  const LeaseGuard other = acquire_guard(client, "other", with_ttl(900ms));
+  const LeaseGuard lost = acquire_guard(client, "lost", without_renewal(1'200ms));
   const StopTime stop(lost.stop_token());
-  pause_for(400ms);  // it is told of the first renewal by now
+  sleep_for(400ms);  // it is told of the first renewal by now
   proxy.cut_all();   // and will be of a new connection
-  pause_for(3s);
+  sleep_for(3s);
   EXPECT_TRUE(other.held());
   EXPECT_EQ(slow->misplaced, 0);
   EXPECT_GT(slow->times(Kind::renewed), 0);
-  EXPECT_EQ(fault_of("the stop", stop.at(), lost.deadline()), "");
+  EXPECT_EQ(timing_error("the stop", stop.at(), lost.deadline()), "");
 }
 
 TEST(SlowObserverDelivery, SlowObserverDelaysShutdownAtMostOneEventAndOpTimeout) {
@@ -67,7 +67,7 @@ TEST(SlowObserverDelivery, SlowObserverDelaysShutdownAtMostOneEventAndOpTimeout)
   guards.clear();
   EXPECT_LE(watch.elapsed_ms(), 810ms);
   const int calls = slow->times(Kind::lost);
-  pause_for(350ms);
+  sleep_for(350ms);
   EXPECT_EQ(slow->times(Kind::lost), calls) << "behind its Client's end";
 }
 
@@ -89,11 +89,11 @@ TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
     Client client("memory:", {.key_prefix = "prefix:", .observer = order, .clock = &clock});
     for (int i = 0; i < 500; ++i) {
       names.push_back("a name that is longer than a short string, " + std::to_string(i));
-      guards.emplace_back(client, names.back(), watched(Millis(10'000 + 1'000 * i)));
+      guards.emplace_back(client, names.back(), without_renewal(Millis(10'000 + 1'000 * i)));
     }
     for (int i = 0; i < 5; ++i) {
       clock.advance(100s);
-      pause_for(10ms);
+      sleep_for(10ms);
     }
     clock.advance(100s);
     ASSERT_TRUE(eventually([&] {
@@ -122,13 +122,13 @@ class EndsTheClient final : public Observer {
   EndsTheClient(Report& report, std::optional<Kind> kind, bool background)
       : report_(report), kind_(kind), background_(background) {}
   ~EndsTheClient() override {
-    report_.misplaced += on_the_thread_that_renews();
+    report_.misplaced += on_renewal_thread();
     report_.gone = true;
   }
   void on_event(const Event& event) noexcept override {
-    report_.misplaced += on_the_thread_that_renews();
-    report_.behind += background_ && report_.ended && on_a_thread_of_the_library();
-    if (kind_.value_or(event.kind) != event.kind || on_a_thread_of_the_library() != background_) return;
+    report_.misplaced += on_renewal_thread();
+    report_.behind += background_ && report_.ended && on_library_thread();
+    if (kind_.value_or(event.kind) != event.kind || on_library_thread() != background_) return;
     Handles* const handles = report_.handles.exchange(nullptr);
     if (handles == nullptr) return;
     delete handles;
@@ -154,7 +154,7 @@ INSTANTIATE_TEST_SUITE_P(ByItsObserver, BackgroundClientShutdown,
 
 TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
   const Kind kind = GetParam();
-  const auto before = threads();
+  const auto before = thread_count();
   for (int round = 0; round < 3; ++round) {
     SCOPED_TRACE(round);
     proxy.refuse(false);
@@ -165,18 +165,19 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
       auto handles =
           std::make_unique<Handles>(Handles{Client(proxy.url(), {.drift = 0, .observer = observer, .clock = &clock})});
       ASSERT_TRUE(reachable(handles->client));
-      LeaseOptions options = lasting;
+      LeaseOptions options = long_lease;
       options.on_lost = [&](LossCause) { ++calls; };
       for (int i = 0; i < 50; ++i) {
         options.renew = kind != Kind::withdrawn;
-        handles->guards.push_back(guarded(handles->client, std::to_string(round) + "/" + std::to_string(i), options));
+        handles->guards.push_back(
+            acquire_guard(handles->client, std::to_string(round) + "/" + std::to_string(i), options));
       }
       report.handles = handles.release();
     }
     if (kind == Kind::lost) RawClient(server.url()).flushall();
     if (kind == Kind::renew_failed) proxy.refuse();
     if (kind == Kind::renew_failed || kind == Kind::connected) proxy.cut_all();
-    clock.advance(kind == Kind::withdrawn ? lasting.ttl : lasting_renewal);
+    clock.advance(kind == Kind::withdrawn ? long_lease.ttl : long_lease_renewal_time);
     ASSERT_TRUE(eventually([&] { return report.handles == nullptr; }));
     proxy.refuse(false);  // or each release would wait for an attempt to connect
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
@@ -186,12 +187,12 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     EXPECT_LE(calls, 50);
     if (HasFailure()) break;
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
   const RedisServer server;
-  RawClient truth(server.url());
+  RawClient raw(server.url());
   FaultProxy proxy(server.url());
   const LeaseOptions waiting{.ttl = 3s, .wait = 50ms};
   std::optional<Lease> lease;
@@ -201,7 +202,7 @@ TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
     std::function<void(Client&)> prepare, act;
   };
   const auto nothing = [](Client&) {};
-  const auto take = [&](Client& client) { lease.emplace(taken(client, "key", {.ttl = 3s})); };
+  const auto take = [&](Client& client) { lease.emplace(acquire_lease(client, "key", {.ttl = 3s})); };
   const std::vector<Case> cases{
       {"ping", nothing, [](Client& c) { (void)c.ping(); }},
       {"inspect", nothing, [](Client& c) { (void)c.inspect("key"); }},
@@ -211,20 +212,20 @@ TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
       {"acquire", nothing, [&](Client& c) { (void)c.try_acquire<Lease>("key", waiting); }},
       {"guard", nothing, [&](Client& c) { guard.emplace(c, "key", waiting); }},
       {"tried guard", nothing, [&](Client& c) { guard = c.try_acquire("key").lease(); }},
-      {"busy guard", [&](Client&) { truth.set("key", "another's"); },
+      {"busy guard", [&](Client&) { raw.set("key", "another's"); },
        [&](Client& c) { EXPECT_THROW(guard.emplace(c, "key", waiting), AcquireError); }},
       {"unavailable", [&](Client&) { proxy.refuse(); },
        [&](Client& c) { EXPECT_EQ(outcome_of(c.try_acquire<Lease>("key", waiting)), AcquireOutcome::unavailable); }},
       {"renew", take, [&](Client&) { EXPECT_EQ(lease->renew(), RenewOutcome::renewed); }},
       {"release", take, [&](Client&) { EXPECT_EQ(lease->release(), ReleaseOutcome::released); }},
       {"abandon", take, [&](Client&) { lease->abandon(); }},
-      {"release of a guard", [&](Client& c) { guard.emplace(guarded(c, "key", {.ttl = 3s})); },
+      {"release of a guard", [&](Client& c) { guard.emplace(acquire_guard(c, "key", {.ttl = 3s})); },
        [&](Client&) { EXPECT_EQ(guard->release(), ReleaseOutcome::released); }},
   };
   for (const Case& each : cases) {
     SCOPED_TRACE(each.name);
     proxy.refuse(false);
-    truth.flushall();
+    raw.flushall();
     EndsTheClient::Report report;
     auto* const handles =
         new Handles{Client(proxy.url(), {.observer = std::make_shared<EndsTheClient>(report, std::nullopt, false)})};
@@ -243,7 +244,7 @@ TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
     void on_event(const Event&) noexcept override {}
     std::shared_ptr<Client> client;
   };
-  const auto before = threads();
+  const auto before = thread_count();
   PolledClock clock;
   for (int round = 0; round < 20; ++round) {
     std::atomic<bool> gone{false};
@@ -251,14 +252,14 @@ TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
       delete last;
       gone = true;
     });
-    std::optional<LeaseGuard> others(guarded(*other, "lease", watched(10s)));
+    std::optional<LeaseGuard> others(acquire_guard(*other, "lease", without_renewal(10s)));
     auto owner = std::make_shared<Owner>();
     owner->client = std::move(other);
     auto* const client = new Client("memory:", {.observer = std::move(owner), .clock = &clock});
     std::vector<std::optional<LeaseGuard>> guards(20);
     std::atomic<std::size_t> ended{0};
     for (std::size_t i = 0; i < guards.size(); ++i) {
-      LeaseOptions options = watched(10s);
+      LeaseOptions options = without_renewal(10s);
       options.on_lost = [&, i](LossCause) {
         if (i == 7) delete client;
         guards[i].reset();
@@ -271,13 +272,13 @@ TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
     others.reset();
     EXPECT_TRUE(eventually([&] { return gone.load(); }));
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 TEST(ObserverDelivery, ObserverIsNotifiedOfLossBeforeLastGuardEnds) {
   const auto metrics = std::make_shared<Metrics>();
   std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = metrics});
-  std::optional<LeaseGuard> guard(guarded(*client, "lease", watched(1s)));
+  std::optional<LeaseGuard> guard(acquire_guard(*client, "lease", without_renewal(1s)));
   EXPECT_EQ(metrics->snapshot().held, 1U);
   client.reset();
   std::this_thread::sleep_for(guard->deadline() - LeaseClock::now() + 1ms);

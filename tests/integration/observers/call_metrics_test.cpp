@@ -8,7 +8,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using testing_support::outcome_of;
@@ -187,8 +187,8 @@ TEST_P(CallsInDoubt, RequestKeepsItsReasonAndCountsOnceIfLaterAttemptsCannotConn
   waiter.join();
 
   EXPECT_EQ(failure->outcome(), AcquireOutcome::unknown);
-  EXPECT_FALSE(says(*failure, "nothing was")) << failure->what();
-  EXPECT_FALSE(says(*failure, "refused")) << failure->what();
+  EXPECT_FALSE(contains(failure->what(), "nothing was")) << failure->what();
+  EXPECT_FALSE(contains(failure->what(), "refused")) << failure->what();
   EXPECT_EQ(metrics->snapshot().unknown, 1U);
   EXPECT_EQ(metrics->snapshot().unknown_outcomes, 1U);
   EXPECT_GT(metrics->snapshot().unavailable, 1U);
@@ -208,7 +208,7 @@ TEST_F(CallsAtServer, RequestInDoubtDoesNotHideAnErrorThatEndsTheWait) {
   waiter.join();
   EXPECT_LT(LeaseClock::now(), restarted + 10s);
   EXPECT_EQ(failure->outcome(), AcquireOutcome::unknown);
-  EXPECT_TRUE(says(*failure, "NOAUTH"));
+  EXPECT_TRUE(contains(failure->what(), "NOAUTH"));
 }
 
 TEST_F(CallsAtServer, JobThatRunsElsewhereIsNoWaitThatTimedOut) {
@@ -254,4 +254,4 @@ TEST_F(CallsAtServer, LogTellsAWaitThatRanOutFromOneThatSucceeded) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -61,7 +61,7 @@ class EventContents : public ::testing::Test {
     EXPECT_EQ(event.label, label);
   }
 
-  void refuse_renewals() { truth.config_set("min-replicas-to-write", "1"); }
+  void refuse_renewals() { raw.config_set("min-replicas-to-write", "1"); }
   void expect_reason(const std::string& text) {
     for (const std::string& part : std::vector<std::string>{"\"job\"", client.server(), "deadline passed",
                                                             "ttl 3000 ms", "last renewal failed", "NOREPLICAS"}) {
@@ -70,13 +70,13 @@ class EventContents : public ::testing::Test {
   }
 
   RedisServer server;
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::shared_ptr<LatestEvents> events{std::make_shared<LatestEvents>()};
   const Client client{server.url(), {.key_prefix = "app:", .observer = events}};
 };
 
 TEST_F(EventContents, EventsOfALeaseCarryFenceHolderAndLabel) {
-  Lease lease = taken(client, "job", {.label = "first run"});
+  Lease lease = acquire_lease(client, "job", {.label = "first run"});
   expect_event(Event::Kind::acquired, lease.fencing_token(), "first run");
   lease.renew();
   expect_event(Event::Kind::renewed, lease.fencing_token(), "first run");
@@ -84,7 +84,7 @@ TEST_F(EventContents, EventsOfALeaseCarryFenceHolderAndLabel) {
   expect_event(Event::Kind::busy, std::nullopt, "first run");
   lease.release();
   expect_event(Event::Kind::released, lease.fencing_token(), "first run");
-  lease = taken(client, "job");
+  lease = acquire_lease(client, "job");
   lease.abandon();
   expect_event(Event::Kind::abandoned, lease.fencing_token(), "");
 }
@@ -99,10 +99,10 @@ TEST_F(EventContents, BackgroundEventsOfAGuardCarryFenceHolderAndLabel) {
 }
 
 TEST_F(EventContents, GuardGivesItsLabelToALeaseWhoseRenewalHasFailed) {
-  Lease lease = taken(client, "job");
+  Lease lease = acquire_lease(client, "job");
   refuse_renewals();
   ASSERT_NE(lease.renew(), RenewOutcome::renewed);
-  truth.config_set("min-replicas-to-write", "0");
+  raw.config_set("min-replicas-to-write", "0");
   LeaseGuard guard(client, std::move(lease), {.label = "taken over"});
   const FencingToken fence = guard.fencing_token();
   guard.release();
@@ -147,7 +147,7 @@ TEST_F(EventContents, RenewalThatIsInFlightAtTheStopSignalIsReportedWhenItTimesO
 }
 
 TEST_F(EventContents, LossOfALeaseNamesServerTtlAndLastRenewalError) {
-  Lease lease = taken(client, "job", {.ttl = 3s});
+  Lease lease = acquire_lease(client, "job", {.ttl = 3s});
   refuse_renewals();
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
   std::this_thread::sleep_for(3s);
@@ -162,9 +162,9 @@ TEST_F(EventContents, LossNamesNoErrorThatALaterRenewalHasOvercome) {
   const LeaseGuard guard(client, "job", {.ttl = 3s});
   refuse_renewals();
   events->take(Event::Kind::renew_failed);
-  truth.config_set("min-replicas-to-write", "0");
+  raw.config_set("min-replicas-to-write", "0");
   events->take(Event::Kind::renewed);
-  truth.del("app:job");
+  raw.del("app:job");
   const std::string text = events->take(Event::Kind::lost).error;
   EXPECT_TRUE(contains(text, "no longer has it") && !contains(text, "NOREPLICAS")) << text;
 }
@@ -172,7 +172,7 @@ TEST_F(EventContents, LossNamesNoErrorThatALaterRenewalHasOvercome) {
 TEST_F(EventContents, EachOfSeveralObserversGetsTheEvents) {
   std::string log;
   const auto logger = std::make_shared<Logger>([&](Logger::Level, std::string_view line) { log += line; });
-  const Lease lease = taken(Client("memory:", {.observer = {events, nullptr, logger}}), "job");
+  const Lease lease = acquire_lease(Client("memory:", {.observer = {events, nullptr, logger}}), "job");
   EXPECT_EQ(events->take(Event::Kind::acquired).fence, lease.fencing_token());
   EXPECT_TRUE(log.starts_with("acquired key=\"job\" server=memory: fence=" + std::to_string(fence_of(lease)))) << log;
 }

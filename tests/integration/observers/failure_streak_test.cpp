@@ -5,7 +5,7 @@
 
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 struct FailureStreaks : BackendUnderTest {
@@ -180,4 +180,4 @@ TEST_F(FailingConnects, ServerOfAQuorumFailsAlthoughTheCallsWork) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

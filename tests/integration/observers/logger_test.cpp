@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/metrics.hpp"
 #include "redlease/observer.hpp"

@@ -80,15 +80,15 @@ TEST_F(MetricsEndToEnd, MemoryBackendMetricsAreExactToTheNanosecond) {
 TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   const RedisServer server;
   FaultProxy proxy(server.url());
-  RawClient truth(server.url());
+  RawClient raw(server.url());
   Client client(proxy.url(), {.observer = metrics});
   std::vector<Lease> five;
   for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire<Lease>(name, lasting)));
   for (int i = 0; i < 2; ++i) busy_of(client.try_acquire<Lease>("a", lasting));
   for (int i = 0; i < 3; ++i) EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
-  truth.del("b");
+  raw.del("b");
   EXPECT_EQ(five[1].renew(), RenewOutcome::lost);
-  truth.command({"SET", "c", "another"});
+  raw.command({"SET", "c", "another"});
   EXPECT_EQ(five[2].release(), ReleaseOutcome::not_held);
   EXPECT_EQ(five[3].release(), ReleaseOutcome::released);
   Lease adopted = client.adopt("a", five[0].token(), lasting);
@@ -100,7 +100,7 @@ TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   EXPECT_EQ(metrics->snapshot().connected, 1U);
 
   proxy.withhold_replies();
-  unknown_of(client.try_acquire<Lease>("f", limited(200ms)));
+  unknown_of(client.try_acquire<Lease>("f", with_op_timeout(200ms)));
   proxy.refuse();
   proxy.cut_all();
   error_of(client.try_acquire<Lease>("g", lasting));
@@ -236,9 +236,9 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
   const Error refused{Errc::connect_failed, {}};
   constexpr std::uint64_t rounds = 2'000;
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int i = 0; i < 4; ++i) {
-      crew.emplace_back([&] {
+      workers.emplace_back([&] {
         for (std::uint64_t round = 0; round < rounds; ++round) {
           for (int server = 0; server < 40; ++server) {
             const std::string name = "redis://server-" + std::to_string(server) + ":6379/0";
@@ -326,9 +326,9 @@ TEST(MetricsEvents, ConcurrentEventsAreAllCountedInConsistentSnapshots) {
   constexpr std::uint64_t rounds = 20'000, threads = 8;
   std::atomic<std::uint64_t> working{threads};
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (std::uint64_t i = 0; i < threads; ++i) {
-      crew.emplace_back([&] {
+      workers.emplace_back([&] {
         for (std::uint64_t round = 0; round < rounds; ++round) {
           metrics.on_event({.kind = Kind::wait_started});
           metrics.on_event({.kind = Kind::acquired, .elapsed = 1ms});

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "framework/process/temp_dir.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/metrics.hpp"
 
 namespace redlease {

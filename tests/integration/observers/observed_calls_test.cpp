@@ -48,7 +48,7 @@ struct Counts : Observer {
 class ObservedLeaseCalls : public ::testing::Test {
  protected:
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::string key{fresh_key() + "/"};  // with numbers behind it, it is no other key
   std::shared_ptr<Counts> seen{std::make_shared<Counts>()};
 };
@@ -57,17 +57,17 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = seen});
   std::vector<Lease> five;
-  for (int i = 0; i < 5; ++i) five.push_back(taken(client, key + std::to_string(i)));
+  for (int i = 0; i < 5; ++i) five.push_back(acquire_lease(client, key + std::to_string(i)));
   for (int i = 0; i < 2; ++i) busy_of(client.try_acquire<Lease>(key + "0"));
   for (int i = 0; i < 3; ++i) EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
-  truth.del(key + "1");
+  raw.del(key + "1");
   EXPECT_EQ(five[1].renew(), RenewOutcome::lost);
   five[2].release();
-  truth.del(key + "3");
+  raw.del(key + "3");
   five[3].release();
   EXPECT_EQ(seen->connections, 1);
   proxy.withhold_replies();
-  (void)unknown_of(client.try_acquire<Lease>(key + "5", limited(100ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key + "5", with_op_timeout(100ms)));
   proxy.refuse();
   proxy.cut_all();
   EXPECT_NE(five[4].renew(), RenewOutcome::renewed);
@@ -97,8 +97,9 @@ TEST_F(ObservedLeaseCalls, ALeaseIsCountedDownOnceHoweverItEnds) {
   ManualClock clock;
   const auto metrics = std::make_shared<Metrics>();
   Client client(server.url(), {.observer = metrics, .clock = &clock});
-  Lease late = taken(client, key + "1"), handed = taken(client, key + "2"), stale = taken(client, key + "3");
-  const Lease kept = taken(client, key + "4", {.ttl = 1h});
+  Lease late = acquire_lease(client, key + "1"), handed = acquire_lease(client, key + "2"),
+        stale = acquire_lease(client, key + "3");
+  const Lease kept = acquire_lease(client, key + "4", {.ttl = 1h});
   handed.abandon();
   EXPECT_EQ(metrics->snapshot().held, 3U);
   clock.advance(60s);
@@ -112,9 +113,9 @@ TEST_F(ObservedLeaseCalls, ALeaseIsCountedDownOnceHoweverItEnds) {
 TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   Client client(server.url(), {.key_prefix = "prod:"});
   Monitor monitor(server.url());
-  Lease lease = taken(client, key);
+  Lease lease = acquire_lease(client, key);
   EXPECT_EQ(lease.key().str(), key) << "the prefix is not part of the name";
-  EXPECT_EQ(truth.get("prod:" + key), lease.token().str());
+  EXPECT_EQ(raw.get("prod:" + key), lease.token().str());
   lease.renew();
   busy_of(client.try_acquire<Lease>(key));
   (void)client.inspect(key);
@@ -123,8 +124,8 @@ TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   adopted.abandon();
   (void)fenced_set(client, key + "-resource", "v", FencingToken{1});
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists("prod:" + key));
-  taken(client, key).abandon();
+  EXPECT_FALSE(raw.exists("prod:" + key));
+  acquire_lease(client, key).abandon();
   EXPECT_TRUE(client.break_lease(key).value());
   int checked = 0;
   for (const auto& line : monitor.lines()) {
@@ -144,9 +145,9 @@ TEST_F(ObservedLeaseCalls, ConcatenatedPrefixAndNameIdentifyTheKey) {
   Client one(server.url(), {.key_prefix = "prod:"});
   Client two(server.url(), {.key_prefix = "prod2:"});
   Client none(server.url());
-  const Lease first = taken(one, key);
-  const Lease second = taken(two, key);
-  const Lease third = taken(none, key);
+  const Lease first = acquire_lease(one, key);
+  const Lease second = acquire_lease(two, key);
+  const Lease third = acquire_lease(none, key);
   EXPECT_EQ(outcome_of(none.try_acquire<Lease>("prod:" + key)), AcquireOutcome::busy)
       << "the key on the server is prefix + name";
 }
@@ -160,9 +161,9 @@ TEST_F(ObservedLeaseCalls, NoEventContainsAPassword) {
     }
   };
   const auto details = std::make_shared<Details>();
-  Client client("redis://me:" + secret + "@127.0.0.1:" + std::to_string(server.port()), {.observer = details});
-  expect_for_people(error_of(client.try_acquire<Lease>(key)), key, "127.0.0.1");
-  EXPECT_FALSE(contains(details->all, secret)) << details->all;
+  Client client("redis://me:" + test_password + "@127.0.0.1:" + std::to_string(server.port()), {.observer = details});
+  expect_helpful_error(error_of(client.try_acquire<Lease>(key)), key, "127.0.0.1");
+  EXPECT_FALSE(contains(details->all, test_password)) << details->all;
   EXPECT_TRUE(contains(details->all, "127.0.0.1"));
 }
 

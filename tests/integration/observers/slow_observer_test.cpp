@@ -8,7 +8,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 // Blocks for several ttls at the first event of one kind.
@@ -147,4 +147,4 @@ TEST_F(BlockedLog, WatchedJobLosesItsLeaseAfterItsWork) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -7,7 +7,7 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 class StopRequest : public OneServer {
@@ -90,4 +90,4 @@ TEST_F(StopRequest, OutageIsReportedWithTheErrorOfTheRenewal) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -40,12 +40,12 @@ void expect_no_lease_left(const std::string& scheme, std::uint16_t port, const C
   const Client next(url_of(port), options);
   for (const std::string& way : ways_to_end) {
     SCOPED_TRACE(way);
-    expect_well_in_child([&] {
+    expect_success_in_child([&] {
       ::execl(REDLEASE_EXITING_PROGRAM, "exiting_program", url.c_str(), options.tls.ca_file.c_str(), way.c_str(),
               nullptr);
       require(false, "exec");
     });
-    EXPECT_EQ(testing_support::outcome_of(next.try_acquire<Lease>(way, lasting)), AcquireOutcome::acquired);
+    EXPECT_EQ(testing_support::outcome_of(next.try_acquire<Lease>(way, long_lease)), AcquireOutcome::acquired);
   }
 }
 

@@ -3,7 +3,7 @@
 //
 // usage: exiting_program URL CA_FILE NAME
 //
-// The lease's name also says where the Client and the guard live, and how the program ends.
+// The lease's name also name_has where the Client and the guard live, and how the program ends.
 #include <openssl/ssl.h>
 
 #include <cstdlib>
@@ -47,22 +47,22 @@ int main(int count, char** words) {
   if (count != 4) return 2;
   const std::string url = words[1];
   const std::string name = words[3];
-  const auto says = [&](std::string_view part) { return name.find(part) != name.npos; };
+  const auto name_has = [&](std::string_view part) { return name.find(part) != name.npos; };
 
-  if (says("own OpenSSL")) ::OPENSSL_init_ssl(OPENSSL_INIT_LOAD_SSL_STRINGS, nullptr);
+  if (name_has("own OpenSSL")) ::OPENSSL_init_ssl(OPENSSL_INIT_LOAD_SSL_STRINGS, nullptr);
   ClientOptions options;
   options.tls.ca_file = words[2];
-  if (says("observer")) options.observer = {std::make_shared<ObserverWithStaticState>()};
+  if (name_has("observer")) options.observer = {std::make_shared<ObserverWithStaticState>()};
 
   std::optional<Client> local_client;
   const Client* client = nullptr;
-  if (says("global Client")) {
+  if (name_has("global Client")) {
     global_client = std::make_unique<Client>(url, options);
     client = global_client.get();
-  } else if (says("static Client")) {
+  } else if (name_has("static Client")) {
     static const Client static_client(url, options);
     client = &static_client;
-  } else if (says("leaked Client")) {
+  } else if (name_has("leaked Client")) {
     leaked_client = new Client(url, options);
     client = leaked_client;
   } else {
@@ -70,14 +70,14 @@ int main(int count, char** words) {
   }
 
   std::optional<LeaseGuard> guard;
-  if (says("asynchronous")) {
+  if (name_has("asynchronous")) {
     guard.emplace(testing_support::AsyncCaller(*client).hold(name, {.ttl = 10min, .op_timeout = 20s}));
   } else {
-    guard = client->acquire(name, {.ttl = 10min, .op_timeout = 20s, .await_release = says("awaited")});
+    guard = client->acquire(name, {.ttl = 10min, .op_timeout = 20s, .await_release = name_has("awaited")});
   }
-  if (says("global guard")) global_guard.swap(guard);
+  if (name_has("global guard")) global_guard.swap(guard);
   guard.reset();
 
-  if (says("exit")) std::exit(0);
+  if (name_has("exit")) std::exit(0);
   return 0;
 }

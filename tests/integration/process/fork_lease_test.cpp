@@ -19,6 +19,7 @@
 #include "framework/servers/monitor.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -41,9 +42,9 @@ class ForkedLease : public ::testing::Test {
 
 TEST_F(ForkedLease, LeaseIsInertInChildAndUntouchedInParent) {
   Lease lease = acquire(client, "parents");
-  LeaseGuard guard(client, "guarded", lasting);
+  LeaseGuard guard(client, "guarded", long_lease);
   Monitor monitor(server.unix_url());
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     require(!lease.held() && lease.remaining() == Millis(0), "the child holds the lease");
     require(!lease.loss(), "the child has lost what it never had");
     require(lease.renew() == RenewOutcome::lost, "the child renewed");
@@ -75,18 +76,18 @@ TEST_F(ForkedLease, LeaseIsInertInChildAndUntouchedInParent) {
 
 TEST_F(ForkedLease, ChildGuardCannotTakeOverInheritedLease) {
   Lease lease = acquire(client, "parents");
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     try {
-      const LeaseGuard guard(client, std::move(lease), lasting);
+      const LeaseGuard guard(client, std::move(lease), long_lease);
       require(false, "the child took it over with the inherited Client");
     } catch (const LeaseLost& lost) {
       require(std::string(lost.what()).find(of_the_parent) != std::string::npos, lost.what());
     }
   });
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     const Client own(server.url());
     try {
-      const LeaseGuard guard(own, std::move(lease), lasting);
+      const LeaseGuard guard(own, std::move(lease), long_lease);
       require(false, "the child took it over with a Client of its own");
     } catch (const std::invalid_argument& refusal) {
       require(std::string(refusal.what()).find("another Client's") != std::string::npos, refusal.what());
@@ -99,8 +100,8 @@ TEST_F(ForkedLease, LeaseSurvivesChildExitWithStaticDestructors) {
   static std::optional<Client> parents;
   static std::optional<LeaseGuard> held;
   parents.emplace(server.unix_url());
-  held.emplace(*parents, "static", lasting);
-  expect_well_in_child([] {
+  held.emplace(*parents, "static", long_lease);
+  expect_success_in_child([] {
     // The child's statics are destroyed: those that it inherited, too. Sanitizers need not look for leaks, which are
     // meant.
     static const struct Statics {
@@ -129,11 +130,11 @@ TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
   proxy.cut_all();
   ASSERT_NE(lease.release(), ReleaseOutcome::released);
   const Stopwatch watch;
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     { const Lease gone = std::move(lease); }
     doubtful.reset();
   });
-  EXPECT_LT(watch.elapsed_ms(), *lasting.op_timeout) << "the child waited for the parent's withdrawal";
+  EXPECT_LT(watch.elapsed_ms(), *long_lease.op_timeout) << "the child waited for the parent's withdrawal";
   EXPECT_TRUE(raw.exists("doubtful"));
   proxy.heal();
   proxy.refuse(false);
@@ -142,10 +143,10 @@ TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
 
 TEST_F(ForkedLease, ChildAndGrandchildStartFreshOnSameClient) {
   Lease mine = acquire(client, "parents");
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     Lease childs = acquire(client, "childs");
     require(client_id(childs) != client_id(mine), "the child goes by its parent's id");
-    require(outcome_of(client.try_acquire<Lease>("parents", lasting)) == AcquireOutcome::busy,
+    require(outcome_of(client.try_acquire<Lease>("parents", long_lease)) == AcquireOutcome::busy,
             "the child got the parent's lease");
     const auto statuses = run_children(1, [&](int) {
       require(!mine.held() && !childs.held(), "the grandchild holds what its elders do");
@@ -208,7 +209,7 @@ TEST_F(ForkedLease, NoDescriptorLeaksThroughExec) {
 TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
   Client memory("memory:fork-test");
   Lease lease = acquire(memory, "parents");
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     Client again("memory:fork-test");
     for (Client* one : {&memory, &again}) {
       Lease own = acquire(*one, "parents");
@@ -216,18 +217,18 @@ TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
     }
   });
   EXPECT_TRUE(lease.held());
-  EXPECT_EQ(outcome_of(memory.try_acquire<Lease>("parents", lasting)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(memory.try_acquire<Lease>("parents", long_lease)), AcquireOutcome::busy);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
 TEST(ForkAsync, ChildLeavesTheParentsLeaseAndTakesItsOwn) {
   if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
-  const AsyncOptions options{.ttl = lasting.ttl, .op_timeout = lasting.op_timeout};
+  const AsyncOptions options{.ttl = long_lease.ttl, .op_timeout = long_lease.op_timeout};
   const RedisServer server;
   std::optional<Client> client(server.url());
   testing_support::AsyncCaller parent(*client);
   std::optional<AsyncGuard> guard = parent.hold("parent", options);
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     guard.reset();
     parent.leases.reset();
     testing_support::AsyncCaller child(*client);

@@ -15,7 +15,7 @@
 #include "framework/process/sanitized.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/servers/tls_redis_server.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 
@@ -32,7 +32,7 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   const auto load = [&](Client& on, int i) {
     const LeaseKey key("load:" + std::to_string(i));
     while (!stop) {
-      auto lease = on.try_acquire<Lease>(key, lasting).lease();
+      auto lease = on.try_acquire<Lease>(key, long_lease).lease();
       if (!lease || lease->renew() != RenewOutcome::renewed || lease->release() != ReleaseOutcome::released) {
         ++failures;
       }
@@ -44,7 +44,7 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
     for (int i = 0; i < 6; ++i) threads.emplace_back([&, i] { load(i < 4 ? shared : memory, i); });
     for (int round = 0; round < 60; ++round) {
       const int seen = cycles;
-      expect_well_in_child(
+      expect_success_in_child(
           [&] {
             const std::string own = "childs:" + std::to_string(round);
             for (Client* one : {&shared, &memory}) {
@@ -114,13 +114,14 @@ TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
     while (!stop.stop_requested()) {
       std::ofstream(changing.tls.ca_file, std::ios::app) << '\n';  // so that it is parsed again
       const Client client(server.url(), changing);
-      EXPECT_EQ(testing_support::outcome_of(client.try_acquire<Lease>("parents", lasting)), AcquireOutcome::acquired);
+      EXPECT_EQ(testing_support::outcome_of(client.try_acquire<Lease>("parents", long_lease)),
+                AcquireOutcome::acquired);
       ++connections;
     }
   });
   ASSERT_TRUE(eventually([&] { return connections > 0; }, Millis(30'000)));
   for (int round = 0; round < 60 && !HasFailure(); ++round) {
-    expect_well_in_child([&] { (void)acquire(Client(server.url(), server.options()), "childs"); }, Millis(30'000));
+    expect_success_in_child([&] { (void)acquire(Client(server.url(), server.options()), "childs"); }, Millis(30'000));
   }
 }
 #endif

@@ -28,7 +28,7 @@ using namespace testing_support;
 
 TEST(ClosedStandardStreams, NoDescriptorTakesTheirPlace) {
   const RedisServer server;
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     for (int fd = 0; fd <= STDERR_FILENO; ++fd) ::close(fd);
     Client client(server.url());
     const LeaseGuard guard(client, "job", {.ttl = 3s});
@@ -59,7 +59,7 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
     const sched_param parameters{};
     // Unlike a real-time policy, this one needs no privileges.
     (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
-    guard.emplace(client, "job", lasting);
+    guard.emplace(client, "job", long_lease);
   }).join();
 
   const pid_t renewals = thread_named("redlease-renew");
@@ -87,14 +87,14 @@ void kill_process_on_scheduling_calls() {
 
 TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
   const RedisServer server;
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     // This is what renice and chrt do from outside. The second also has an effect if the test runs at nice 19.
     require(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 1) == 0, "setpriority");
     const sched_param parameters{};
     (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
     kill_process_on_scheduling_calls();
     Client client(server.url());
-    const LeaseGuard guard(client, "job", lasting);
+    const LeaseGuard guard(client, "job", long_lease);
     require(guard.held(), "not held");
     (void)thread_named("redlease-renew");
   });
@@ -103,7 +103,7 @@ TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
 // A thread of low priority could be preempted while it holds that lock.
 TEST(ThreadScheduling, PollingAGuardDoesNotTakeTheLockOfTheRenewals) {
   Client client("memory:");
-  const LeaseGuard guard(client, "job", lasting);
+  const LeaseGuard guard(client, "job", long_lease);
   (void)guard.stop_token();
   const std::scoped_lock lock(detail::Core::of(client)->engine.get().renewal_loop);
   std::jthread([&] {

@@ -16,6 +16,7 @@
 #include "framework/process/in_child.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -32,9 +33,9 @@ class ProcessEnd : public ::testing::Test {
 };
 
 TEST_F(ProcessEnd, ExitReleasesStaticGuardDestroyedBeforeClient) {
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     static Client client(server.unix_url());
-    static const LeaseGuard guard(client, "static", lasting);
+    static const LeaseGuard guard(client, "static", long_lease);
     require(guard.held(), "not held");
     std::exit(0);
   });
@@ -43,11 +44,11 @@ TEST_F(ProcessEnd, ExitReleasesStaticGuardDestroyedBeforeClient) {
 }
 
 TEST_F(ProcessEnd, ExitReleasesThoughStaticClientIsDestroyedFirst) {
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     static std::optional<LeaseGuard> guard;
     static std::optional<Lease> lease;
     static Client client(server.unix_url());
-    guard.emplace(client, "static", lasting);
+    guard.emplace(client, "static", long_lease);
     lease.emplace(acquire(client, "bare"));
     std::exit(0);
   });
@@ -57,27 +58,27 @@ TEST_F(ProcessEnd, ExitReleasesThoughStaticClientIsDestroyedFirst) {
 }
 
 TEST_F(ProcessEnd, QuickExitLeavesLeaseToExpire) {
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     static Client client(server.unix_url());
-    static const LeaseGuard guard(client, "static", lasting);
+    static const LeaseGuard guard(client, "static", long_lease);
     std::quick_exit(0);
   });
   const auto remaining = raw.pttl("static");
   EXPECT_GT(remaining, 0);
-  EXPECT_LE(remaining, lasting.ttl.count());
+  EXPECT_LE(remaining, long_lease.ttl.count());
 }
 
 TEST_F(ProcessEnd, ExitDoesNotBlockOnWaitingThread) {
   raw.set("held for ever", "another's");
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     auto* client = new Client(server.unix_url());  // outlives the statics: a thread still uses it
-    LeaseOptions waiting = lasting;
+    LeaseOptions waiting = long_lease;
     waiting.wait = forever;
     std::thread([client, waiting] { (void)client->try_acquire<Lease>("held for ever", waiting); }).detach();
     RawClient own(server.unix_url());
     require(eventually([&] { return std::stoi(own.info("connected_clients")) >= 3; }), "the thread does not wait");
     static Client other(server.url());
-    static const LeaseGuard guard(other, "static", lasting);
+    static const LeaseGuard guard(other, "static", long_lease);
     std::exit(0);
   });
   EXPECT_FALSE(raw.exists("static"));
@@ -85,7 +86,7 @@ TEST_F(ProcessEnd, ExitDoesNotBlockOnWaitingThread) {
 
 TEST_F(ProcessEnd, SigpipeIsNeverRaised) {
   for (const std::string& url : {server.url(), server.unix_url()}) {
-    expect_well_in_child([&] {
+    expect_success_in_child([&] {
       ::signal(SIGPIPE, SIG_DFL);
       Client client(url);
       Lease lease = acquire(client, "piped");
@@ -111,7 +112,7 @@ volatile ::sig_atomic_t alarms = 0;
 
 TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
   for (const std::string& url : {server.url(), server.unix_url()}) {
-    expect_well_in_child([&] {
+    expect_success_in_child([&] {
       RawClient own(server.unix_url());
       struct sigaction action {};
       action.sa_handler = [](int) { alarms = alarms + 1; };  // and no SA_RESTART
@@ -134,7 +135,7 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
       }
       // Deadlines are kept as well.
       Lease held = acquire(client, "stormy");
-      LeaseOptions waiting = lasting;
+      LeaseOptions waiting = long_lease;
       waiting.wait = Millis(300);
       const Stopwatch watch;
       require(outcome_of(client.try_acquire<Lease>("stormy", waiting)) != AcquireOutcome::acquired,
@@ -149,7 +150,7 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
 TEST_F(ProcessEnd, NothingIsEverWrittenToStdoutOrStderr) {
   const std::string file = server.dir() + "/output";
   const std::uint16_t port = free_port();
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     const int fd = ::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     require(fd >= 0 && ::dup2(fd, STDOUT_FILENO) >= 0 && ::dup2(fd, STDERR_FILENO) >= 0, "redirect");
     const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(30)};

@@ -20,21 +20,21 @@ class RenewerExitAndFork : public OnItsOwnServer {
 TEST_F(RenewerExitAndFork, ProcessExitsWhileServerIsPaused) {
   const auto exit_with_guard = [&] {
     static Client client(server.url());
-    static const LeaseGuard guard = guarded(client, key, limited(200ms, 600s));
+    static const LeaseGuard guard = acquire_guard(client, key, with_op_timeout(200ms, 600s));
     ::kill(server.pid(), SIGSTOP);
     std::exit(0);
   };
-  expect_well_in_child(exit_with_guard, 20s);
+  expect_success_in_child(exit_with_guard, 20s);
   server.resume();
 }
 
 TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
   Client client(server.url(), {.observer = events, .clock = &clock});
   LossRecorder loss;
-  LeaseOptions options = lasting;
+  LeaseOptions options = long_lease;
   options.on_lost = loss.recorder();
-  std::optional<LeaseGuard> guard(guarded(client, key, options));
-  clock.advance(lasting_renewal);
+  std::optional<LeaseGuard> guard(acquire_guard(client, key, options));
+  clock.advance(long_lease_renewal_time);
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
   SharedPage page;
   Children child(1, [&](int) {
@@ -47,12 +47,12 @@ TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
     guard.reset();
   });
   ASSERT_TRUE(eventually([&] { return page.counter(0) == 1; }, 20s));
-  clock.advance(lasting_renewal);
+  clock.advance(long_lease_renewal_time);
   EXPECT_TRUE(eventually([&] { return events->renewals > 1; })) << "the fork ended the parent's renewals";
   page.counter(1) = 1;
   EXPECT_EQ(child.wait(), std::vector<int>{0});
   EXPECT_TRUE(guard->held());
-  EXPECT_EQ(truth.get(key), guard->token().str());
+  EXPECT_EQ(raw.get(key), guard->token().str());
   EXPECT_EQ(loss.times, 0);
 }
 
@@ -62,14 +62,14 @@ TEST_F(RenewerExitAndFork, InheritedClientRenewsLeasesInForkedChild) {
   Client client(server.url(), {.clock = &clock});
   const auto is_renewed = [&](const LeaseGuard& guard) {
     const Deadline before = guard.deadline();
-    clock.advance(lasting_renewal);
+    clock.advance(long_lease_renewal_time);
     return eventually([&] { return guard.deadline() > before; });
   };
-  const LeaseGuard parents(client, key, lasting);
+  const LeaseGuard parents(client, key, long_lease);
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(is_renewed(parents));
-    expect_well_in_child([&] { require(is_renewed(LeaseGuard(client, "child's", lasting)), "not renewed"); });
-    EXPECT_FALSE(truth.exists("child's"));
+    expect_success_in_child([&] { require(is_renewed(LeaseGuard(client, "child's", long_lease)), "not renewed"); });
+    EXPECT_FALSE(raw.exists("child's"));
   }
 }
 #endif

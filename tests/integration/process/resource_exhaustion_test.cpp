@@ -66,7 +66,7 @@ TEST_F(ResourceExhaustion, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
   Client client(server.unix_url());
   const NoThreads no_threads;
   EXPECT_THROW((void)LeaseGuard(client, key, options), std::system_error);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ResourceExhaustion, ErrorSaysThatNoThreadCouldBeStarted) {
@@ -86,13 +86,13 @@ TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
   PolledClock clock;
   Client client("memory:", {.clock = &clock});
   std::atomic<int> losses{0}, misplaced{0};
-  std::atomic<bool> busy{false}, go_on{false};
+  std::atomic<bool> busy{false}, resume{false};
   const auto take_long = [&](LossCause) {
     busy = true;
-    EXPECT_TRUE(eventually([&] { return go_on.load(); }));
+    EXPECT_TRUE(eventually([&] { return resume.load(); }));
   };
   const auto count = [&](LossCause) {
-    misplaced += on_the_thread_that_renews();
+    misplaced += on_renewal_thread();
     ++losses;
   };
   const LeaseGuard first(client, "first", {.ttl = 5s, .renew = false, .on_lost = take_long});
@@ -102,12 +102,12 @@ TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
     clock.advance(5s);
     ASSERT_TRUE(eventually([&] { return busy.load(); }));
     clock.advance(5s);
-    pause_for(50ms);
+    sleep_for(50ms);
     EXPECT_EQ(losses, 0);
   }
   EXPECT_TRUE(eventually([&] { return losses == 1; }));
   EXPECT_EQ(misplaced, 0);
-  go_on = true;
+  resume = true;
 }
 
 TEST_F(ResourceExhaustion, AsyncAcquireThrowsAndSendsNothingIfNoThreadCanBeStarted) {
@@ -115,7 +115,7 @@ TEST_F(ResourceExhaustion, AsyncAcquireThrowsAndSendsNothingIfNoThreadCanBeStart
   const NoThreads no_threads;
   EXPECT_THROW((void)caller.acquire(key, {}), std::system_error);
   EXPECT_FALSE(caller.loop.has_work());
-  EXPECT_FALSE(truth.exists(meta_of(key)));
+  EXPECT_FALSE(raw.exists(meta_key_of(key)));
 }
 
 TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {
@@ -128,8 +128,8 @@ TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {
   const rlimit none{static_cast<rlim_t>(lowest_free), usual.rlim_max};
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   LossRecorder loss;
-  const LeaseGuard guard = guarded(client, key, {.ttl = 1s, .on_lost = loss.recorder()});
-  const Stopped stopped(server);  // else the guard is renewed over the connection that it has
+  const LeaseGuard guard = acquire_guard(client, key, {.ttl = 1s, .on_lost = loss.recorder()});
+  const ServerPause stopped(server);  // else the guard is renewed over the connection that it has
   EXPECT_TRUE(eventually([&] { return loss.times == 1; }));
   EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
 }

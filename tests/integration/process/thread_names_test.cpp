@@ -10,7 +10,7 @@
 
 #include "framework/clients/event_loop.hpp"
 #include "framework/servers/tls_redis_server.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/metrics.hpp"
 
 namespace redlease::thread_names_test {

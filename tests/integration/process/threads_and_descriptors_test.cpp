@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "framework/process/in_child.hpp"
-#include "framework/process/temp_dir.hpp"
+#include "framework/process/resources.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/detail/os/config.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -23,9 +23,6 @@ namespace redlease::inline v0 {
 namespace {
 
 using testing_support::outcome_of;
-
-std::ptrdiff_t open_files() { return entries("/proc/self/fd"); }
-std::ptrdiff_t threads() { return entries("/proc/self/task"); }
 
 class Lifetime : public ::testing::Test {
  protected:
@@ -40,28 +37,28 @@ class Lifetime : public ::testing::Test {
 };
 
 TEST_F(Lifetime, ManualRenewalNeedsNoThreadAndWaitLeavesNone) {
-  const auto before = threads();
+  const auto before = count_entries("/proc/self/task");
   Lease lease = acquire(client, "held");
-  LeaseOptions waiting = lasting;
+  LeaseOptions waiting = long_lease;
   waiting.wait = Millis(100);
   EXPECT_NE(outcome_of(client.try_acquire<Lease>("held", waiting)), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return count_entries("/proc/self/task") == before; }));
 }
 
 TEST_F(Lifetime, RenewerUsesOneThreadThatEndsWithLastGuard) {
-  const auto before = threads();
+  const auto before = count_entries("/proc/self/task");
   {
     std::vector<LeaseGuard> guards;
-    for (int i = 0; i < 50; ++i) guards.emplace_back(client, "guarded" + std::to_string(i), lasting);
-    EXPECT_EQ(threads(), before + 1);
+    for (int i = 0; i < 50; ++i) guards.emplace_back(client, "guarded" + std::to_string(i), long_lease);
+    EXPECT_EQ(count_entries("/proc/self/task"), before + 1);
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return count_entries("/proc/self/task") == before; }));
 }
 
 TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
   const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(20)};
-  const auto before = open_files();
+  const auto before = open_file_count();
   {
     Client mortal(server.url());
     ASSERT_TRUE(eventually([&] { return mortal.ping().has_value(); }));
@@ -70,10 +67,10 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
     server.resume();
     // Replaced connections are kept until they have answered.
     constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe
-    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_files() <= before + 2L * per_loop; }))
-        << open_files() - before << " descriptors";
+    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_file_count() <= before + 2L * per_loop; }))
+        << open_file_count() - before << " descriptors";
   }
-  EXPECT_EQ(open_files(), before);
+  EXPECT_EQ(open_file_count(), before);
 }
 
 }  // namespace

@@ -3,9 +3,11 @@
 
 #include <string>
 
+#include "framework/failure_text.hpp"
 #include "framework/process/children.hpp"
 #include "framework/process/in_child.hpp"
-#include "framework/process/machine_delay.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "redlease/client.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0 {
@@ -45,20 +47,20 @@ TEST_F(QuorumClient, ThePrefixIsPartOfTheKeys) {
 }
 
 TEST_F(QuorumClient, AForkedChildHasConnectionsOfItsOwnAndNoLease) {
-  auto lease = client.try_acquire<Lease>("job", lasting).lease();
+  auto lease = client.try_acquire<Lease>("job", long_lease).lease();
   ASSERT_TRUE(lease);
   const auto statuses = run_children(4, [&](int i) {
     require(!lease->held(), "the child holds the lease");
-    require(failure_of(client.try_acquire<Lease>("job", lasting)) == "busy", "not busy");
+    require(failure_of(client.try_acquire<Lease>("job", long_lease)) == "busy", "not busy");
     for (int round = 0; round < 20; ++round) {
-      const std::string failure = failure_of(client.try_acquire<Lease>("child-" + std::to_string(i), lasting));
+      const std::string failure = failure_of(client.try_acquire<Lease>("child-" + std::to_string(i), long_lease));
       require(failure.empty(), failure);
     }
   });
   EXPECT_EQ(statuses, std::vector<int>(4, 0));
   EXPECT_EQ(lease->renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
-  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", lasting)), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_lease)), "");
 }
 
 // Each server's answer to a raise says that it does not know the script.
@@ -72,7 +74,7 @@ TEST_F(QuorumClient, ServersThatForgetTheScriptsAreSentThemAgain) {
       // Each grants another fence, so they are raised.
       raw.set(meta, "v1 " + std::to_string(fence += 1'000) + " another 0 ");
     }
-    auto lease = client.try_acquire<Lease>("job", lasting).lease();
+    auto lease = client.try_acquire<Lease>("job", long_lease).lease();
     ASSERT_TRUE(lease) << "in round " << i;
     EXPECT_EQ(lease->release(), ReleaseOutcome::released);
   }

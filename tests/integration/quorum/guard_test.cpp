@@ -4,8 +4,11 @@
 #include <optional>
 #include <string>
 
+#include "framework/failure_text.hpp"
 #include "framework/process/in_child.hpp"
-#include "framework/process/machine_delay.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
@@ -131,9 +134,9 @@ TEST(QuorumGuardOfAnotherClient, GuardOfAnotherClientRestoresLease) {
   Lease lease = acquire(first, "job");
   ASSERT_TRUE(servers.renew_until_all_hold(lease));
   lease.abandon();
-  const LeaseGuard guard(second, second.adopt("job", lease.token(), lasting), lasting);
+  const LeaseGuard guard(second, second.adopt("job", lease.token(), long_lease), long_lease);
   const auto all_have_it = [&] {
-    if (guard.deadline() > clock.now() + 2 * lasting_renewal) clock.advance(lasting_renewal);
+    if (guard.deadline() > clock.now() + 2 * long_lease_renewal_time) clock.advance(long_lease_renewal_time);
     return servers.holding("job", guard.token().str()) == servers.size();
   };
   RawClient(servers[0].unix_url()).flushall();

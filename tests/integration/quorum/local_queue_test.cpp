@@ -14,7 +14,10 @@
 #include <thread>
 #include <vector>
 
-#include "framework/process/machine_delay.hpp"
+#include "framework/failure_text.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/client.hpp"
 #include "redlease/observer.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -146,7 +149,7 @@ class QuorumFairness : public ::testing::Test {
       proxies.emplace_back(servers[i].unix_url()).delay(each_way);
       urls.push_back(proxies.back().url());
     }
-    return quorum_of(urls);
+    return quorum_url(urls);
   }
   void release_to_subscribers(long long count) {
     for (std::size_t i = 0; i < servers.size(); ++i) {

@@ -13,7 +13,7 @@
 
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/quorum_servers.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -28,7 +28,7 @@ class Side {
   explicit Side(QuorumServers& servers) {
     std::vector<std::string> urls;
     for (std::size_t i = 0; i < servers.size(); ++i) urls.push_back(proxies_.emplace_back(servers[i].url()).url());
-    client_ = std::make_unique<Client>(quorum_of(urls), without_quarantine());
+    client_ = std::make_unique<Client>(quorum_url(urls), without_quarantine());
   }
   Client& client() { return *client_; }
   void reach_only(const std::set<std::size_t>& servers) {
@@ -80,7 +80,7 @@ TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
 
 TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   FaultProxy proxy(servers[0].url());
-  Client client(quorum_of({proxy.url(), servers[1].url(), servers[2].url()}), without_quarantine());
+  Client client(quorum_url({proxy.url(), servers[1].url(), servers[2].url()}), without_quarantine());
   ASSERT_TRUE(client.ping().has_value());
   proxy.withhold_requests();
   (void)client.try_acquire<Lease>("overdue", {.op_timeout = 100ms});  // so the connection is replaced

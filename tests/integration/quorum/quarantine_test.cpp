@@ -6,7 +6,11 @@
 #include <string>
 #include <thread>
 
-#include "framework/process/machine_delay.hpp"
+#include "framework/contains.hpp"
+#include "framework/failure_text.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/backend/engine.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
@@ -44,12 +48,12 @@ TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
       [&] {
         failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl}));
         return std::ranges::all_of(std::array{1U, 2U, 3U}, [&](std::size_t i) {
-          return mentions(failure, servers[i].socket_path() + "?db=0 grants nothing for another");
+          return contains(failure, servers[i].socket_path() + "?db=0 grants nothing for another");
         });
       },
       Millis(900)))
       << failure;
-  EXPECT_TRUE(mentions(failure, "ClientOptions::quarantine")) << failure;
+  EXPECT_TRUE(contains(failure, "ClientOptions::quarantine")) << failure;
   ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
   EXPECT_GE(again.elapsed(), Millis(2'000));
 }
@@ -58,8 +62,8 @@ TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
   QuorumServers servers(3);
   Client client(servers.url(), quarantine_of_2s);
   const std::string failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl + Millis(1)}));
-  EXPECT_TRUE(mentions(failure, "ClientOptions::quarantine")) << failure;
-  EXPECT_TRUE(mentions(failure, "nothing was sent")) << failure;
+  EXPECT_TRUE(contains(failure, "ClientOptions::quarantine")) << failure;
+  EXPECT_TRUE(contains(failure, "nothing was sent")) << failure;
 }
 
 // A client cannot see whether a server has really started with all its data, so the settings make no difference.
@@ -70,7 +74,7 @@ TEST(QuorumQuarantine, DurableServerThatRestartsEmptyGrantsNoHeldLease) {
   for (std::size_t i = 0; i < servers.size(); ++i) servers[i].restart();
   const std::string failure =
       failure_of(Client(servers.url()).try_acquire<Lease>("job", {.op_timeout = Millis(10'000)}));
-  EXPECT_TRUE(mentions(failure, "grants nothing for another")) << failure;
+  EXPECT_TRUE(contains(failure, "grants nothing for another")) << failure;
 }
 
 TEST(QuorumQuarantine, DurableServersNeedNoQuarantineIfTheyKeepTheirData) {
@@ -233,10 +237,10 @@ TEST(QuorumQuarantine, MissingInfoPermissionIsReported) {
     urls.push_back("redis://app:pw@127.0.0.1:" + std::to_string(servers[i].port()));
   }
   const std::string failure =
-      failure_of(Client(quorum_of(urls), quarantine_of_2s).try_acquire<Lease>("job", {.ttl = longest_ttl}));
-  EXPECT_TRUE(mentions(failure, "does not answer INFO")) << failure;
-  EXPECT_TRUE(mentions(failure, "Allow +info")) << failure;
-  EXPECT_EQ(failure_of(Client(quorum_of(urls), without_quarantine()).try_acquire<Lease>("job", {.ttl = longest_ttl})),
+      failure_of(Client(quorum_url(urls), quarantine_of_2s).try_acquire<Lease>("job", {.ttl = longest_ttl}));
+  EXPECT_TRUE(contains(failure, "does not answer INFO")) << failure;
+  EXPECT_TRUE(contains(failure, "Allow +info")) << failure;
+  EXPECT_EQ(failure_of(Client(quorum_url(urls), without_quarantine()).try_acquire<Lease>("job", {.ttl = longest_ttl})),
             "");
 }
 

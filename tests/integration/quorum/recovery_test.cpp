@@ -8,10 +8,13 @@
 #include <thread>
 #include <vector>
 
+#include "framework/contains.hpp"
+#include "framework/failure_text.hpp"
 #include "framework/outcome.hpp"
-#include "framework/process/machine_delay.hpp"
 #include "framework/process/sanitized.hpp"
+#include "framework/servers/quorum_servers.hpp"
 #include "framework/servers/wall_clock.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -72,7 +75,7 @@ TEST(QuorumRelease, ReleaseReachesEveryServerAfterIdleDisconnects) {
   QuorumServers servers(3);
   FaultProxy farther(servers[2].url());
   farther.on_new({.down = {.delay = 15ms}});
-  Client client(quorum_of({servers[0].url(), servers[1].url(), farther.url()}), without_quarantine());
+  Client client(quorum_url({servers[0].url(), servers[1].url(), farther.url()}), without_quarantine());
   Lease lease = client.try_acquire<Lease>("job", long_timeout).lease().value();
   const auto held_by = [&](std::size_t count) {
     return eventually([&] { return servers.holding("job", lease.token().str()) == count; }, 500ms);
@@ -147,7 +150,7 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
     urls.push_back(links.emplace_back(servers[i].unix_url()).url());
     links.back().delay(300ms);  // connecting takes two round trips
   }
-  Client client(quorum_of(urls), without_quarantine());
+  Client client(quorum_url(urls), without_quarantine());
   EXPECT_NE(failure_of(client.try_acquire<Lease>("job", {.op_timeout = 20ms})), "") << "its attempts to connect go on";
   EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_timeout)), "");
 }
@@ -163,7 +166,7 @@ TEST(QuorumDescriptors, DescriptorExhaustionIsTransientError) {
   std::string failure;
   EXPECT_NO_THROW(failure = failure_of(client.try_acquire<Lease>("job")));
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
-  EXPECT_TRUE(failure.starts_with("unavailable") && mentions(failure, "open files")) << failure;
+  EXPECT_TRUE(failure.starts_with("unavailable") && contains(failure, "open files")) << failure;
   EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_timeout)), "");
 }
 

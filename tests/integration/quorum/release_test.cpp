@@ -5,7 +5,7 @@
 
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/quorum_servers.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -40,7 +40,7 @@ class QuorumReleaseRetry : public ::testing::Test {
   QuorumServers servers{5};
   RawClient first_server{servers[0].unix_url()};
   FaultProxy proxy{servers[0].url()};
-  Client client{quorum_of({proxy.url(), servers[1].url(), servers[2].url(), servers[3].url(), servers[4].url()}),
+  Client client{quorum_url({proxy.url(), servers[1].url(), servers[2].url(), servers[3].url(), servers[4].url()}),
                 without_quarantine()};
 };
 

@@ -8,7 +8,8 @@
 #include <variant>
 
 #include "framework/clients/blocking_backend.hpp"
-#include "framework/process/machine_delay.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -58,7 +59,8 @@ class QuorumBatchLateRefusal : public ::testing::Test {
   static constexpr Millis timeout{1'000};
   QuorumServers servers{3};
   std::array<FaultProxy, 2> proxies{FaultProxy(servers[1].unix_url()), FaultProxy(servers[2].unix_url())};
-  BlockingBackend backend{quorum_of({servers[0].unix_url(), proxies[0].url(), proxies[1].url()}), without_quarantine()};
+  BlockingBackend backend{quorum_url({servers[0].unix_url(), proxies[0].url(), proxies[1].url()}),
+                          without_quarantine()};
   std::future<RenewOutcome> late;
 };
 
@@ -93,7 +95,7 @@ TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
   QuorumServers servers(2);
   const std::string gone = servers[1].unix_url();
   servers[1].kill();
-  BlockingBackend backend(quorum_of({servers[0].unix_url(), servers[0].url(), gone}), without_quarantine());
+  BlockingBackend backend(quorum_url({servers[0].unix_url(), servers[0].url(), gone}), without_quarantine());
   EXPECT_EQ(renew_in_background(backend), RenewOutcome::unavailable);
 }
 
@@ -102,7 +104,7 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   QuorumServers servers(3);
   FaultProxy slow(servers[2].unix_url());
   slow.stall();
-  BlockingBackend backend(quorum_of({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
+  BlockingBackend backend(quorum_url({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
   const Cancellation cancellation{deadline_in(Millis(30'000)), {}};
   ASSERT_TRUE(std::holds_alternative<Granted>(
       backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
@@ -120,7 +122,7 @@ TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
   FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());
   slow.delay(Millis(15));
   slower.delay(Millis(100));
-  BlockingBackend backend(quorum_of({slow.url(), slower.url(), servers[2].unix_url()}), without_quarantine());
+  BlockingBackend backend(quorum_url({slow.url(), slower.url(), servers[2].unix_url()}), without_quarantine());
   EXPECT_EQ(renew_in_background(backend), RenewOutcome::lost);
   EXPECT_TRUE(eventually([&] { return slower.connections() > 0 && slower.stats(0).down > 0; }));
   EXPECT_EQ(slower.connections(), 1U);

@@ -1,6 +1,7 @@
 // Faults that strike between the two requests which one acquire may send to a server of a quorum.
 #include <stop_token>
 
+#include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/simulated_servers.hpp"
 
@@ -44,7 +45,7 @@ TEST(QuorumRoundFaults, ErrorSaysThatTheFenceWasNotConfirmed) {
   std::uint64_t fence = std::uint64_t{1} << 51;
   for (sim::Node& node : servers.nodes()) {
     fence += 1'000;
-    node.redis().command({"SET", meta_of("job"), fmt::format("v1 {} another 0 ", fence)});
+    node.redis().command({"SET", meta_key_of("job"), fmt::format("v1 {} another 0 ", fence)});
     node.redis().observe([&node](std::string_view, auto, std::string_view reply) {
       if (contains(reply, "granted")) sim::after(1us, [&node] { node.host().pause(); });
     });

@@ -6,8 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "framework/failure_text.hpp"
 #include "framework/fixtures/leases.hpp"
-#include "framework/process/machine_delay.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
 namespace redlease::inline v0 {
@@ -173,12 +176,12 @@ TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
     urls.push_back(links.back()->url());
   }
   {
-    Client client(quorum_of(urls), without_quarantine());
+    Client client(quorum_url(urls), without_quarantine());
     for (int i = 0; i < 3; ++i) expect_cycle(client);
     expect_no_cost(client);
   }
   links[0]->on_new(slow_link());
-  Client client(quorum_of(urls), without_quarantine());
+  Client client(quorum_url(urls), without_quarantine());
   ASSERT_TRUE(eventually([&] { return client.ping().has_value(); }));
   const Stopwatch watch;
   EXPECT_EQ(failure_of(client.try_acquire<Lease>("slow", {.ttl = Millis(20'000), .op_timeout = Millis(5'000)})), "");
@@ -189,7 +192,7 @@ TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
 TEST(QuorumOnSlowLinks, AdoptedLeaseIsRenewedDespiteSlowDecidingReply) {
   QuorumServers servers(3);
   FaultProxy slow(servers[1].unix_url());
-  const std::string url = quorum_of({servers[0].unix_url(), slow.url(), servers[2].unix_url()});
+  const std::string url = quorum_url({servers[0].unix_url(), slow.url(), servers[2].unix_url()});
   Client client(url, without_quarantine());
   auto lease = client.try_acquire<Lease>("job").lease();
   ASSERT_TRUE(lease);

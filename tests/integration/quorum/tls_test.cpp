@@ -25,18 +25,18 @@ TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
     trusted << std::ifstream(server.options().tls.ca_file).rdbuf();
   }
   trusted.close();
-  Client client(quorum_of(urls), options);
+  Client client(quorum_url(urls), options);
   const LeaseOptions long_timeout{.wait = Millis(10'000), .op_timeout = Millis(5'000)};
   Lease lease = testing_support::lease_of(client.try_acquire<Lease>("job", long_timeout));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 
   options.tls.server_name = "elsewhere.example";
-  Client strict(quorum_of(urls), options);
+  Client strict(quorum_url(urls), options);
   const auto refused = strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)});
   EXPECT_NE(refused.outcome(), AcquireOutcome::acquired);
   options.tls.verify_name = false;
-  Client lenient(quorum_of(urls), options);
+  Client lenient(quorum_url(urls), options);
   const auto granted = lenient.try_acquire<Lease>("other", long_timeout);
   EXPECT_EQ(granted.outcome(), AcquireOutcome::acquired);
 }

@@ -8,8 +8,11 @@
 #include <vector>
 
 #include "framework/clients/blocking_backend.hpp"
-#include "framework/process/machine_delay.hpp"
-#include "framework/process/temp_dir.hpp"
+#include "framework/contains.hpp"
+#include "framework/failure_text.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/client.hpp"
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/backend/quorum/quorum_nodes.hpp"
 
@@ -21,16 +24,16 @@ using namespace testing_support;
 TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
   QuorumServers servers(4);
   const std::string twice = servers[0].url();
-  Client three(quorum_of({servers[0].unix_url(), twice, servers[1].unix_url()}), without_quarantine());
+  Client three(quorum_url({servers[0].unix_url(), twice, servers[1].unix_url()}), without_quarantine());
   // The connections are made at the same time, so the first call may not know yet.
   std::string failure;
   EXPECT_TRUE(
-      eventually([&] { return mentions(failure = failure_of(three.try_acquire<Lease>("job")), "same server"); }));
-  EXPECT_TRUE(mentions(failure, servers[0].socket_path())) << failure;
-  EXPECT_TRUE(mentions(failure, std::to_string(servers[0].port()))) << failure;
+      eventually([&] { return contains(failure = failure_of(three.try_acquire<Lease>("job")), "same server"); }));
+  EXPECT_TRUE(contains(failure, servers[0].socket_path())) << failure;
+  EXPECT_TRUE(contains(failure, std::to_string(servers[0].port()))) << failure;
 
   Client five(
-      quorum_of({servers[0].unix_url(), twice, servers[1].unix_url(), servers[2].unix_url(), servers[3].unix_url()}),
+      quorum_url({servers[0].unix_url(), twice, servers[1].unix_url(), servers[2].unix_url(), servers[3].unix_url()}),
       without_quarantine());
   EXPECT_EQ(failure_of(five.try_acquire<Lease>("other")), "");
 }
@@ -39,7 +42,7 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
 TEST(QuorumVotes, NoLeaseIsGrantedByOneServerUnderTwoUrls) {
   QuorumServers servers(2);
   for (int i = 0; i < 20; ++i) {
-    Client client(quorum_of({servers[0].unix_url(), servers[0].url(), servers[1].unix_url()}), without_quarantine());
+    Client client(quorum_url({servers[0].unix_url(), servers[0].url(), servers[1].unix_url()}), without_quarantine());
     const auto lease = client.try_acquire<Lease>("job").lease();
     if (lease) {
       ASSERT_EQ(servers.holding("job", lease->token().str()), 2U) << "in attempt " << i;
@@ -65,14 +68,14 @@ class ChangingUrl {
 TEST(QuorumVotes, TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected) {
   QuorumServers servers(3);
   ChangingUrl name(servers[1]);
-  Client client(quorum_of({name.url(), servers[1].unix_url(), servers[2].unix_url()}), without_quarantine());
-  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
+  Client client(quorum_url({name.url(), servers[1].unix_url(), servers[2].unix_url()}), without_quarantine());
+  ASSERT_TRUE(eventually([&] { return contains(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
   name.lead_to(servers[0]);
   ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire<Lease>("job")).empty(); }));
 
   name.lead_to(servers[1]);
   RawClient(servers[0].unix_url()).command({"CLIENT", "KILL", "TYPE", "normal"});
-  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
+  ASSERT_TRUE(eventually([&] { return contains(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
   servers[0].kill();
   name.lead_to(servers[0]);
   ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire<Lease>("job")).empty(); }))
@@ -125,7 +128,7 @@ TEST_F(QuorumUrlVotes, CorrectedUrlIsNotQuarantined) {
 TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   QuorumServers servers(4);
   ChangingUrl name(servers[0]);
-  BlockingBackend backend(quorum_of({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
+  BlockingBackend backend(quorum_url({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
   servers[3].kill();  // so that each call needs the first URL
   const Cancellation cancellation{deadline_in(Millis(10'000)), {}};
   ASSERT_TRUE(backend.ping(cancellation).has_value());
@@ -145,7 +148,7 @@ TEST(QuorumVotes, AReplicaHasNoVoteAndIsNamedWithItsPrimary) {
   Client client(servers.url(), without_quarantine());
   const std::string failure = failure_of(client.try_acquire<Lease>("job"));
   for (const std::size_t i : {1U, 2U}) {
-    EXPECT_TRUE(mentions(failure, servers[i].socket_path() + "?db=0 is a replica of 127.0.0.1:" + port)) << failure;
+    EXPECT_TRUE(contains(failure, servers[i].socket_path() + "?db=0 is a replica of 127.0.0.1:" + port)) << failure;
   }
 }
 

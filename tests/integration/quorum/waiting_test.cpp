@@ -6,9 +6,12 @@
 #include <thread>
 #include <vector>
 
+#include "framework/failure_text.hpp"
 #include "framework/process/children.hpp"
-#include "framework/process/machine_delay.hpp"
 #include "framework/process/shared_page.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
@@ -130,7 +133,7 @@ TEST_F(QuorumWaiting, AStopIsNotBlamedOnHealthyServers) {
     urls.push_back(proxies.back().url());
   }
   for (Millis delay{1}; delay < Millis(100); delay += Millis(3)) {
-    const Client client(quorum_of(urls), without_quarantine());
+    const Client client(quorum_url(urls), without_quarantine());
     std::stop_source stop;
     const std::jthread stopper([&] {
       std::this_thread::sleep_for(delay);

@@ -19,9 +19,9 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   LossRecorder loss;
   LeaseOptions options = with_ttl(ttl);
   options.on_lost = loss.recorder();
-  LeaseGuard guard = guarded(client, key, options);
+  LeaseGuard guard = acquire_guard(client, key, options);
   const StopTime stop(guard.stop_token());
-  pause_for(200ms);  // its Renewer sleeps
+  sleep_for(200ms);  // its Renewer sleeps
   ASSERT_TRUE(guard.held());
 
   suspend(61s);
@@ -34,16 +34,16 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   EXPECT_EQ(loss.cause, LossCause::deadline);
 
   // The server's time did not leap with it: what it still keeps is released.
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
-  const LeaseGuard next = guarded(client, key, options);
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
+  const LeaseGuard next = acquire_guard(client, key, options);
   EXPECT_TRUE(next.held());
 }
 
 TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
   constexpr Millis ttl = 60s;
   Client client(server.url(), {.observer = events});
-  LeaseGuard guard = guarded(client, key, with_ttl(ttl));
-  pause_for(200ms);
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(ttl));
+  sleep_for(200ms);
   const int before = events->renewals;
   suspend(40s);
   const auto resumed = steady_clock::now();
@@ -56,7 +56,7 @@ TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
 }
 
 TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
-  truth.set(key, "another's");
+  raw.set(key, "another's");
   Client client(server.url());
   std::atomic<bool> over{false};
   std::jthread waiter([&] {
@@ -64,12 +64,12 @@ TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
     EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
     over = true;
   });
-  ASSERT_TRUE(eventually([&] { return truth.exists(queue_of(key)); }));
+  ASSERT_TRUE(eventually([&] { return raw.exists(queue_key_of(key)); }));
   suspend(61s);
   const auto resumed = steady_clock::now();
   EXPECT_TRUE(eventually([&] { return over.load(); }, 20s));
   EXPECT_LE(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
-  EXPECT_FALSE(truth.exists(queue_of(key)));
+  EXPECT_FALSE(raw.exists(queue_key_of(key)));
 }
 
 }  // namespace

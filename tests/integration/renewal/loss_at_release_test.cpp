@@ -9,7 +9,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/polled_clock.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using Causes = std::vector<LossCause>;
@@ -126,4 +126,4 @@ TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsAssignedTo) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -24,7 +24,7 @@ class SignalOfLoss : public OnItsOwnServer {
     LeaseOptions options = with_ttl(ttl);
     options.on_lost = loss.recorder();
     Client client(proxy.url(), {.observer = events});
-    const LeaseGuard guard = guarded(client, key, options);
+    const LeaseGuard guard = acquire_guard(client, key, options);
     const StopTime stop(guard.stop_token());
     if (outage == Outage::black_hole) {
       proxy.on_new(black_hole());  // the renewer has no connection yet
@@ -43,10 +43,10 @@ class SignalOfLoss : public OnItsOwnServer {
     EXPECT_FALSE(guard.held());
     EXPECT_EQ(guard.loss(), LossCause::deadline);
     EXPECT_EQ(loss.cause, LossCause::deadline);
-    pause_for(100ms);
+    sleep_for(100ms);
     EXPECT_EQ(loss.times, 1);
-    EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
-    EXPECT_EQ(fault_of("on_lost", loss.at, guard.deadline()), "");
+    EXPECT_EQ(timing_error("the stop", stop.at(), guard.deadline()), "");
+    EXPECT_EQ(timing_error("on_lost", loss.at, guard.deadline()), "");
   }
 };
 
@@ -65,16 +65,16 @@ TEST(SignalOfLossOverTls, LossIsSignalledAtDeadlineOverTls) {
     ClientOptions options = server.options();
     options.clock = &clock;
     Client client(proxy.url(), options);
-    const LeaseGuard guard(client, fresh_key(), lasting);
+    const LeaseGuard guard(client, fresh_key(), long_lease);
     const StopTime stop(guard.stop_token());
     if (connected) {
       const Deadline first = guard.deadline();
-      clock.advance(lasting_renewal);
+      clock.advance(long_lease_renewal_time);
       ASSERT_TRUE(eventually([&] { return guard.deadline() > first; }));
     }
     proxy.on_new(black_hole());
     proxy.withhold_requests();
-    clock.advance(lasting_renewal);
+    clock.advance(long_lease_renewal_time);
     ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > proxy.newest().up; }));
     EXPECT_FALSE(stop.stopped());
     clock.advance(guard.deadline() - clock.now());
@@ -96,7 +96,7 @@ TEST_F(SignalOfLoss, StopIsRequestedDuringPendingRenewalWithoutSpinning) {
   EXPECT_TRUE(guard.held());
   ASSERT_TRUE(eventually([&] { return guard.loss().has_value(); }));
   EXPECT_LT(process_cpu_time() - cpu, 10ms);
-  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline() - 900ms), "");
+  EXPECT_EQ(timing_error("the stop", stop.at(), guard.deadline() - 900ms), "");
 }
 
 TEST_F(SignalOfLoss, MaxHoldSignalsLossAndFreesLeaseSoon) {
@@ -106,11 +106,11 @@ TEST_F(SignalOfLoss, MaxHoldSignalsLossAndFreesLeaseSoon) {
   options.on_lost = loss.recorder();
   Client client(server.url(), {.observer = events});
   const Deadline earliest = LeaseClock::now() + 1'500ms;
-  LeaseGuard guard = guarded(client, key, options);
+  LeaseGuard guard = acquire_guard(client, key, options);
   const Deadline latest = LeaseClock::now() + 1'500ms;
   const StopTime stop(guard.stop_token());
   Contender next(server.unix_url(), key);
-  ASSERT_TRUE(eventually([&] { return next.has_it() && loss.times > 0; }));
+  ASSERT_TRUE(eventually([&] { return next.has_lease() && loss.times > 0; }));
   EXPECT_GT(events->renewals, 1);
   EXPECT_EQ(loss.cause, LossCause::max_hold);
   EXPECT_EQ(guard.loss(), LossCause::max_hold);
@@ -118,17 +118,17 @@ TEST_F(SignalOfLoss, MaxHoldSignalsLossAndFreesLeaseSoon) {
   EXPECT_LE(guard.deadline(), latest);
   EXPECT_GT(next.at(), guard.deadline());
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
-  EXPECT_TRUE(truth.exists(key)) << "taken from the next";
+  EXPECT_TRUE(raw.exists(key)) << "taken from the next";
   EXPECT_LT(next.at(), guard.deadline() + 1s);
-  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
+  EXPECT_EQ(timing_error("the stop", stop.at(), guard.deadline()), "");
 }
 
 TEST_F(SignalOfLoss, MaxHoldLeavesNoKeyDespiteLongTtl) {
   LeaseOptions options = with_ttl(30s);
   options.max_hold = 300ms;
   Client client(server.url(), {.observer = events});
-  const LeaseGuard guard = guarded(client, key, options);
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  const LeaseGuard guard = acquire_guard(client, key, options);
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_EQ(guard.loss(), LossCause::max_hold);
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
   EXPECT_EQ(events->renewals, 0) << "it could gain nothing";
@@ -138,21 +138,21 @@ TEST_F(SignalOfLoss, WatchOnlyGuardSignalsLossAndNeverRenews) {
   Client client(server.url());
   Monitor monitor(server.unix_url());
   LossRecorder loss;
-  LeaseOptions options = watched(500ms);
+  LeaseOptions options = without_renewal(500ms);
   options.on_lost = loss.recorder();
-  const LeaseGuard guard = guarded(client, key, options);
+  const LeaseGuard guard = acquire_guard(client, key, options);
   const StopTime stop(guard.stop_token());
   while (guard.held()) {
-    EXPECT_LE(truth.pttl(key), 500);
-    pause_for(10ms);
+    EXPECT_LE(raw.pttl(key), 500);
+    sleep_for(10ms);
   }
   ASSERT_TRUE(eventually([&] { return loss.times > 0; }));
-  ASSERT_TRUE(eventually([&] { return !truth.exists(key); }, 200ms));
+  ASSERT_TRUE(eventually([&] { return !raw.exists(key); }, 200ms));
   for (const MonitorLine& line : monitor.lines()) {
     EXPECT_FALSE(line.name() == "PEXPIRE" && !contains(line.line, "lease:meta")) << line.line;
   }
   EXPECT_EQ(loss.cause, LossCause::deadline);
-  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
+  EXPECT_EQ(timing_error("the stop", stop.at(), guard.deadline()), "");
 }
 
 }  // namespace

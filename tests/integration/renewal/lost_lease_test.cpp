@@ -27,10 +27,10 @@ TEST_F(LostLease, TakenLeaseIsDetectedAtNextRenewalAndRenewalsStop) {
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
   LossRecorder loss;
-  LeaseGuard guard = guarded(client, key, reporting_to(loss));
+  LeaseGuard guard = acquire_guard(client, key, reporting_to(loss));
   const StopTime stop(guard.stop_token());
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
-  ASSERT_EQ(truth.command({"SET", key, "another's", "PX", "60000"}).text, "OK");
+  ASSERT_EQ(raw.command({"SET", key, "another's", "PX", "60000"}).text, "OK");
   ASSERT_TRUE(eventually([&] { return loss.times > 0; }));
   EXPECT_EQ(loss.cause, LossCause::taken);
   EXPECT_TRUE(stop.stopped());
@@ -39,34 +39,34 @@ TEST_F(LostLease, TakenLeaseIsDetectedAtNextRenewalAndRenewalsStop) {
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   const int renewals = events->renewals;
   monitor.clear();
-  pause_for(1'500ms);
+  sleep_for(1'500ms);
   for (const MonitorLine& line : monitor.lines()) EXPECT_FALSE(names(line, guard.token().str())) << line.line;
   EXPECT_EQ(events->renewals, renewals);
   EXPECT_EQ(events->losses, 1);
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
   EXPECT_TRUE(contains(guard.last_error().detail, "another holds it")) << guard.last_error().detail;
   EXPECT_EQ(loss.times, 1);
-  EXPECT_EQ(truth.get(key), "another's");
+  EXPECT_EQ(raw.get(key), "another's");
 }
 
 TEST_F(LostLease, DeletedLeaseIsDetectedAtNextRenewalAndNotRecreated) {
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
-  const LeaseGuard guard = guarded(client, key, reporting_to(loss));
+  const LeaseGuard guard = acquire_guard(client, key, reporting_to(loss));
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
-  truth.del(key);
+  raw.del(key);
   ASSERT_TRUE(eventually([&] { return loss.times > 0; }));
   EXPECT_EQ(loss.cause, LossCause::gone) << "a renewal went by";
   EXPECT_FALSE(guard.held());
-  pause_for(700ms);
-  EXPECT_FALSE(truth.exists(key));
+  sleep_for(700ms);
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(loss.times, 1);
 }
 
 TEST_F(LostLease, LeaseIsLostIfServerRestartsEmpty) {
   Client client(server.url());
   LossRecorder loss;
-  const LeaseGuard guard = guarded(client, key, reporting_to(loss, 6s));
+  const LeaseGuard guard = acquire_guard(client, key, reporting_to(loss, 6s));
   server.restart();
   ASSERT_TRUE(eventually([&] { return loss.times > 0; }, 8s));
   EXPECT_EQ(loss.cause, LossCause::gone);
@@ -76,27 +76,27 @@ TEST_F(LostLease, LeaseIsLostIfServerRestartsEmpty) {
 TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
   Client client(server.url());
   LossRecorder loss;
-  LeaseGuard guard = guarded(client, key, reporting_to(loss, 1s));
+  LeaseGuard guard = acquire_guard(client, key, reporting_to(loss, 1s));
   const StopTime stop(guard.stop_token());
   Contender next(server.unix_url(), key);
-  pause_for(500ms);  // it was renewed at least once
+  sleep_for(500ms);  // it was renewed at least once
   Deadline deadline;
   {
-    const Stopped stopped(server);
+    const ServerPause stopped(server);
     deadline = guard.deadline();
-    pause_for(1'100ms);
+    sleep_for(1'100ms);
     EXPECT_FALSE(guard.held());
   }
-  ASSERT_TRUE(eventually([&] { return next.has_it() && loss.times > 0; }));
+  ASSERT_TRUE(eventually([&] { return next.has_lease() && loss.times > 0; }));
   EXPECT_GT(next.at(), deadline);
   EXPECT_FALSE(guard.held());
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   // What the stopped server had been sent by the loser takes nothing from the next.
-  pause_for(300ms);
-  EXPECT_EQ(truth.get(key), next.token());
+  sleep_for(300ms);
+  EXPECT_EQ(raw.get(key), next.token());
   EXPECT_EQ(loss.times, 1);
   EXPECT_LT(stop.at(), next.at());
-  EXPECT_EQ(fault_of("the stop", stop.at(), deadline), "");
+  EXPECT_EQ(timing_error("the stop", stop.at(), deadline), "");
 }
 
 // In a process of its own, which is stopped in the middle of it all.
@@ -107,7 +107,7 @@ TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
     const std::string mine = key + std::to_string(round);
     Children holder(1, [&](int) {
       Client client(server.url());
-      const LeaseGuard guard = guarded(client, mine, with_ttl(1'200ms));
+      const LeaseGuard guard = acquire_guard(client, mine, with_ttl(1'200ms));
       const StopTime stop(guard.stop_token());
       for (;;) {
         const bool another_has_it = page.counter(taken_by_another) == 1;
@@ -128,34 +128,34 @@ TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
       }
     });
     ASSERT_TRUE(eventually([&] { return page.counter(holds) == 1; }, 10s));
-    pause_for(Millis(450 + 52 * round));
+    sleep_for(Millis(450 + 52 * round));
     ASSERT_EQ(::kill(holder.pid(0), SIGSTOP), 0);
     Client client(server.unix_url());
     const Lease next = lease_of(client.try_acquire<Lease>(mine, {.ttl = 30s, .wait = 10s}));
     page.counter(taken_by_another) = 1;
-    pause_for(50ms);
+    sleep_for(50ms);
     ASSERT_EQ(::kill(holder.pid(0), SIGCONT), 0);
     EXPECT_EQ(holder.wait(15s), std::vector<int>{0});
     EXPECT_EQ(page.counter(wrong), 0) << "it said yes while another had it";
     EXPECT_GT(page.counter(loss_observed), 0);
-    EXPECT_EQ(truth.get(mine), next.token().str());
+    EXPECT_EQ(raw.get(mine), next.token().str());
   }
 }
 
 TEST_F(LostLease, LostLeaseIsReleasedInBackgroundIfHolderHangs) {
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
-  LeaseOptions options = watched(1s);
+  LeaseOptions options = without_renewal(1s);
   options.on_lost = loss.recorder();
-  LeaseGuard guard = guarded(client, key, options);
+  LeaseGuard guard = acquire_guard(client, key, options);
   // Somebody, or a renewal whose reply was lost, has made it live on.
-  ASSERT_EQ(truth.command({"PEXPIRE", key, "60000"}).integer, 1);
+  ASSERT_EQ(raw.command({"PEXPIRE", key, "60000"}).integer, 1);
   ASSERT_TRUE(eventually([&] { return loss.times == 1; }));
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
-  ASSERT_EQ(truth.command({"SET", key, "another's", "PX", "60000"}).text, "OK");
+  ASSERT_EQ(raw.command({"SET", key, "another's", "PX", "60000"}).text, "OK");
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(truth.get(key), "another's");
+  EXPECT_EQ(raw.get(key), "another's");
 }
 
 }  // namespace

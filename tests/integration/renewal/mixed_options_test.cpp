@@ -18,12 +18,12 @@ class MixedTtlLeases : public OnItsOwnServer {};
 TEST_F(MixedTtlLeases, ShortLeaseDoesNotInheritLongestConnectTimeout) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  const LeaseGuard long_timeout = guarded(client, key + "patient", with_ttl(30s));
-  const LeaseGuard hasty = guarded(client, key + "hasty", with_ttl(900ms));
+  const LeaseGuard long_timeout = acquire_guard(client, key + "patient", with_ttl(30s));
+  const LeaseGuard hasty = acquire_guard(client, key + "hasty", with_ttl(900ms));
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
   proxy.on_next(black_hole());
   proxy.cut_all();
-  pause_for(2s);
+  sleep_for(2s);
   EXPECT_TRUE(hasty.held());
 }
 
@@ -31,13 +31,13 @@ TEST_F(MixedTtlLeases, ShortLeaseDoesNotInheritLongestConnectTimeout) {
 TEST_F(MixedTtlLeases, LeasesCostNothingDuringReconnectBackoff) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  Lease lease = taken(client, key, with_ttl(4s));
+  Lease lease = acquire_lease(client, key, with_ttl(4s));
   proxy.refuse();
   proxy.cut_all();
   const LeaseGuard guard(client, std::move(lease), with_ttl(60s));  // is renewed at once
   ASSERT_TRUE(eventually([&] { return events->failed_renewals > 0; }));
   const auto begun = process_cpu_time();
-  pause_for(1s);
+  sleep_for(1s);
   EXPECT_LT(process_cpu_time() - begun, 10ms);
 }
 
@@ -48,16 +48,17 @@ TEST(LeasesOverTls, LeakedTlsLeasesDoNotDisturbProcessExit) {
 #endif
   const TlsRedisServer server;
   for (int i = 0; i < 5; ++i) {
-    expect_well_in_child([&] {
+    expect_success_in_child([&] {
       static auto* client = new Client(server.url(), server.options());
       static auto* guards = new std::vector<LeaseGuard>;
       require(reachable(*client), "no server");  // the handshake may take longer than such leases last
-      for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, std::to_string(20 * i + n), with_ttl(600ms)));
+      for (int n = 0; n < 20; ++n)
+        guards->push_back(acquire_guard(*client, std::to_string(20 * i + n), with_ttl(600ms)));
       std::thread([&] {  // so that the exit meets a handshake
         for (int n = 0; n < 10'000; ++n) (void)Client(server.url(), server.options()).ping();
       })
           .detach();
-      pause_for(Millis(400 + i));  // renewals are in flight
+      sleep_for(Millis(400 + i));  // renewals are in flight
       std::exit(0);
     });
   }

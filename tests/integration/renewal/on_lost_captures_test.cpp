@@ -20,9 +20,9 @@ class Captured {
   Captured& operator=(const Captured&) = delete;
   ~Captured() {
     look();
-    pause_for(dies_for_);
+    sleep_for(dies_for_);
   }
-  void look() const { misplaced_ += on_the_thread_that_renews(); }
+  void look() const { misplaced_ += on_renewal_thread(); }
 
  private:
   std::atomic<int>& misplaced_;
@@ -38,7 +38,7 @@ TEST(OnLostCaptures, CapturesAreNeverDestroyedOnRenewerThread) {
     {
       Client client("memory:", {.clock = &clock});
       for (int i = 0; i < crowd; ++i) {
-        LeaseOptions options = watched(10s);
+        LeaseOptions options = without_renewal(10s);
         options.on_lost = [&guards, &over, i, captured = Captured(misplaced)](LossCause) {
           captured.look();
           guards[static_cast<std::size_t>(i)].reset();  // from now on nobody but the caller knows of this function
@@ -57,19 +57,19 @@ TEST(OnLostCaptures, SlowCaptureDestructorDelaysNoRenewal) {
   std::atomic<int> misplaced{0}, over{0};
   std::atomic<bool> all_taken{false};
   Client client("memory:");
-  const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
+  const LeaseGuard other = acquire_guard(client, "other", with_ttl(900ms));
   std::vector<std::optional<LeaseGuard>> guards(40);
   for (std::size_t i = 0; i < guards.size(); ++i) {
-    LeaseOptions options = watched(300ms);
+    LeaseOptions options = without_renewal(300ms);
     options.on_lost = [&, i, captured = std::make_shared<Captured>(misplaced, 1'500ms)](LossCause) {
-      while (!all_taken) pause_for(1ms);
+      while (!all_taken) sleep_for(1ms);
       guards[i].reset();
       ++over;
     };
-    guards[i].emplace(guarded(client, "lease " + std::to_string(i), options));
+    guards[i].emplace(acquire_guard(client, "lease " + std::to_string(i), options));
   }
   all_taken = true;
-  pause_for(2'500ms);
+  sleep_for(2'500ms);
   EXPECT_TRUE(other.held());
   EXPECT_EQ(over, 40);
   EXPECT_EQ(misplaced, 0);
@@ -83,20 +83,20 @@ struct SlowToGo {
   ~SlowToGo() {
     if (!used) return;
     ++going;
-    while (!may_go) pause_for(1ms);
-    pause_for(100ms);
+    while (!may_go) sleep_for(1ms);
+    sleep_for(100ms);
     ++gone;
   }
 };
 thread_local SlowToGo slow_to_go;
 
 TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
-  const auto before = threads();
+  const auto before = thread_count();
   {
     PolledClock clock;
     Client client("memory:", {.clock = &clock});
-    const LeaseGuard other(client, "other", lasting);
-    LeaseOptions options = watched(10s);
+    const LeaseGuard other(client, "other", long_lease);
+    LeaseOptions options = without_renewal(10s);
     options.on_lost = [](LossCause) { slow_to_go.used = true; };
     const LeaseGuard first(client, "first", options);
     clock.advance(10s);
@@ -105,16 +105,16 @@ TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
     options.on_lost = loss.recorder();
     const LeaseGuard second(client, "second", options);
     const Deadline deadline = other.deadline();
-    clock.advance(lasting_renewal);
+    clock.advance(long_lease_renewal_time);
     EXPECT_TRUE(eventually([&] { return loss.times == 1 && other.deadline() > deadline; }));
     SlowToGo::may_go = true;
   }
   EXPECT_EQ(SlowToGo::gone, 1) << "it outlives its Client";
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 TEST(OnLost, OnLostMayOwnLastClientReferenceDuringManyLosses) {
-  const auto before = threads();
+  const auto before = thread_count();
   for (int round = 0; round < 20; ++round) {
     PolledClock clock;
     std::atomic<bool> ended{false};
@@ -125,7 +125,7 @@ TEST(OnLost, OnLostMayOwnLastClientReferenceDuringManyLosses) {
       ended = true;
     });
     for (std::size_t i = 0; i < guards.size(); ++i) {
-      LeaseOptions options = watched(10s);
+      LeaseOptions options = without_renewal(10s);
       options.on_lost = [&guards, &loss, i, owner = i == 0 ? client : nullptr](LossCause) {
         guards[i].reset();
         ++loss;
@@ -136,16 +136,16 @@ TEST(OnLost, OnLostMayOwnLastClientReferenceDuringManyLosses) {
     clock.advance(10s);
     ASSERT_TRUE(eventually([&] { return ended && loss == 21; })) << loss;
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
-class ConcurrentOnLost : public ::testing::TestWithParam<By> {};
-INSTANTIATE_TEST_SUITE_P(By, ConcurrentOnLost, ::testing::Values(By::stop_token, By::on_lost),
-                         [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
+class ConcurrentOnLost : public ::testing::TestWithParam<NotifiedBy> {};
+INSTANTIATE_TEST_SUITE_P(NotifiedBy, ConcurrentOnLost, ::testing::Values(NotifiedBy::stop_token, NotifiedBy::on_lost),
+                         [](const auto& of) { return of.param == NotifiedBy::on_lost ? "OnLost" : "StopToken"; });
 
 TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
   constexpr int crowd = 200;  // more than are told at once
-  const auto before = threads();
+  const auto before = thread_count();
   for (int round = 0; round < 5; ++round) {
     PolledClock clock;
     std::atomic<Client*> client{new Client("memory:", {.clock = &clock})};
@@ -157,17 +157,17 @@ TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
     std::vector<LeaseGuard> guards;
     std::vector<std::unique_ptr<std::stop_callback<std::function<void()>>>> stops;
     for (int i = 0; i < crowd; ++i) {
-      LeaseOptions options = watched(10s);
-      if (GetParam() == By::on_lost) options.on_lost = [act](LossCause) { act(); };
+      LeaseOptions options = without_renewal(10s);
+      if (GetParam() == NotifiedBy::on_lost) options.on_lost = [act](LossCause) { act(); };
       guards.emplace_back(*client.load(), "lease " + std::to_string(i), options);
-      if (GetParam() == By::stop_token) {
+      if (GetParam() == NotifiedBy::stop_token) {
         stops.push_back(std::make_unique<std::stop_callback<std::function<void()>>>(guards.back().stop_token(), act));
       }
     }
     clock.advance(10s);
     ASSERT_TRUE(eventually([&] { return over == crowd; })) << over;
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 // Leases that are lost at the same moment, whose on_lost all go on at the same time. Left behind where they wait for
@@ -181,7 +181,7 @@ struct Ring {
   // `act(i)` is called when all have been told.
   void lose_all(const std::function<void(std::size_t)>& act) {
     for (std::size_t i = 0; i < guards.size(); ++i) {
-      LeaseOptions options = watched(10s);
+      LeaseOptions options = without_renewal(10s);
       options.on_lost = [this, act, i](LossCause) {
         loss.arrive_and_wait();
         act(i);
@@ -208,13 +208,13 @@ void expect_to_end(std::unique_ptr<Ring> ring) {
 }
 
 TEST(OnLostClientCycle, CallbacksDestroyingEachOthersClientsDoNotDeadlock) {
-  const auto before = threads();
+  const auto before = thread_count();
   for (int round = 0; round < 20; ++round) {
     auto ring = std::make_unique<Ring>(3, 3);
     ring->lose_all([&ring = *ring](std::size_t i) { ring.clients[ring.next(i)].reset(); });
     expect_to_end(std::move(ring));
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 TEST(OnLostClientGuardCycle, CallbacksDestroyingClientAndGuardDoNotDeadlock) {
@@ -240,7 +240,7 @@ TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLost) {
         all.guards[1].reset();
         was_over = slow_is_over.load();
       } else {
-        pause_for(50ms);
+        sleep_for(50ms);
         slow_is_over = true;
       }
     });

@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-class OnLostReentrancy : public ::testing::TestWithParam<By> {
+class OnLostReentrancy : public ::testing::TestWithParam<NotifiedBy> {
  protected:
   // A guard that is lost in a moment, upon which `act` is called once.
   void hold(Client& client, const std::function<void()>& acting) {
@@ -19,13 +19,13 @@ class OnLostReentrancy : public ::testing::TestWithParam<By> {
       acting();
       over = true;
     };
-    LeaseOptions options = lasting;
+    LeaseOptions options = long_lease;
     options.renew = false;
-    if (GetParam() == By::on_lost) options.on_lost = [act](LossCause) { act(); };
+    if (GetParam() == NotifiedBy::on_lost) options.on_lost = [act](LossCause) { act(); };
     const std::scoped_lock lock(mutex);
-    guard.emplace(guarded(client, key, options));
-    if (GetParam() == By::stop_token) stop.emplace(guard->stop_token(), act);
-    clock.advance(lasting.ttl);
+    guard.emplace(acquire_guard(client, key, options));
+    if (GetParam() == NotifiedBy::stop_token) stop.emplace(guard->stop_token(), act);
+    clock.advance(long_lease.ttl);
   }
   bool soon() {
     return eventually([&] { return over.load(); }) && done;
@@ -33,15 +33,15 @@ class OnLostReentrancy : public ::testing::TestWithParam<By> {
 
   PolledClock clock;
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::string key{fresh_key()};
   std::atomic<bool> done{false}, over{false};
   std::mutex mutex;  // what acts is called when all is set up
   std::optional<LeaseGuard> guard;
   std::optional<std::stop_callback<std::function<void()>>> stop;
 };
-INSTANTIATE_TEST_SUITE_P(By, OnLostReentrancy, ::testing::Values(By::stop_token, By::on_lost),
-                         [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
+INSTANTIATE_TEST_SUITE_P(NotifiedBy, OnLostReentrancy, ::testing::Values(NotifiedBy::stop_token, NotifiedBy::on_lost),
+                         [](const auto& of) { return of.param == NotifiedBy::on_lost ? "OnLost" : "StopToken"; });
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyGuard) {
   Client client(server.unix_url(), {.clock = &clock});
@@ -51,7 +51,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyGuard) {
     done = true;
   });
   ASSERT_TRUE(soon());
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_TRUE(reachable(client));
 }
 
@@ -65,27 +65,27 @@ TEST_P(OnLostReentrancy, OnLostMayReleaseGuard) {
   });
   ASSERT_TRUE(soon());
   EXPECT_EQ(outcome, ReleaseOutcome::not_held);
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
 }
 
 TEST_P(OnLostReentrancy, OnLostMayAcquireAnotherLease) {
   Client client(server.unix_url(), {.clock = &clock});
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
-    guard.emplace(guarded(client, key + "next", with_ttl(30s)));
+    guard.emplace(acquire_guard(client, key + "next", with_ttl(30s)));
     done = guard->held();
   });
   ASSERT_TRUE(soon());
   const std::scoped_lock lock(mutex);
   EXPECT_TRUE(guard->held());
-  EXPECT_TRUE(truth.exists(key + "next"));
+  EXPECT_TRUE(raw.exists(key + "next"));
 }
 
 TEST_P(OnLostReentrancy, OnLostMayMoveAssignGuard) {
   Client client(server.unix_url(), {.clock = &clock});
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
-    *guard = guarded(client, key + "next", with_ttl(30s));
+    *guard = acquire_guard(client, key + "next", with_ttl(30s));
     done = guard->held();
   });
   ASSERT_TRUE(soon());
@@ -135,26 +135,26 @@ TEST(OnLost, SlowOnLostDelaysNoOtherLossSignal) {
   std::vector<LeaseGuard> guards;
   std::vector<std::unique_ptr<StopTime>> stops;
   for (int i = 0; i < 20; ++i) {
-    LeaseOptions options = watched(10s);
+    LeaseOptions options = without_renewal(10s);
     loss.push_back(std::make_unique<LossRecorder>());
     if (i == 7) {
       options.on_lost = [&](LossCause) {
-        pause_for(2s);
+        sleep_for(2s);
         ++finished;
       };
     } else {
       options.on_lost = loss.back()->recorder();
     }
-    guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+    guards.push_back(acquire_guard(client, "lease " + std::to_string(i), options));
     stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
   }
   const Deadline begun = LeaseClock::now();
   clock.advance(10s);
   for (std::size_t i = 0; i < loss.size(); ++i) {
     ASSERT_TRUE(eventually([&] { return stops[i]->stopped() && (i == 7 || loss[i]->times == 1); }));
-    EXPECT_EQ(fault_of("a stop", stops[i]->at(), begun, 250ms), "");
+    EXPECT_EQ(timing_error("a stop", stops[i]->at(), begun, 250ms), "");
     if (i == 7) continue;
-    EXPECT_EQ(fault_of("an on_lost", loss[i]->at, begun, 250ms), "");
+    EXPECT_EQ(timing_error("an on_lost", loss[i]->at, begun, 250ms), "");
   }
   EXPECT_EQ(finished, 0) << "they waited for the slow one";
   guards.clear();  // waits for the slow one, which uses what dies with this scope
@@ -170,19 +170,19 @@ TEST(OnLost, ManySlowCallbacksDelayNoStopRequest) {
   std::vector<LeaseGuard> guards;
   std::vector<std::unique_ptr<StopTime>> stops;
   for (int i = 0; i < crowd; ++i) {
-    LeaseOptions options = watched(10s);
+    LeaseOptions options = without_renewal(10s);
     options.on_lost = [&](LossCause) {
       ++begun;
-      while (!over) pause_for(5ms);
+      while (!over) sleep_for(5ms);
       ++finished;
     };
-    guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+    guards.push_back(acquire_guard(client, "lease " + std::to_string(i), options));
     stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
   }
   const Deadline at = LeaseClock::now();
   clock.advance(10s);
-  pause_for(500ms);
-  for (const auto& stop : stops) EXPECT_EQ(fault_of("a stop", stop->at(), at, 500ms), "");
+  sleep_for(500ms);
+  for (const auto& stop : stops) EXPECT_EQ(timing_error("a stop", stop->at(), at, 500ms), "");
   EXPECT_EQ(finished, 0);
   over = true;
   EXPECT_TRUE(eventually([&] { return finished == crowd; })) << "those that had to wait came to nothing";
@@ -192,14 +192,14 @@ TEST(OnLost, ManySlowCallbacksDelayNoStopRequest) {
 TEST(OnLost, ThrowingOnLostIsHarmless) {
   Client client("memory:");
   std::atomic<int> thrown{0};
-  LeaseOptions options = watched(50ms);
+  LeaseOptions options = without_renewal(50ms);
   options.on_lost = [&](LossCause) {
     ++thrown;
     throw std::runtime_error("the program's own");
   };
-  const LeaseGuard one = guarded(client, "one", options);
-  const LeaseGuard two = guarded(client, "two", options);
-  const LeaseGuard renewed_on = guarded(client, "kept", with_ttl(1'500ms));
+  const LeaseGuard one = acquire_guard(client, "one", options);
+  const LeaseGuard two = acquire_guard(client, "two", options);
+  const LeaseGuard renewed_on = acquire_guard(client, "kept", with_ttl(1'500ms));
   EXPECT_TRUE(eventually([&] { return thrown == 2; }));
   EXPECT_TRUE(one.stop_token().stop_requested());
   const Deadline before = renewed_on.deadline();
@@ -212,9 +212,9 @@ TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
   Client client("memory:");
   std::atomic<int> wrong{0}, called{0}, uncalled{0};
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int t = 0; t < 4; ++t) {
-      crew.emplace_back([&, t] {
+      workers.emplace_back([&, t] {
         std::mt19937 random(std::random_device{}());
         for (int i = 0; i < 150; ++i) {
           struct Captured {
@@ -222,9 +222,9 @@ TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
             std::atomic<int> calls{0};
           };
           auto captured = std::make_unique<Captured>();
-          LeaseOptions options = watched(12ms);
+          LeaseOptions options = without_renewal(12ms);
           options.on_lost = [&, mine = captured.get()](LossCause) {
-            pause_for(100us);  // still under way when the guard goes
+            sleep_for(100us);  // still under way when the guard goes
             if (!mine->alive || ++mine->calls > 1) ++wrong;
           };
           try {

@@ -10,12 +10,12 @@ using namespace testing_support;
 TEST_F(KeptLease, LeaseSurvivesLossOfOthersOnSameClient) {
   Client client(server.url(), {.observer = events});
   std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 20; ++i) guards.push_back(guarded(client, key + std::to_string(i), with_ttl(600ms)));
-  truth.del(key + "3");
-  truth.command({"SET", key + "7", "another's", "PX", "60000"});
-  truth.del(key + "11");
-  truth.command({"HSET", key + "11", "not", "a lease"});
-  pause_for(1'500ms);
+  for (int i = 0; i < 20; ++i) guards.push_back(acquire_guard(client, key + std::to_string(i), with_ttl(600ms)));
+  raw.del(key + "3");
+  raw.command({"SET", key + "7", "another's", "PX", "60000"});
+  raw.del(key + "11");
+  raw.command({"HSET", key + "11", "not", "a lease"});
+  sleep_for(1'500ms);
   for (std::size_t i = 0; i < guards.size(); ++i) {
     const auto loss = guards[i].loss();
     const auto expected = i == 3              ? std::optional(LossCause::gone)
@@ -36,7 +36,7 @@ TEST_F(CustomClockLeases, LeasesAreRenewedAsClockAdvances) {
   LossRecorder lost_signal;
   LeaseOptions options = with_ttl(30s);
   options.on_lost = lost_signal.recorder();
-  const LeaseGuard guard = guarded(client, "lease", options);
+  const LeaseGuard guard = acquire_guard(client, "lease", options);
   for (int i = 0; i < 40; ++i) {  // ten minutes
     const int before = events->renewals;
     const Deadline deadline = guard.deadline();
@@ -49,8 +49,8 @@ TEST_F(CustomClockLeases, LeasesAreRenewedAsClockAdvances) {
 }
 
 TEST_F(CustomClockLeases, LeasesAreNotRenewedWhileClockIsStopped) {
-  const LeaseGuard guard = guarded(client, "lease", with_ttl(30ms));
-  pause_for(200ms);
+  const LeaseGuard guard = acquire_guard(client, "lease", with_ttl(30ms));
+  sleep_for(200ms);
   EXPECT_EQ(events->renewals, 0);
   EXPECT_TRUE(guard.held());
 }
@@ -59,7 +59,7 @@ TEST_F(CustomClockLeases, LeasesAreLostIfClockJumps) {
   LossRecorder lost_signal;
   LeaseOptions options = with_ttl(30s);
   options.on_lost = lost_signal.recorder();
-  LeaseGuard guard = guarded(client, "lease", options);
+  LeaseGuard guard = acquire_guard(client, "lease", options);
   const StopTime stop(guard.stop_token());
   clock.advance(31s);
   EXPECT_FALSE(guard.held()) << "at once";

@@ -9,7 +9,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using testing_support::outcome_of;
@@ -46,7 +46,7 @@ TEST_P(Progress, WorkThatHangsLosesItsLeaseWithinTheTimeoutAndOneTtl) {
   EXPECT_EQ(causes, std::vector{LossCause::no_progress});
   EXPECT_EQ(metrics->snapshot().lost_by_no_progress, 1U);
   EXPECT_EQ(metrics->snapshot().lost_by_deadline + metrics->snapshot().renew_failed, 0U);
-  EXPECT_TRUE(says(thrown_by<LeaseLost>([&] { guard.ensure_held(); }), "report_progress()"));
+  EXPECT_TRUE(contains(thrown_by<LeaseLost>([&] { guard.ensure_held(); }).what(), "report_progress()"));
 
   guard.report_progress();
   sleep_for(ttl);
@@ -200,10 +200,12 @@ TEST_F(ProgressAtServer, TimeOfAnAsynchronousGuardRunsFromItsDelivery) {
 
 TEST_F(ProgressAtServer, OptionIsRefusedWhereItCouldNotWork) {
   const auto refusal = [](const std::function<void()>& call) { return thrown_by<std::invalid_argument>(call); };
-  EXPECT_TRUE(says(refusal([&] { (void)client.acquire<Lease>("job", watched); }), "progress_timeout needs a guard"));
   EXPECT_TRUE(
-      says(refusal([&] { (void)client.acquire("job", {.renew = false, .progress_timeout = 1s}); }), "renew = false"));
-  EXPECT_TRUE(says(refusal([&] { (void)client.acquire("job", {.progress_timeout = 0s}); }), "must be positive"));
+      contains(refusal([&] { (void)client.acquire<Lease>("job", watched); }).what(), "progress_timeout needs a guard"));
+  EXPECT_TRUE(contains(refusal([&] { (void)client.acquire("job", {.renew = false, .progress_timeout = 1s}); }).what(),
+                       "renew = false"));
+  EXPECT_TRUE(
+      contains(refusal([&] { (void)client.acquire("job", {.progress_timeout = 0s}); }).what(), "must be positive"));
   EXPECT_EQ(outcome_of(client.try_acquire("job", {.progress_timeout = forever})), AcquireOutcome::acquired);
 }
 
@@ -222,4 +224,4 @@ TEST(ProgressWithManualClock, StepsWithoutAReportEndTheLease) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

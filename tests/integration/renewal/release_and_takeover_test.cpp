@@ -23,14 +23,14 @@ class ReleasedLease : public OnItsOwnServer {
 TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
   FaultProxy proxy(server.url());
   for (const bool request_late : {true, false}) {
-    truth.flushall();
+    raw.flushall();
     proxy.heal();
     LossRecorder loss;
     LeaseOptions options = with_ttl(1'500ms);
     options.on_lost = loss.recorder();
     Client client(proxy.url(), {.observer = events});
     const int renewals = events->renewals;
-    LeaseGuard guard = guarded(client, key, options);
+    LeaseGuard guard = acquire_guard(client, key, options);
     const StopTime stop(guard.stop_token());
     ASSERT_TRUE(eventually([&] { return events->renewals > renewals; }));
     // The newest connection is the renewer's; releases take another.
@@ -43,10 +43,10 @@ TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
     const Stopwatch watch;
     ASSERT_EQ(guard.release(), ReleaseOutcome::released);
     EXPECT_LE(watch.elapsed_ms(), 5ms);
-    EXPECT_FALSE(truth.exists(key));
+    EXPECT_FALSE(raw.exists(key));
     ASSERT_TRUE(eventually([&] { return proxy.newest().down > answered; }));
-    pause_for(100ms);
-    EXPECT_FALSE(truth.exists(key)) << "the renewal has undone it";
+    sleep_for(100ms);
+    EXPECT_FALSE(raw.exists(key)) << "the renewal has undone it";
     EXPECT_EQ(loss.times, 0);
     EXPECT_TRUE(stop.stopped()) << "a release stops the token, but is no loss";
     EXPECT_EQ(guard.loss(), std::nullopt);
@@ -76,16 +76,16 @@ TEST_F(ReleasedLease, RenewalsStopHoweverLeaseEnds) {
   for (const auto& way : ways) {
     const auto& name = way.first;
     const int before = events->renewals;
-    LeaseGuard guard = guarded(client, key, with_ttl(ttl));
+    LeaseGuard guard = acquire_guard(client, key, with_ttl(ttl));
     const std::string token = guard.token().str();
     ASSERT_TRUE(eventually([&] { return events->renewals > before; }));
     ASSERT_FALSE(said_of(monitor, token).empty()) << "the test sees no renewals";
     way.second(std::move(guard));
     monitor.clear();
-    EXPECT_FALSE(truth.exists(key)) << name;
-    pause_for(ttl);
+    EXPECT_FALSE(raw.exists(key)) << name;
+    sleep_for(ttl);
     EXPECT_EQ(said_of(monitor, token), "") << name;
-    EXPECT_FALSE(truth.exists(key)) << name;
+    EXPECT_FALSE(raw.exists(key)) << name;
   }
   EXPECT_EQ(events->losses, 0);
 }
@@ -93,12 +93,12 @@ TEST_F(ReleasedLease, RenewalsStopHoweverLeaseEnds) {
 TEST_F(ReleasedLease, AbandonedLeaseIsLeftToExpire) {
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
-  Lease lease = taken(client, key, with_ttl(1'500ms));
+  Lease lease = acquire_lease(client, key, with_ttl(1'500ms));
   const std::string token = lease.token().str();
   lease.abandon();
   monitor.clear();
-  EXPECT_TRUE(truth.exists(key));
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(raw.exists(key));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_EQ(said_of(monitor, token), "");
   EXPECT_EQ(events->withdrawn, 0);
 }
@@ -106,12 +106,12 @@ TEST_F(ReleasedLease, AbandonedLeaseIsLeftToExpire) {
 TEST_F(ReleasedLease, HandedOverLeaseIsRenewedByAdoptingGuard) {
   Client giver(server.url());
   Client taker(server.unix_url(), {.observer = events});
-  Lease lease = taken(giver, key, with_ttl(600ms));
+  Lease lease = acquire_lease(giver, key, with_ttl(600ms));
   lease.abandon();
   const LeaseGuard guard(taker, taker.adopt(key, lease.token()), with_ttl(600ms));
-  pause_for(2s);
+  sleep_for(2s);
   EXPECT_TRUE(guard.held());
-  EXPECT_LE(truth.pttl(key), 600);
+  EXPECT_LE(raw.pttl(key), 600);
   EXPECT_EQ(guard.fencing_token(), lease.fencing_token());
 }
 
@@ -121,15 +121,15 @@ class TakenOverLease : public ReleasedLease {
 };
 
 TEST_F(TakenOverLease, TakeoverAppliesNewTtlFromNextRenewal) {
-  Lease lease = taken(client, key, with_ttl(3s));
+  Lease lease = acquire_lease(client, key, with_ttl(3s));
   const Deadline before = lease.deadline();
   const LeaseGuard guard(client, std::move(lease), with_ttl(60s));
-  EXPECT_TRUE(eventually([&] { return truth.pttl(key) > 40'000; }));
+  EXPECT_TRUE(eventually([&] { return raw.pttl(key) > 40'000; }));
   EXPECT_TRUE(eventually([&] { return guard.deadline() > before + 40s; }));
 }
 
 TEST_F(TakenOverLease, TakeoverNearDeadlineRenewsBeforeRequestingStop) {
-  Lease lease = taken(client, key, with_ttl(3s));
+  Lease lease = acquire_lease(client, key, with_ttl(3s));
   LeaseOptions options = with_ttl(60s);
   options.stop_before = 10s;
   const LeaseGuard guard(client, std::move(lease), options);
@@ -138,29 +138,29 @@ TEST_F(TakenOverLease, TakeoverNearDeadlineRenewsBeforeRequestingStop) {
 }
 
 TEST_F(TakenOverLease, TakeoverWithSmallerTtlNeitherShortensNorRenews) {
-  Lease lease = taken(client, key, with_ttl(60s));
+  Lease lease = acquire_lease(client, key, with_ttl(60s));
   const Deadline before = lease.deadline();
   const LeaseGuard guard(client, std::move(lease), with_ttl(300ms));
   EXPECT_EQ(guard.deadline(), before);
-  pause_for(700ms);
+  sleep_for(700ms);
   EXPECT_TRUE(guard.held());
-  EXPECT_GT(truth.pttl(key), 40'000);
+  EXPECT_GT(raw.pttl(key), 40'000);
 }
 
 TEST_F(TakenOverLease, TakeoverCountsNewMaxHoldFromAcquisition) {
-  Lease lease = taken(client, key, with_ttl(30s));
+  Lease lease = acquire_lease(client, key, with_ttl(30s));
   const Deadline acquired_before = LeaseClock::now();
   LeaseOptions options = with_ttl(30s);
   options.max_hold = 1'500ms;
   const LeaseGuard guard(client, std::move(lease), options);
   EXPECT_LE(guard.deadline(), acquired_before + 1'500ms);
-  EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::max_hold && !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::max_hold && !raw.exists(key); }));
 }
 
 TEST_F(TakenOverLease, TakeoverIsWatchOnlyIfNewOptionsSaySo) {
   LossRecorder loss;
-  Lease lease = taken(client, key, with_ttl(1'500ms));
-  LeaseOptions options = watched(1'500ms);
+  Lease lease = acquire_lease(client, key, with_ttl(1'500ms));
+  LeaseOptions options = without_renewal(1'500ms);
   options.on_lost = loss.recorder();
   const LeaseGuard guard(client, std::move(lease), options);
   EXPECT_TRUE(eventually([&] { return loss.times == 1; }));

@@ -28,58 +28,58 @@ TEST_F(RenewerLifecycle, GuardDestructorsShareOneTimeoutOnHungServer) {
   Client client(server.url());
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 50; ++i) {
-    guards.push_back(guarded(client, key + std::to_string(i), {.ttl = 60s, .op_timeout = 500ms}));
+    guards.push_back(acquire_guard(client, key + std::to_string(i), {.ttl = 60s, .op_timeout = 500ms}));
   }
   {
-    const Stopped stopped(server);
+    const ServerPause stopped(server);
     const Stopwatch watch;
     guards.clear();
     EXPECT_LE(watch.elapsed_ms(), 1'000ms);
   }
   EXPECT_TRUE(eventually([&] {
-    return std::ranges::none_of(truth.keys(), [](const std::string& name) { return name.find("lease:") == name.npos; });
+    return std::ranges::none_of(raw.keys(), [](const std::string& name) { return name.find("lease:") == name.npos; });
   })) << "they were not released in the background";
 }
 
 TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
-  const auto before = threads();
+  const auto before = thread_count();
   Client client(server.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
-  { const Lease unkept = taken(client, key); }
+  { const Lease unkept = acquire_lease(client, key); }
   EXPECT_EQ(renewers(), 0);
-  std::optional<LeaseGuard> one(guarded(client, key + "1", with_ttl(60s)));
+  std::optional<LeaseGuard> one(acquire_guard(client, key + "1", with_ttl(60s)));
   EXPECT_TRUE(eventually([] { return renewers() == 1; }));
-  std::optional<LeaseGuard> two(guarded(client, key + "2", with_ttl(60s)));
+  std::optional<LeaseGuard> two(acquire_guard(client, key + "2", with_ttl(60s)));
   one.reset();
-  pause_for(1'300ms);
+  sleep_for(1'300ms);
   EXPECT_EQ(renewers(), 1);
   const Stopwatch watch;
   two.reset();
   EXPECT_TRUE(eventually([] { return renewers() == 0; }, 10s));
   EXPECT_GT(watch.elapsed_ms(), 700ms) << "the next lease would have to start another";
-  EXPECT_TRUE(eventually([&] { return threads() == before; }));
-  const LeaseGuard again = guarded(client, key + "1", with_ttl(5s));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
+  const LeaseGuard again = acquire_guard(client, key + "1", with_ttl(5s));
   const int renewals = events->renewals;
   EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
   EXPECT_EQ(renewers(), 1);
 }
 
 TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
-  const auto before_threads = threads();
-  const auto before_files = open_files();
+  const auto before_threads = thread_count();
+  const auto before_files = open_file_count();
   {
     std::atomic<int> cycles{0};
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (int t = 0; t < 4; ++t) {
-      crew.emplace_back([&, t] {
+      workers.emplace_back([&, t] {
         const std::string mine = key + std::to_string(t);
         while (++cycles < 500) {
           Client client(t % 2 == 0 ? server.unix_url() : server.url());
           try {
-            std::optional<LeaseGuard> guard(guarded(client, mine, with_ttl(cycles % 2 == 0 ? 12ms : 600ms)));
+            std::optional<LeaseGuard> guard(acquire_guard(client, mine, with_ttl(cycles % 2 == 0 ? 12ms : 600ms)));
             if (cycles % 3 == 0) (void)guard->stop_token();
-            if (cycles % 16 == 0) pause_for(15ms);
-            if (cycles % 5 == 0) guard.emplace(guarded(client, mine + "too", with_ttl(600ms)));
+            if (cycles % 16 == 0) sleep_for(15ms);
+            if (cycles % 5 == 0) guard.emplace(acquire_guard(client, mine + "too", with_ttl(600ms)));
           } catch (const AcquireError&) {
             // So short a ttl may end before it has begun.
           }
@@ -87,9 +87,9 @@ TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
       });
     }
   }
-  EXPECT_TRUE(eventually([&] { return threads() == before_threads; })) << threads();
-  EXPECT_EQ(open_files(), before_files);
-  EXPECT_TRUE(eventually([&] { return truth.keys(key + "?").empty(); }));
+  EXPECT_TRUE(eventually([&] { return thread_count() == before_threads; })) << thread_count();
+  EXPECT_EQ(open_file_count(), before_files);
+  EXPECT_TRUE(eventually([&] { return raw.keys(key + "?").empty(); }));
 }
 
 enum class Server { up, stands_still, gone };
@@ -111,14 +111,14 @@ TEST_P(ClientShutdown, LastGuardEndsItsClientPromptly) {
   LeaseOptions options{.ttl = ttl, .op_timeout = op_timeout};
   LossRecorder loss;
   options.on_lost = loss.recorder();
-  for (int n = 0; n < 100; ++n) guards.push_back(guarded(*client, key + std::to_string(n), options));
-  std::optional<Stopped> stopped;
+  for (int n = 0; n < 100; ++n) guards.push_back(acquire_guard(*client, key + std::to_string(n), options));
+  std::optional<ServerPause> stopped;
   if (GetParam() == Server::stands_still) stopped.emplace(server);
   if (GetParam() == Server::gone) {
     proxy.refuse();
     proxy.cut_all();
   }
-  if (GetParam() != Server::up) pause_for(400ms);  // renewals are failing
+  if (GetParam() != Server::up) sleep_for(400ms);  // renewals are failing
   const Stopwatch watch;
   client.reset();
   EXPECT_LE(watch.elapsed_ms(), 1ms) << "the guards keep it alive";
@@ -128,7 +128,7 @@ TEST_P(ClientShutdown, LastGuardEndsItsClientPromptly) {
   EXPECT_LE(last.elapsed_ms(), op_timeout + 50ms);
   if (GetParam() != Server::up) return;
   EXPECT_EQ(loss.times, 0);
-  for (int n = 0; n < 100; ++n) EXPECT_FALSE(truth.exists(key + std::to_string(n)));
+  for (int n = 0; n < 100; ++n) EXPECT_FALSE(raw.exists(key + std::to_string(n)));
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ class RenewerRules : public ::testing::Test {
   RenewerRules() {
     spy.stalls_renewals = true;
     spy.before = [this](std::string_view verb) { begun += verb == "renew"; };
-    spy.behind = [this](std::string_view verb) { executed += verb == "renew"; };
+    spy.after = [this](std::string_view verb) { executed += verb == "renew"; };
   }
 
   std::atomic<int> begun{0}, executed{0};  // renewals
@@ -26,11 +26,11 @@ class RenewerRules : public ::testing::Test {
 };
 
 TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
-  std::optional<LeaseGuard> former(guarded(client, "former", options));
+  std::optional<LeaseGuard> former(acquire_guard(client, "former", options));
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return begun == 1; }));
   former.reset();
-  const LeaseGuard next = guarded(client, "next", options);
+  const LeaseGuard next = acquire_guard(client, "next", options);
   spy.stalls_renewals = false;
   clock.advance(40s);
   EXPECT_TRUE(eventually([&] { return events->renewals == 1; }));
@@ -38,11 +38,11 @@ TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
 }
 
 TEST_F(RenewerRules, ReleaseCancelsQueuedRenewal) {
-  LeaseGuard first = guarded(client, "first", options), second = guarded(client, "second", options);
+  LeaseGuard first = acquire_guard(client, "first", options), second = acquire_guard(client, "second", options);
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return begun == 2; }));
   for (LeaseGuard* guard : {&first, &second}) ASSERT_EQ(guard->release(), ReleaseOutcome::released);
-  const LeaseGuard next = guarded(client, "next", options);
+  const LeaseGuard next = acquire_guard(client, "next", options);
   spy.stalls_renewals = false;
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return events->renewals == 1; }));
@@ -53,10 +53,10 @@ TEST_F(RenewerRules, ReleaseCancelsQueuedRenewal) {
 // The holder may have seen the deadline pass since the Renewer last read the clock.
 TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   spy.stalls_renewals = false;
-  spy.behind = [this](std::string_view verb) {
+  spy.after = [this](std::string_view verb) {
     if (verb == "renew") clock.advance(60s);
   };
-  const LeaseGuard guard = guarded(client, "lease", options);
+  const LeaseGuard guard = acquire_guard(client, "lease", options);
   clock.advance(40s);
   EXPECT_TRUE(eventually([&] { return events->losses == 1; }));
   EXPECT_EQ(events->renewals, 0);
@@ -65,7 +65,7 @@ TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
 // More leases than one step can signal. Their renewals are stalled until all deadlines have passed.
 TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
   std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 600; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+  for (int i = 0; i < 600; ++i) guards.push_back(acquire_guard(client, "lease " + std::to_string(i), options));
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return begun > 0; }));
   clock.advance(60s);

@@ -16,24 +16,24 @@ TEST_F(KeptLease, LeaseSurvivesServerPauseOfOverHalfItsTtl) {
   const LeaseGuard guard(client, key, with_ttl(1s));
   for (Millis gap = 400ms; gap < 800ms; gap += 20ms) {
     expect_renewed_for(guard, 1s, gap);
-    const Stopped stopped(server);
-    pause_for(550ms);
+    const ServerPause stopped(server);
+    sleep_for(550ms);
   }
 }
 
 TEST_F(KeptLease, LeaseSurvivesServerBlockedByScript) {
-  truth.config_set("busy-reply-threshold", "10");
+  raw.config_set("busy-reply-threshold", "10");
   PolledClock clock;
   Client client(server.url(), {.observer = events, .clock = &clock});
-  const LeaseGuard guard(client, key, lasting);
+  const LeaseGuard guard(client, key, long_lease);
   RawClient endless(server.unix_url());
   endless.send({"EVAL", "while true do end", "0"});
-  ASSERT_TRUE(eventually([&] { return truth.command({"GET", key}).text.starts_with("BUSY"); }));
-  clock.advance(lasting_renewal);
+  ASSERT_TRUE(eventually([&] { return raw.command({"GET", key}).text.starts_with("BUSY"); }));
+  clock.advance(long_lease_renewal_time);
   EXPECT_TRUE(eventually([&] { return events->failed_renewals > 0; }));
-  (void)truth.command({"SCRIPT", "KILL"});
+  (void)raw.command({"SCRIPT", "KILL"});
   (void)endless.receive();
-  clock.advance(lasting_renewal);
+  clock.advance(long_lease_renewal_time);
   EXPECT_TRUE(eventually([&] { return events->renewals > 0; }));
   EXPECT_TRUE(guard.held());
 }
@@ -42,23 +42,23 @@ TEST_F(KeptLease, LeaseSurvivesNetworkStallEndingInDisconnect) {
   constexpr Millis ttl = 1s;
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  LeaseGuard guard = guarded(client, key, with_ttl(ttl));
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(ttl));
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
   proxy.refuse();
   proxy.cut_all();
-  pause_for(ttl / 2);
+  sleep_for(ttl / 2);
   proxy.refuse(false);
   expect_renewed_for(guard, ttl, 2 * ttl);
 }
 
 TEST_F(KeptLease, LeaseSurvivesRepeatedConnectionKills) {
   Client client(server.url(), {.observer = events});
-  LeaseGuard guard = guarded(client, key, with_ttl(600ms));
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(600ms));
   const std::jthread killer([&](const std::stop_token& stop) {
-    RawClient raw(server.unix_url());
+    RawClient admin(server.unix_url());
     while (!stop.stop_requested()) {
-      (void)kill_clients(raw, [](const std::string& line) { return contains(line, " name=redlease"); });
-      pause_for(50ms);
+      (void)kill_clients(admin, [](const std::string& line) { return contains(line, " name=redlease"); });
+      sleep_for(50ms);
     }
   });
   expect_renewed_for(guard, 600ms, 4s);
@@ -67,12 +67,12 @@ TEST_F(KeptLease, LeaseSurvivesRepeatedConnectionKills) {
 
 TEST_F(KeptLease, LeaseSurvivesRepeatedScriptFlushes) {
   Client client(server.url(), {.observer = events});
-  LeaseGuard guard = guarded(client, key, with_ttl(500ms));
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(500ms));
   const std::jthread forgetter([&](const std::stop_token& stop) {
-    RawClient raw(server.unix_url());
+    RawClient admin(server.unix_url());
     while (!stop.stop_requested()) {
-      (void)raw.command({"SCRIPT", "FLUSH"});
-      pause_for(5ms);
+      (void)admin.command({"SCRIPT", "FLUSH"});
+      sleep_for(5ms);
     }
   });
   expect_renewed_for(guard, 500ms, 3s);
@@ -90,7 +90,7 @@ TEST_F(KeptLease, LeaseSurvivesVaryingLatency) {
       faults.up.delay = Millis(random() % 130);
       faults.down.delay = Millis(random() % 130);
       proxy.on_newest(faults);
-      pause_for(100ms);
+      sleep_for(100ms);
     }
   });
   expect_renewed_for(guard, 1s, 4s);
@@ -99,11 +99,11 @@ TEST_F(KeptLease, LeaseSurvivesVaryingLatency) {
 TEST_F(KeptLease, LeaseSurvivesServerRestartWithData) {
   Client client(server.url());
   const LeaseGuard guard(client, key, with_ttl(6s));
-  pause_for(3s);
+  sleep_for(3s);
   server.restart_with_data();
-  truth = RawClient(server.unix_url());
+  raw = RawClient(server.unix_url());
   expect_renewed_for(guard, 6s, 12s);
-  EXPECT_EQ(truth.get(key), guard.token().str());
+  EXPECT_EQ(raw.get(key), guard.token().str());
 }
 
 TEST_F(KeptLease, ManyLeasesShareOneConnection) {
@@ -111,7 +111,7 @@ TEST_F(KeptLease, ManyLeasesShareOneConnection) {
   Client client(server.url(), {.observer = events});
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < count; ++i) guards.emplace_back(client, key + std::to_string(i), with_ttl(1s));
-  pause_for(3s);
+  sleep_for(3s);
   EXPECT_EQ(events->connections, 2) << "one for calls, one for renewals";
   EXPECT_EQ(events->losses, 0);
   EXPECT_NEAR(events->renewals, 9 * count, count) << "three times per ttl";

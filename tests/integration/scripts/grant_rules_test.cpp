@@ -44,17 +44,17 @@ class GrantRules : public QueueTest {
 
   // `hook`: Lua that runs before each command of the script.
   std::string run(const Path& path, std::uint64_t last, std::uint64_t floor, const std::string& hook = "") {
-    truth.command({"DEL", key, meta, queue});
-    if (last != 0) truth.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "1260000"});
-    if (!path.holder.empty()) truth.command({"SET", key, path.holder, "PX", "60000"});
-    if (path.queued) plant("v1 t 60000 60000 " + std::to_string(floor) + " - host:1 ", now);
+    raw.command({"DEL", key, meta, queue});
+    if (last != 0) raw.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "1260000"});
+    if (!path.holder.empty()) raw.command({"SET", key, path.holder, "PX", "60000"});
+    if (path.queued) insert_queue_entry("v1 t 60000 60000 " + std::to_string(floor) + " - host:1 ", now);
     const std::string shim = "local function hooked(run) return function(command, ...) " + hook +
                              " if command == 'TIME' then return {'1800000000', '5'} end"
                              " return run(command, ...) end end"
                              " local redis = {call = hooked(redis.call), pcall = hooked(redis.pcall)} ";
     std::vector<std::string> words{"EVAL", shim + std::string(path.script.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), path.arguments.begin(), path.arguments.end());
-    return to_string(truth.run_script(words));
+    return to_string(raw.run_script(words));
   }
 };
 
@@ -83,23 +83,23 @@ TEST_F(GrantRules, FenceIsTheLowestAboveLastAndFloorAndNotBelowClock) {
 TEST_F(GrantRules, FenceAheadOfClockIsKeptLonger) {
   for (const Path& path : paths(0)) {
     run(path, clock_fence + ten_days, 0);
-    EXPECT_GT(Millis(truth.pttl(meta)), 240h + 10min) << path.name;
-    EXPECT_LT(Millis(truth.pttl(meta)), 264h) << path.name;
+    EXPECT_GT(Millis(raw.pttl(meta)), 240h + 10min) << path.name;
+    EXPECT_LT(Millis(raw.pttl(meta)), 264h) << path.name;
   }
 }
 
 TEST_F(GrantRules, MetaOutlivesTheLeaseByTwoRetentions) {
   for (const Path& path : paths(0)) {
     run(path, 0, 0);
-    const Millis beyond_lease(truth.pttl(meta) - truth.pttl(key));
+    const Millis beyond_lease(raw.pttl(meta) - raw.pttl(key));
     EXPECT_TRUE(beyond_lease > 19min && beyond_lease < 20min + 31s) << path.name << ": " << beyond_lease.count();
   }
 }
 
 TEST_F(GrantRules, RaisedFenceIsKeptLonger) {
   run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days)}, "old"}, clock_fence, 0);
-  EXPECT_GT(Millis(truth.pttl(meta)), 240h + 10min);
-  EXPECT_LT(Millis(truth.pttl(meta)), 264h);
+  EXPECT_GT(Millis(raw.pttl(meta)), 240h + 10min);
+  EXPECT_LT(Millis(raw.pttl(meta)), 264h);
 }
 
 TEST_F(GrantRules, HighestFenceIsGrantedOnce) {
@@ -108,7 +108,7 @@ TEST_F(GrantRules, HighestFenceIsGrantedOnce) {
     for (const std::uint64_t last : {highest - 1, highest}) {
       run(path, last, 0);
       EXPECT_EQ(fence(), highest) << path.name;
-      EXPECT_EQ(word(truth.get(meta).value(), 2), last == highest ? "old" : "t") << path.name;
+      EXPECT_EQ(nth_word(raw.get(meta).value(), 2), last == highest ? "old" : "t") << path.name;
     }
   }
 }

@@ -13,7 +13,7 @@ using namespace testing_support;
 class ScriptRules : public QueueTest {
  protected:
   void TearDown() override {
-    truth.command({"ACL", "DELUSER", "limited"});
+    raw.command({"ACL", "DELUSER", "limited"});
     QueueTest::TearDown();
   }
 
@@ -22,8 +22,8 @@ class ScriptRules : public QueueTest {
   }
   // The same by a user who may not use this command. An error is returned as the library words it.
   std::string reply_without(const std::string& command, const Script& of, const std::vector<std::string>& arguments) {
-    truth.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "+@all", "-" + command});
-    truth.command({"ACL", "SETUSER", "limited", "&*"});  // Redis 6.0 refuses this rule, and needs none
+    raw.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "+@all", "-" + command});
+    raw.command({"ACL", "SETUSER", "limited", "&*"});  // Redis 6.0 refuses this rule, and needs none
     RawClient limited(server.url());
     limited.auth("limited", "any");
     std::vector<std::string> words{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
@@ -75,13 +75,13 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
 TEST_F(ScriptRules, AFenceThatCannotGrowIsNotGranted) {
   const std::string highest = std::to_string((std::uint64_t{1} << 53) - 2);
   EXPECT_EQ(reply_of(Scripts::acquire, uncontended(highest)), "[no_fence_left]");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsFenceIsStored) {
   const std::string refused = reply_without("set", Scripts::acquire, uncontended());
   EXPECT_TRUE(contains(refused, "refused SET of the helper key that ends with \"lease:meta\"")) << refused;
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
@@ -90,28 +90,28 @@ TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
   EXPECT_EQ(reply_without("get", Scripts::queue_acquire, one_try()), "[not_exclusive]");
   const std::string at_last = reply_without("get", Scripts::shares_acquire, one_try());
   EXPECT_TRUE(contains(at_last, "refused GET inside")) << at_last;
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ScriptRules, UncontendedAcquireLeavesOtherCasesUntouched) {
   EXPECT_EQ(outcome_in(script(Scripts::acquire, uncontended("0", seconds_ago(1)))), "late");
-  truth.command({"SET", meta, "v2 of a later release", "PX", "60000"});
+  raw.command({"SET", meta, "v2 of a later release", "PX", "60000"});
   EXPECT_EQ(reply_of(Scripts::acquire, uncontended()), "[unknown_meta]");
-  truth.del(meta);
-  plant(RawAcquire{.token = "w"}.member(), seconds_ago(0));
+  raw.del(meta);
+  insert_queue_entry(RawAcquire{.token = "w"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_of(Scripts::acquire, uncontended()), "[waiters]");
-  EXPECT_FALSE(truth.exists(key) || truth.exists(meta));
+  EXPECT_FALSE(raw.exists(key) || raw.exists(meta));
 }
 
 TEST_F(ScriptRules, BusyReplyCarriesNoLargeValue) {
-  truth.set(key, std::string(100'000, 'x'));
+  raw.set(key, std::string(100'000, 'x'));
   EXPECT_LT(reply_of(Scripts::acquire, uncontended()).size(), 1'000U);
   EXPECT_LT(reply_of(Scripts::queue_acquire, one_try()).size(), 1'000U);
 }
 
 TEST_F(ScriptRules, UncontendedReleaseLeavesALeaseWithWaitersUntouched) {
   hold();
-  plant(RawAcquire{.token = "w"}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = "w"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_of(Scripts::release, {"holder", "keep"}), "[waiters]");
   EXPECT_EQ(holder(), "holder");
 }
@@ -119,18 +119,19 @@ TEST_F(ScriptRules, UncontendedReleaseLeavesALeaseWithWaitersUntouched) {
 // If the key were free for a moment, a caller without a fence could take it with SET NX.
 TEST_F(ScriptRules, ExclusiveScriptsLeaveAWaiterForASharePending) {
   hold();
-  plant(RawAcquire{.token = "0123456789abcdef.0123456789abcdef0123456789abcdef+r"}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = "0123456789abcdef.0123456789abcdef0123456789abcdef+r"}.member(),
+                     seconds_ago(0));
   EXPECT_EQ(release_after("holder", "none"), "[not_exclusive]");
   EXPECT_EQ(holder(), "holder");
-  truth.del(key);
+  raw.del(key);
   EXPECT_EQ(reply_of(Scripts::queue_acquire, one_try()), "[not_exclusive]");
   EXPECT_EQ(members().size(), 1U);
 }
 
 TEST_F(ScriptRules, MetaIsExtendedButNeverShortenedOrCreated) {
   const auto keep_for = [&](const std::string& ttl) {
-    truth.run_script({"EVAL", std::string(Scripts::keep_meta.source()), "1", meta, ttl});
-    return Millis(truth.pttl(meta));
+    raw.run_script({"EVAL", std::string(Scripts::keep_meta.source()), "1", meta, ttl});
+    return Millis(raw.pttl(meta));
   };
   EXPECT_EQ(keep_for("7200000"), Millis(-2));
   hold();
@@ -159,9 +160,9 @@ TEST(ScriptTexts, TheThreeMainScriptsAreSentAsTheyAreInTheirFiles) {
 
 TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
   hold("t", 60s);
-  truth.del(meta);  // so it gets a new fence
+  raw.del(meta);  // so it gets a new fence
   EXPECT_EQ(outcome_in(script(Scripts::queue_acquire, one_try("1000"))), "granted");
-  EXPECT_GT(truth.pttl(key), 30'000);
+  EXPECT_GT(raw.pttl(key), 30'000);
 }
 
 TEST_F(ScriptRules, WaiterIsNotQueuedIfQueueCannotExpire) {
@@ -174,13 +175,13 @@ TEST_F(ScriptRules, WaiterIsNotQueuedIfQueueCannotExpire) {
 TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
   hold();
   ASSERT_EQ(release(), ReleaseOutcome::released);
-  truth.command({"SET", key, "others", "PX", "60000"});  // a token as long as that of the last holder
-  EXPECT_EQ(busy_try().holder, "");
+  raw.command({"SET", key, "others", "PX", "60000"});  // a token as long as that of the last holder
+  EXPECT_EQ(try_expecting_busy().holder, "");
 }
 
 TEST_F(ScriptRules, ReleaseReportsFailedNotification) {
   hold();
-  plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_without("pubsub", Scripts::queue_release, {"holder", retention, "", "none"}),
             "[released_unannounced]");
   EXPECT_EQ(holder(), "w");
@@ -189,12 +190,12 @@ TEST_F(ScriptRules, ReleaseReportsFailedNotification) {
 TEST_F(ScriptRules, UnannouncedTurnReportsItsReservationTime) {
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:notify:channel"});
-  plant(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
   const std::string busy = reply_without("publish", Scripts::queue_acquire, one_try());
   constexpr std::string_view opening = "[busy, [held, ";
   ASSERT_TRUE(busy.starts_with(opening)) << busy;
   EXPECT_LE(std::stoi(busy.substr(opening.size())), 10'000);
-  EXPECT_LE(truth.pttl(key), 10'000);
+  EXPECT_LE(raw.pttl(key), 10'000);
 }
 
 TEST_F(ScriptRules, ReservingWaiterIsQueuedWithoutChannel) {
@@ -207,26 +208,26 @@ TEST_F(ScriptRules, ReservingWaiterIsQueuedWithoutChannel) {
 
 TEST_F(ScriptRules, ServedWaitersHeartbeatIsRemoved) {
   hold();
-  plant(RawAcquire{.token = "w"}.member(), seconds_ago(100));
-  truth.command({"HSET", seen, "w", std::to_string(server_now() / 1000 + 30'000)});
-  truth.command({"PEXPIRE", seen, "60000"});
+  insert_queue_entry(RawAcquire{.token = "w"}.member(), seconds_ago(100));
+  raw.command({"HSET", seen, "w", std::to_string(server_now() / 1000 + 30'000)});
+  raw.command({"PEXPIRE", seen, "60000"});
   ASSERT_EQ(release(), ReleaseOutcome::released);
   ASSERT_EQ(holder(), "w");
-  EXPECT_FALSE(truth.exists(seen));
+  EXPECT_FALSE(raw.exists(seen));
 }
 
 TEST_F(ScriptRules, ARenewalNeverShortens) {
   hold("holder", 60s);
   EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000"}), "[renewed]");
-  EXPECT_GT(truth.pttl(key), 30'000);
+  EXPECT_GT(raw.pttl(key), 30'000);
   EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000"}), "[renewed]");
-  EXPECT_GT(truth.pttl(key), 90'000);
+  EXPECT_GT(raw.pttl(key), 90'000);
 }
 
 // WAIT counts only what its own connection has written.
 TEST_F(ScriptRules, ARenewalAlwaysWrites) {
   hold("holder", 60s);
-  const auto changes = [&] { return std::stoll(truth.info("rdb_changes_since_last_save")); };
+  const auto changes = [&] { return std::stoll(raw.info("rdb_changes_since_last_save")); };
   const auto before = changes();
   EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000"}), "[renewed]");
   EXPECT_EQ(changes(), before + 1);
@@ -242,20 +243,20 @@ TEST_F(ScriptRules, OnlyTheHolderRenews) {
   EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000"}), "[gone]");
   hold("holder", 60s);
   EXPECT_EQ(reply_of(Scripts::renew, {"other", "120000"}), "[taken]");
-  EXPECT_LE(truth.pttl(key), 60'000);
+  EXPECT_LE(raw.pttl(key), 60'000);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderAdopts) {
   EXPECT_EQ(adopt("holder"), "[gone]");
   const std::string fence = std::to_string(hold("holder", 60s));
   EXPECT_EQ(adopt("other"), "[taken]");
-  EXPECT_LE(truth.pttl(key), 60'000);
+  EXPECT_LE(raw.pttl(key), 60'000);
   EXPECT_EQ(adopt("holder"), "[adopted, " + fence + "]");
 }
 
 TEST_F(ScriptRules, AdoptIssuesNewFenceIfOldWasLost) {
   const std::uint64_t lost = hold();
-  truth.del(meta);
+  raw.del(meta);
   ASSERT_TRUE(adopt("holder").starts_with("[adopted, "));
   EXPECT_GT(fence(), lost);
 }
@@ -271,19 +272,19 @@ TEST_F(ScriptRules, ReleasedLeaseCannotBeAdopted) {
 
 TEST_F(ScriptRules, OutOfMemoryServerRemembersReleasedToken) {
   hold();
-  truth.config_set("maxmemory", "1");
+  raw.config_set("maxmemory", "1");
   const std::string released = release_after("holder", "60000");
-  truth.config_set("maxmemory", "0");
+  raw.config_set("maxmemory", "0");
   EXPECT_EQ(released, "[released]");
   EXPECT_EQ(adopt("holder"), "[gone]");
 }
 
 TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
   const std::string fence = std::to_string(hold());
-  truth.command({"SET", meta, "v1 " + fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
+  raw.command({"SET", meta, "v1 " + fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
   ASSERT_EQ(release_after("holder", "60000"), "[released]");
   EXPECT_EQ(holder(), "holder");
-  EXPECT_LE(truth.pttl(key), 20'000);
+  EXPECT_LE(raw.pttl(key), 20'000);
 }
 
 TEST_F(ScriptRules, TouchingChangesNothing) {
@@ -291,10 +292,10 @@ TEST_F(ScriptRules, TouchingChangesNothing) {
   const auto touch = [&](const std::string& token) { return script(Scripts::exclusive_touch, {token}); };
   EXPECT_EQ(outcome_in(touch("other")), "not_held");
   EXPECT_GT(touch("holder").elements.at(1).integer, 30'000);
-  EXPECT_GT(truth.pttl(key), 30'000);
-  truth.command({"PERSIST", key});
+  EXPECT_GT(raw.pttl(key), 30'000);
+  raw.command({"PERSIST", key});
   EXPECT_EQ(touch("holder").elements.at(1).integer, -1);
-  EXPECT_EQ(truth.pttl(key), -1);
+  EXPECT_EQ(raw.pttl(key), -1);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderReleases) {
@@ -312,16 +313,16 @@ TEST_F(ScriptRules, OnlyTheHolderReleases) {
     EXPECT_EQ(release_by("other"), "[taken]");
     EXPECT_EQ(holder(), "holder");
     EXPECT_EQ(release_by("holder"), "[released]");
-    EXPECT_FALSE(truth.exists(key));
+    EXPECT_FALSE(raw.exists(key));
   }
 }
 
 TEST_F(ScriptRules, ReleaseOfAForeignTokenKeepsAFenceThatIsAhead) {
-  truth.command({"SET", meta, "v1 " + std::to_string(fence_at(server_now() + 42'000'000'000)) + " old 1 host:0 ", "PX",
-                 "43200000"});
-  truth.set(key, "foreign");
+  raw.command({"SET", meta, "v1 " + std::to_string(fence_at(server_now() + 42'000'000'000)) + " old 1 host:0 ", "PX",
+               "43200000"});
+  raw.set(key, "foreign");
   ASSERT_EQ(release("foreign"), ReleaseOutcome::released);
-  EXPECT_GT(Millis(truth.pttl(meta)), 11h);
+  EXPECT_GT(Millis(raw.pttl(meta)), 11h);
 }
 
 TEST_F(ScriptRules, ReleaseLetsMetaExpireWhenTheHolderSays) {
@@ -329,7 +330,7 @@ TEST_F(ScriptRules, ReleaseLetsMetaExpireWhenTheHolderSays) {
   const std::string in_a_minute = std::to_string(server_now() / 1'000 + 60'000);
   EXPECT_EQ(reply_of(Scripts::release, {"other", in_a_minute}), "[taken]");
   EXPECT_EQ(reply_of(Scripts::release, {"holder", in_a_minute}), "[released]");
-  EXPECT_TRUE(truth.pttl(meta) > 30'000 && truth.pttl(meta) <= 60'000) << truth.pttl(meta);
+  EXPECT_TRUE(raw.pttl(meta) > 30'000 && raw.pttl(meta) <= 60'000) << raw.pttl(meta);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderFrees) {
@@ -338,18 +339,18 @@ TEST_F(ScriptRules, OnlyTheHolderFrees) {
   EXPECT_EQ(reply_of(Scripts::exclusive_free, {"other"}), "[taken]");
   EXPECT_EQ(holder(), "holder");
   EXPECT_EQ(reply_of(Scripts::exclusive_free, {"holder"}), "[released]");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ScriptRules, BreakLeavesNonLeaseKey) {
-  truth.set(key, std::string(300, 'x'));
+  raw.set(key, std::string(300, 'x'));
   EXPECT_EQ(reply_of(Scripts::break_lease, {"force", retention}), "[wrong_size, 300]");
-  EXPECT_TRUE(truth.exists(key));
+  EXPECT_TRUE(raw.exists(key));
 }
 
 TEST_F(ScriptRules, BreakSucceedsIfTheNextWaiterCannotBeNotified) {
   hold();
-  plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {"force", retention}), "[broken]");
   EXPECT_EQ(holder(), "w");
 }
@@ -357,10 +358,10 @@ TEST_F(ScriptRules, BreakSucceedsIfTheNextWaiterCannotBeNotified) {
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
   EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new"}), "[written, 7]");
   EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old"}), "[stale, 7]");
-  EXPECT_EQ(truth.command({"HGET", key, "value"}).text, "new");
-  truth.command({"HDEL", key, "fence"});
+  EXPECT_EQ(raw.command({"HGET", key, "value"}).text, "new");
+  raw.command({"HDEL", key, "fence"});
   EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "a hash of somebody else";
-  truth.command({"HSET", key, "fence", "high"});
+  raw.command({"HSET", key, "fence", "high"});
   EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "and this is no number";
 }
 
@@ -383,13 +384,13 @@ class QuorumScripts : public ScriptRules {
 
 TEST_F(QuorumScripts, LateAcquireIsNotGranted) {
   EXPECT_TRUE(acquire("t", seconds_ago(1)).starts_with("[late, "));
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QuorumScripts, ReleasedTokenIsNotGranted) {
   EXPECT_EQ(release_here("t", "may_overtake"), "[gone]");
   EXPECT_EQ(acquire("t"), "[busy, [free]]");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
@@ -399,8 +400,8 @@ TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
   EXPECT_TRUE(acquire("t").starts_with("[granted, "));
   EXPECT_EQ(fence(), fence_at(time)) << "the same lease";
   EXPECT_TRUE(acquire("other").starts_with("[busy, "));
-  truth.del(key);
-  truth.del(meta);
+  raw.del(key);
+  raw.del(meta);
   EXPECT_TRUE(acquire("t", no_time_limit, seconds_ago(-60)).starts_with("[granted, "));
   EXPECT_LT(fence(), fence_at(server_now())) << "a time that is far ahead is not used";
 }
@@ -424,7 +425,7 @@ TEST_F(QuorumScripts, OnlyHolderReleases) {
   EXPECT_EQ(release_here("other"), "[taken]");
   EXPECT_EQ(holder(), "t");
   EXPECT_EQ(release_here("t"), "[released]");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QuorumScripts, NotificationCarriesWaiterCount) {
@@ -452,10 +453,10 @@ TEST_F(QuorumScripts, RenewalDoesNotRestorePossiblyEndedLease) {
   EXPECT_EQ(reply_of(Scripts::quorum_break, {"all", retention}), "[broken]");
   EXPECT_EQ(renew("t", first), "[gone]") << "broken";
   acquire("other");
-  truth.del(key);
+  raw.del(key);
   const std::string since = std::to_string(fence());
   EXPECT_TRUE(renew("t", first).ends_with(", " + since + "]")) << "granted to another since";
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QuorumScripts, RenewalRestoresLeaseAfterGrantKnownToCaller) {

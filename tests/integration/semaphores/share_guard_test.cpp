@@ -6,7 +6,7 @@
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/sim/kernel/network.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 template <class Kind>
@@ -28,7 +28,7 @@ TEST_P(Shares, WaiterGetsTheFreedSlotWithAHigherFence) {
   EXPECT_EQ(none.outcome(), AcquireOutcome::busy);
   const AcquireError busy = thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); });
   EXPECT_EQ(busy.outcome(), AcquireOutcome::busy);
-  EXPECT_TRUE(says(busy, "2 permits are in use, and 1 more would exceed that holder's lower limit of 2"));
+  EXPECT_TRUE(contains(busy.what(), "2 permits are in use, and 1 more would exceed that holder's lower limit of 2"));
 
   std::optional<SemaphoreGuard> third;
   const auto waiter = start([&] { third = SemaphoreGuard(other, "gpu", {.limit = 2}, {.wait = 1min}); });
@@ -53,7 +53,7 @@ TEST_P(Shares, NobodyPassesAHeavyWaiterUntilItIsCancelled) {
     const auto wait = [&] { (void)SemaphoreGuard(other, "gpu", {3, 2}, {.wait = 1min}, stop.get_token()); };
     EXPECT_EQ(thrown_by(wait).code(), Errc::cancelled);
   });
-  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); }), "earlier waiter"));
+  EXPECT_TRUE(contains(thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); }).what(), "earlier waiter"));
   stop.request_stop();
   heavy.join();
   const SemaphoreGuard light{client, "gpu", {.limit = 3}};
@@ -105,15 +105,17 @@ TEST_P(Shares, LossIsSignalledToThatHolderAlone) {
 TEST_P(Shares, ReaderAtASemaphoreIsToldOfTheMistake) {
   const SemaphoreGuard permit{client, "gpu", {.limit = 4}};
   const SharedLeaseGuard reader{client, "catalog"};
-  EXPECT_TRUE(says(thrown_by([&] { (void)SharedLeaseGuard(other, "gpu"); }), "in use as a semaphore"));
-  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(other, "catalog", {.limit = 4}); }), "different names"));
+  EXPECT_TRUE(contains(thrown_by([&] { (void)SharedLeaseGuard(other, "gpu"); }).what(), "in use as a semaphore"));
+  EXPECT_TRUE(
+      contains(thrown_by([&] { (void)SemaphoreGuard(other, "catalog", {.limit = 4}); }).what(), "different names"));
 }
 
 TEST_P(Shares, HundredsHoldTogetherAndAreAllInspected) {
   std::vector<SemaphoreGuard> guards;
   for (unsigned i = 0; i < 300; ++i)
     ASSERT_EQ(guards.emplace_back(client, "gpu", SemaphoreOptions{300}).slot()->index, i);
-  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(other, "gpu", {.limit = 300}); }), "has 300 holders"));
+  EXPECT_TRUE(
+      contains(thrown_by([&] { (void)SemaphoreGuard(other, "gpu", {.limit = 300}); }).what(), "has 300 holders"));
   const LeaseInfo all = other.inspect("gpu").value();
   ASSERT_EQ(all.holders.size(), 300U);
   EXPECT_EQ(all.holders.back().slot, 299U);
@@ -151,14 +153,15 @@ TEST(Kinds, UnsoundRequestsAreRefusedBeforeAnythingIsSent) {
   BackendUnderTest quorum("quorum");
   Client& client = quorum.client;
   const auto refused = thrown_by<std::invalid_argument>;
-  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {.limit = 2}); }), "admits too many"));
-  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a"); }), "no queue"));
-  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {}); }), "limit must be"));
-  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {Share::max_limit + 1}); }), "limit must be"));
-  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 0}); }), "at least 1"));
-  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 3}); }), "more permits"));
-  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a", {.min_hold = 1s}); }), "min_hold"));
-  EXPECT_TRUE(says(refused([&] { (void)MultiLeaseGuard(client, {}); }), "at least one name"));
+  EXPECT_TRUE(contains(refused([&] { (void)SemaphoreGuard(client, "a", {.limit = 2}); }).what(), "admits too many"));
+  EXPECT_TRUE(contains(refused([&] { (void)SharedLeaseGuard(client, "a"); }).what(), "no queue"));
+  EXPECT_TRUE(contains(refused([&] { (void)SemaphoreGuard(client, "a", {}); }).what(), "limit must be"));
+  EXPECT_TRUE(
+      contains(refused([&] { (void)SemaphoreGuard(client, "a", {Share::max_limit + 1}); }).what(), "limit must be"));
+  EXPECT_TRUE(contains(refused([&] { (void)SemaphoreGuard(client, "a", {2, 0}); }).what(), "at least 1"));
+  EXPECT_TRUE(contains(refused([&] { (void)SemaphoreGuard(client, "a", {2, 3}); }).what(), "more permits"));
+  EXPECT_TRUE(contains(refused([&] { (void)SharedLeaseGuard(client, "a", {.min_hold = 1s}); }).what(), "min_hold"));
+  EXPECT_TRUE(contains(refused([&] { (void)MultiLeaseGuard(client, {}); }).what(), "at least one name"));
   sleep_for(1s);
   EXPECT_EQ(quorum.metrics->snapshot().connected, 0U);
 }
@@ -168,4 +171,4 @@ TEST(Kinds, SharedFenceIsPrintable) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

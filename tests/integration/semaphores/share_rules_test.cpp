@@ -30,7 +30,7 @@ class ShareRules : public QueueTest {
         seconds, denied);
     Tokens words{"EVAL", shim + std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
-    return truth.run_script(words);
+    return raw.run_script(words);
   }
   // A single try. As the library does, a share tries the uncontended script first.
   AcquireReply acquire(const std::string& who, const std::string& ttl = "600000", const std::string& label = "") {
@@ -128,7 +128,7 @@ TEST_F(ShareRules, UncontendedScriptKeepsTheRulesOfAdmission) {
   const std::string second_grant = later_grant(2, "+1/3");
   EXPECT_EQ(second_grant, fmt::format("{}/1", seconds << 20));
   EXPECT_EQ(fence(), std::stoull(second_grant));
-  EXPECT_GT(truth.pttl(key), 500'000);
+  EXPECT_GT(raw.pttl(key), 500'000);
   EXPECT_EQ(later_grant(2, "+1/3"), second_grant) << "repeated";
   EXPECT_EQ(later_grant(3, "+1/2"), "") << "its own limit";
   wait(writer);
@@ -151,7 +151,7 @@ TEST_F(ShareRules, ReadersAndASemaphoreExcludeEachOther) {
 
 TEST_F(ShareRules, SlotIsTheLowestFreeOneAcrossBlocks) {
   ASSERT_NE(grant(writer), "");
-  for (int i = 0; i < 300; ++i) plant(entry_of(token(i, "+1/1000")), micros());
+  for (int i = 0; i < 300; ++i) insert_queue_entry(entry_of(token(i, "+1/1000")), micros());
   leave(writer);
   EXPECT_TRUE(grant(token(299, "+1/1000")).ends_with("/299"));
   for (const int i : {200, 127, 128}) leave(token(i, "+1/1000"));
@@ -162,7 +162,7 @@ TEST_F(ShareRules, SlotIsTheLowestFreeOneAcrossBlocks) {
 
 TEST_F(ShareRules, WaitersBeyondOneCallAreToldToAsk) {
   grant(writer);
-  for (int i = 0; i < 600; ++i) plant(entry_of(token(100 + i, "+r")), micros());
+  for (int i = 0; i < 600; ++i) insert_queue_entry(entry_of(token(100 + i, "+r")), micros());
   leave(writer);
   for (int i = 0; i < 512; ++i) (void)listener.receive();
   EXPECT_EQ(listener.receive().elements.at(2).text, "ask");
@@ -217,7 +217,7 @@ TEST_F(ShareRules, GrantKeepsItsFenceAndSlotWhileOthersComeAndGo) {
   const std::string kept = grant(token(2, "+1/3"));
   EXPECT_TRUE(kept.ends_with("/1")) << kept;
   leave(token(1, "+1/3"));
-  truth.del(meta);
+  raw.del(meta);
   EXPECT_EQ(grant(token(3, "+1/3")), fmt::format("{}/0", std::stoull(kept) + 1));
   EXPECT_EQ(grant(token(2, "+1/3")), kept);
   EXPECT_EQ(run(Scripts::shares_renew, {token(2, "+1/3"), "1"}).elements.at(1).text, kept);
@@ -227,7 +227,7 @@ TEST_F(ShareRules, EachShareExpiresOnItsOwn) {
   const std::string brief = token(1, "+1/2"), lasting = token(2, "+1/2");
   grant(lasting);
   grant(brief, "100000");
-  EXPECT_GT(truth.pttl(key), 100'000);
+  EXPECT_GT(raw.pttl(key), 100'000);
   seconds += 100;
   EXPECT_EQ(grant(token(3, "+1/2")), "") << "its last millisecond";
   seconds += 1;
@@ -254,7 +254,7 @@ TEST_F(ShareRules, SweepLetsTheKeyEndWithItsLastShare) {
   leave(reader);
   seconds += 2;
   acquire(writer);
-  EXPECT_TRUE(truth.pttl(key) > 500'000 && truth.pttl(key) < 600'000) << truth.pttl(key);
+  EXPECT_TRUE(raw.pttl(key) > 500'000 && raw.pttl(key) < 600'000) << raw.pttl(key);
 }
 
 // The key expires by the server's real clock, so the test allows for the real time that has passed since the sweep.
@@ -262,7 +262,7 @@ TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
   // A sweep meets the shares in the order of their grants, so the longest one takes each place in turn.
   const Tokens readers{reader, second, third};
   for (const std::string& longest : readers) {
-    truth.del(key);
+    raw.del(key);
     for (const std::string& each : readers) ASSERT_NE(grant(each, each == longest ? "900000" : "600000"), "");
     const std::string expired = token(5, "+r");
     ASSERT_NE(grant(expired, "1000"), "");
@@ -270,10 +270,10 @@ TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
 
     const auto before_sweep = std::chrono::steady_clock::now();
     ASSERT_EQ(grant(writer), "");
-    const long long key_remaining = truth.pttl(key);
+    const long long key_remaining = raw.pttl(key);
     const auto elapsed = std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - before_sweep);
 
-    ASSERT_EQ(truth.command({"HEXISTS", key, expired}).integer, 0) << "there was no sweep";
+    ASSERT_EQ(raw.command({"HEXISTS", key, expired}).integer, 0) << "there was no sweep";
     ASSERT_EQ(remaining(longest), 800'000);
     EXPECT_GE(key_remaining + elapsed.count(), 800'000);
   }
@@ -287,17 +287,17 @@ TEST_F(ShareRules, KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified) {
   denied = "PUBLISH";
   ASSERT_EQ(leave(writer), "released_unannounced");
   ASSERT_EQ(remaining(reader), 200'000) << "half of the waiter's lifetime";
-  EXPECT_GT(truth.pttl(key), 170'000);
+  EXPECT_GT(raw.pttl(key), 170'000);
 }
 
 TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
   grant(reader);
   grant(second);
   EXPECT_EQ(renew(reader, "900000"), "renewed");
-  EXPECT_GT(truth.pttl(key), 600'000);
-  truth.command({"PERSIST", key});
+  EXPECT_GT(raw.pttl(key), 600'000);
+  raw.command({"PERSIST", key});
   EXPECT_EQ(renew(second, "1000"), "renewed");
-  EXPECT_GT(truth.pttl(key), 600'000);
+  EXPECT_GT(raw.pttl(key), 600'000);
   EXPECT_EQ(remaining(reader), 900'000);
   EXPECT_EQ(remaining(second), 600'000);
 }
@@ -305,11 +305,11 @@ TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
 TEST_F(ShareRules, FullServerRenewsAndFreesButGrantsNothing) {
   grant(reader);
   grant(second);
-  truth.config_set("maxmemory", "1");
+  raw.config_set("maxmemory", "1");
   EXPECT_EQ(renew(reader, "900000"), "renewed");
   EXPECT_EQ(outcome_in(run(Scripts::shares_free, {reader})), "released");
   EXPECT_EQ(grant(third), "");
-  truth.config_set("maxmemory", "0");
+  raw.config_set("maxmemory", "0");
   EXPECT_FALSE(holds(reader));
   EXPECT_TRUE(holds(second));
 }
@@ -361,27 +361,27 @@ TEST_F(ShareRules, WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes) {
 TEST_F(ShareRules, WaiterWithTwoEntriesGetsOneShare) {
   grant(writer);
   wait(second);
-  plant("v1 " + second + " 600000 400000 0 - host:1 ", micros());
+  insert_queue_entry("v1 " + second + " 600000 400000 0 - host:1 ", micros());
   leave(writer);
   leave(second);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
   grant(reader);
-  plant(entry_of(second), micros());
+  insert_queue_entry(entry_of(second), micros());
   denied = "PUBLISH";
   acquire(writer);
   EXPECT_EQ(remaining(second), 200'000);
   EXPECT_EQ(remaining(reader), 600'000);
-  EXPECT_GT(truth.pttl(key), 200'000);
+  EXPECT_GT(raw.pttl(key), 200'000);
 }
 
 TEST_F(ShareRules, LostMetaIsWrittenAgainForTheLongestShare) {
   grant(reader, "86400000");
-  (void)truth.command({"DEL", meta});
+  (void)raw.command({"DEL", meta});
   grant(second);
-  EXPECT_GT(Millis(truth.pttl(meta)), 24h);
+  EXPECT_GT(Millis(raw.pttl(meta)), 24h);
 }
 
 TEST_F(ShareRules, MetaOutlivesAllHoldersAndThenExpiresWithTheRetention) {
@@ -390,10 +390,10 @@ TEST_F(ShareRules, MetaOutlivesAllHoldersAndThenExpiresWithTheRetention) {
     grant(reader, "86400000");
     grant(second);
     EXPECT_EQ(release(second), "released");
-    EXPECT_GT(Millis(truth.pttl(meta)), 24h);
+    EXPECT_GT(Millis(raw.pttl(meta)), 24h);
     EXPECT_EQ(release(reader), "released");
-    EXPECT_FALSE(truth.exists(key));
-    EXPECT_LT(Millis(truth.pttl(meta)), 11min);
+    EXPECT_FALSE(raw.exists(key));
+    EXPECT_LT(Millis(raw.pttl(meta)), 11min);
   }
 }
 
@@ -407,7 +407,7 @@ TEST_F(ShareRules, UncontendedReleaseLeavesAShareWithWaitersUntouched) {
 TEST_F(ShareRules, TotalsCanBeReadWithRedisCli) {
   grant(token(1, "+2/9"));
   EXPECT_EQ(
-      truth.command({"HGET", key, "redlease:shares:1"}).text,
+      raw.command({"HGET", key, "redlease:shares:1"}).text,
       "semaphore holders=1 permits=2 limit=9 at_limit=1 sweep_ms=1800000600000 fence=1887436800000000 full_blocks=");
 }
 
@@ -434,7 +434,7 @@ TEST_F(ShareRules, BreakDeletesAKeyThatHasOutlivedItsShares) {
   grant(reader);
   seconds += 601;
   EXPECT_EQ(break_lease("all"), "not_held");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(ShareRules, WaiterIsToldToAskWhenTheLowestLimitLeavesManyHolders) {
@@ -450,11 +450,11 @@ TEST_F(ShareRules, NothingElsePassesForAShare) {
     EXPECT_EQ(share_of(other).kind, Share::Kind::exclusive) << other;
     grant(other);
     EXPECT_EQ(holder(), other);
-    truth.del(key);
+    raw.del(key);
   }
   acquire(reader, "600000", "\n" + third + " 9000000000000 1 1 forged");
   EXPECT_FALSE(holds(third));
-  truth.set(key, third + "junk");
+  raw.set(key, third + "junk");
   EXPECT_TRUE(busy_in(acquire(second)).may_be_data);
 }
 
@@ -463,17 +463,17 @@ TEST_F(ShareRules, OtherHashesAndSortedSetsAreBusyAndLeftAlone) {
   for (const Tokens& make :
        {Tokens{"HSET", key, "uuid:1", "1"}, Tokens{"HSET", key, "redlease:shares:2", "x", reader, "1 1"},
         Tokens{"ZADD", key, "1", "__write__"}}) {
-    truth.command(make);
-    truth.command({"PEXPIRE", key, "60000"});
-    const std::string before = truth.command({"DUMP", key}).text;
+    raw.command(make);
+    raw.command({"PEXPIRE", key, "60000"});
+    const std::string before = raw.command({"DUMP", key}).text;
     for (const std::string& each : {reader, writer, token(1, "+1/2")}) {
       EXPECT_TRUE(std::holds_alternative<Busy>(acquire(each).outcome)) << make[2];
       EXPECT_EQ(renew(each, "600000"), "taken");
       EXPECT_EQ(leave(each), "taken");
     }
     EXPECT_TRUE(contains(break_lease("all"), "WRONGTYPE"));
-    EXPECT_EQ(truth.command({"DUMP", key}).text, before);
-    truth.del(key);
+    EXPECT_EQ(raw.command({"DUMP", key}).text, before);
+    raw.del(key);
   }
 }
 

@@ -1,4 +1,5 @@
 // An address proves nothing: neither which sentinel answers there, nor which server.
+#include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/lone_sentinel.hpp"
 
@@ -147,8 +148,8 @@ TEST_F(SentinelPrimaryAddress, AddressReusedAfterMissedFailoverGrantsNothing) {
   network.retarget(informed.url());  // the subscription stays open, and reports nothing
   server.restart();
   Client rival(sentinel_url(informed.port()));
-  const Lease lease = taken(rival, "job");
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(10s))), AcquireOutcome::busy);
+  const Lease lease = acquire_lease(rival, "job");
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
 }
 
@@ -159,14 +160,14 @@ TEST_F(SentinelPrimaryAddress, WithoutSentinelsOnlyTheKnownServerIsUsed) {
   EXPECT_TRUE(acquires_at(client, server));
   server.restart();
   EXPECT_TRUE(eventually([&] {
-    const auto result = client.try_acquire<Lease>("job", limited(300ms));
+    const auto result = client.try_acquire<Lease>("job", with_op_timeout(300ms));
     return result.unavailable() != nullptr && contains(error_of(result).detail, "have not confirmed");
   }));
   EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
 }
 
 TEST_F(SentinelPrimaryAddress, RestartedPrimaryKeepsItsLeases) {
-  Lease lease = taken(client, "job", limited(5s));
+  Lease lease = acquire_lease(client, "job", with_op_timeout(5s));
   server.restart_with_data();
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   Client newcomer(sentinel_url(sentinel.port()));

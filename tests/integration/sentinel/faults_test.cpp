@@ -14,18 +14,16 @@ namespace {
 
 using namespace testing_support;
 
-std::string bulk(const std::string& text) { return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n"; }
-
 // A sentinel that names the port which a test gives it.
-struct PretendedSentinel {
-  explicit PretendedSentinel(std::uint16_t names, int numbers = 1) : port(names), epoch(numbers) {}
+struct FakeSentinel {
+  explicit FakeSentinel(std::uint16_t names, int numbers = 1) : port(names), epoch(numbers) {}
   std::atomic<std::uint16_t> port;
   std::atomic<int> epoch;
   ScriptedServer server{[this](const ScriptedServer::Command& words) -> std::string {
-    if (words[0] == "SUBSCRIBE") return "*3\r\n" + bulk("subscribe") + bulk(words[1]) + ":1\r\n";
+    if (words[0] == "SUBSCRIBE") return "*3\r\n" + bulk_string("subscribe") + bulk_string(words[1]) + ":1\r\n";
     if (words[0] != "SENTINEL") return "+OK\r\n";
-    if (words[1] == "MASTER") return "*2\r\n" + bulk("config-epoch") + bulk(std::to_string(epoch));
-    return port == 0 ? "*-1\r\n" : "*2\r\n" + bulk("127.0.0.1") + bulk(std::to_string(port));
+    if (words[1] == "MASTER") return "*2\r\n" + bulk_string("config-epoch") + bulk_string(std::to_string(epoch));
+    return port == 0 ? "*-1\r\n" : "*2\r\n" + bulk_string("127.0.0.1") + bulk_string(std::to_string(port));
   }};
 };
 
@@ -37,10 +35,10 @@ std::string url_of(const std::vector<std::uint16_t>& ports, const std::string& n
 
 TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
   RedisServer primary;
-  const PretendedSentinel well(primary.port());
+  const FakeSentinel healthy(primary.port());
   const ScriptedServer hung([](const auto&) { return std::string(); });
   const ClosedPort closed;
-  Client client(url_of({closed.port(), hung.port(), well.server.port()}));
+  Client client(url_of({closed.port(), hung.port(), healthy.server.port()}));
   const Stopwatch watch;
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
   EXPECT_LE(watch.elapsed(), 500ms);
@@ -48,9 +46,9 @@ TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
 
 TEST(SentinelFaults, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
   RedisServer primary;
-  auto sentinel = std::make_unique<PretendedSentinel>(primary.port());
+  auto sentinel = std::make_unique<FakeSentinel>(primary.port());
   Client client(url_of({sentinel->server.port()}));
-  Lease lease = taken(client, "job");
+  Lease lease = acquire_lease(client, "job");
   sentinel.reset();
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   RawClient(primary.unix_url()).command({"CLIENT", "KILL", "TYPE", "normal"});
@@ -62,7 +60,7 @@ TEST(SentinelFaults, WithoutAnySentinelTheErrorNamesThemAll) {
   Client client(url_of({one.port(), other.port()}));
   const Error error = error_of(client.try_acquire<Lease>("job"));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
-  expect_for_people(error, "job", "127.0.0.1:" + std::to_string(one.port()));
+  expect_helpful_error(error, "job", "127.0.0.1:" + std::to_string(one.port()));
   EXPECT_TRUE(contains(error.detail, "127.0.0.1:" + std::to_string(other.port()))) << error.detail;
 }
 
@@ -76,7 +74,7 @@ TEST(SentinelFaults, WaitContinuesIfOneSentinelMayRecover) {
 }
 
 TEST(SentinelFaults, UnmonitoredPrimaryNameIsReported) {
-  const PretendedSentinel ignorant(0);
+  const FakeSentinel ignorant(0);
   Client client(url_of({ignorant.server.port()}, "other"));
   const Error error = error_of(client.try_acquire<Lease>("job"));
   EXPECT_EQ(error.code, Errc::resolve_failed) << error.detail;
@@ -86,16 +84,16 @@ TEST(SentinelFaults, UnmonitoredPrimaryNameIsReported) {
 TEST(SentinelFaults, HigherEpochWinsRegardlessOfReplyOrder) {
   RedisServer former, primary;
   for (const bool cut_off_is_first : {true, false}) {
-    PretendedSentinel cut_off(cut_off_is_first ? former.port() : 0, 3);
-    PretendedSentinel informed(cut_off_is_first ? 0 : primary.port(), 4);
+    FakeSentinel cut_off(cut_off_is_first ? former.port() : 0, 3);
+    FakeSentinel informed(cut_off_is_first ? 0 : primary.port(), 4);
     Client client(url_of({cut_off.server.port(), informed.server.port()}));
-    (void)taken(client, "first");
+    (void)acquire_lease(client, "first");
     cut_off.port = former.port();
     informed.port = primary.port();
     std::this_thread::sleep_for(200ms);
     EXPECT_TRUE(eventually([&] {
       const std::string key = fresh_key();
-      const Lease lease = taken(client, key);
+      const Lease lease = acquire_lease(client, key);
       return RawClient(primary.unix_url()).exists(key);
     }));
   }
@@ -104,7 +102,7 @@ TEST(SentinelFaults, HigherEpochWinsRegardlessOfReplyOrder) {
 // That sentinel may be the only one that is cut off from the others, and name a former primary.
 TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   RedisServer primary;
-  const PretendedSentinel nearest(primary.port());
+  const FakeSentinel nearest(primary.port());
   const ScriptedServer silent([](const auto&) { return std::string(); });
   Client client(url_of({nearest.server.port(), silent.port()}));
   const Stopwatch watch;
@@ -116,11 +114,11 @@ TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
 TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   RedisServer primary;
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(primary.port())});
-  PretendedSentinel sentinel(replica.port());
+  FakeSentinel sentinel(replica.port());
   Client client(url_of({sentinel.server.port()}));
-  const Error error = error_of(client.try_acquire<Lease>("job", limited(1s)));
+  const Error error = error_of(client.try_acquire<Lease>("job", with_op_timeout(1s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
-  expect_for_people(error, "job", std::to_string(replica.port()));
+  expect_helpful_error(error, "job", std::to_string(replica.port()));
   EXPECT_TRUE(contains(error.detail, "replica")) << error.detail;
   // Within the time of one call, once the sentinel knows better.
   std::jthread later([&] {
@@ -128,16 +126,16 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
     sentinel.epoch = 2;
     sentinel.port = primary.port();
   });
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(5s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(5s))), AcquireOutcome::acquired);
 }
 
 // What `REPLICAOF` does by hand: the connections stay open.
 TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
   RedisServer former, next;
-  PretendedSentinel sentinel(former.port());
+  FakeSentinel sentinel(former.port());
   Client client(url_of({sentinel.server.port()}));
   LeaseGuard guard(client, "kept", {.ttl = 3s});
-  Lease lease = taken(client, "job", {.ttl = 20s});
+  Lease lease = acquire_lease(client, "job", {.ttl = 20s});
   replace_primary(former, next, "job", [&] {
     sentinel.epoch = 2;
     sentinel.port = next.port();
@@ -149,32 +147,33 @@ TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
 }
 
 TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
-  const SentinelGroup::Lines lines{.data = {"requirepass data-" + secret, "masterauth data-" + secret},
-                                   .sentinel = {"requirepass " + secret, "sentinel auth-pass mymaster data-" + secret}};
+  const SentinelGroup::Lines lines{
+      .data = {"requirepass data-" + test_password, "masterauth data-" + test_password},
+      .sentinel = {"requirepass " + test_password, "sentinel auth-pass mymaster data-" + test_password}};
   RedisServer primary(lines.data);
   const std::string watch = "sentinel monitor mymaster 127.0.0.1 " + std::to_string(primary.port()) + " 1";
   RedisServer sentinel({.config = {watch, lines.sentinel[0], lines.sentinel[1]}, .arguments = {"--sentinel"}});
   const std::string host = "127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";
-  Client client("redis+sentinel://:data-" + secret + "@" + host + "?sentinel_password=" + secret);
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(10s))), AcquireOutcome::acquired);
-  Client without("redis+sentinel://:data-" + secret + "@" + host);
-  const Error error = error_of(without.try_acquire<Lease>("job", limited(10s)));
+  Client client("redis+sentinel://:data-" + test_password + "@" + host + "?sentinel_password=" + test_password);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(10s))), AcquireOutcome::acquired);
+  Client without("redis+sentinel://:data-" + test_password + "@" + host);
+  const Error error = error_of(without.try_acquire<Lease>("job", with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "sentinel_password")) << error.detail;
-  EXPECT_FALSE(contains(error.detail, secret)) << error.detail;
+  EXPECT_FALSE(contains(error.detail, test_password)) << error.detail;
 }
 
 // ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
 TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
   RedisServer primary;
-  const PretendedSentinel sentinel(primary.port());
+  const FakeSentinel sentinel(primary.port());
   const auto ends = run_children(1, [&](int) {
     // The parent of this one has threads that listen to the sentinel.
     Client client(url_of({sentinel.server.port()}));
-    Lease lease = taken(client, "parent", limited(10s));
+    Lease lease = acquire_lease(client, "parent", with_op_timeout(10s));
     const auto inner = run_children(1, [&](int) {
-      if (outcome_of(client.try_acquire<Lease>("child", limited(10s))) != AcquireOutcome::acquired)
+      if (outcome_of(client.try_acquire<Lease>("child", with_op_timeout(10s))) != AcquireOutcome::acquired)
         throw std::runtime_error("no lease");
     });
     if (inner[0] != 0 || lease.renew() != RenewOutcome::renewed) throw std::runtime_error("not both work");

@@ -95,7 +95,7 @@ TEST(Restart, ReleaseDuringTheOutageFreesTheNameSoonAfterIt) {
   sim::Node& server = servers.primary();
   Client client(servers.url());
   for (Millis outage = 10s; outage < 20s; outage += 700ms) {
-    Lease lease = taken(client, "job", {.ttl = 10min});
+    Lease lease = acquire_lease(client, "job", {.ttl = 10min});
     server.kill();
     ASSERT_NE(lease.release(), ReleaseOutcome::released);
     std::this_thread::sleep_for(outage);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "framework/clients/event_loop.hpp"
+#include "framework/contains.hpp"
 #include "framework/servers/simulated_servers.hpp"
 #include "redlease/metrics.hpp"
 
@@ -350,7 +351,7 @@ TEST_F(HungNode, ReleaseIsNotDeferredOnceItsNodeAnswers) {
 
 TEST_F(HungNode, GuardsAtTwoHungNodesWaitOnceForEachNode) {
   std::deque<LeaseGuard> guards;
-  for (std::size_t i = 0; i < 20; ++i) guards.emplace_back(client, cluster.key_at(i % 2), limited(1s));
+  for (std::size_t i = 0; i < 20; ++i) guards.emplace_back(client, cluster.key_at(i % 2), with_op_timeout(1s));
   cluster.primary(0).host().pause();
   cluster.primary(1).host().pause();
   const Stopwatch watch;

@@ -49,10 +49,10 @@ INSTANTIATE_TEST_SUITE_P(ByFirstWord, ServerReply,
 TEST_P(ServerReply, ErrorReplyProvesNonExecutionAndIsClassifiedByPrefix) {
   const ScriptedServer server(answering("-" + std::string(GetParam().reply) + "\r\n"));
   Client client(server.url());
-  const Error error = error_of(client.try_acquire<Lease>("some-key", limited(5s)));
+  const Error error = error_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
   EXPECT_EQ(error.code, GetParam().code) << error.detail;
   EXPECT_TRUE(contains(error.detail, GetParam().reply)) << error.detail;
-  expect_for_people(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
+  expect_helpful_error(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
   Lease lease = client.adopt("some-key", OwnerToken("token"));
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
   EXPECT_EQ(lease.last_error().code, GetParam().code);
@@ -85,7 +85,7 @@ TEST(ServerReplies, AnyNoscriptErrorResendsScriptText) {
       return "+OK\r\n";
     });
     Client client(server.url());
-    Lease lease = lease_of(client.try_acquire<Lease>("some-key", limited(5s)));
+    Lease lease = lease_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
     EXPECT_EQ(lease.fencing_token(), FencingToken{123});
     lease.abandon();
   }
@@ -104,7 +104,7 @@ TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
     return granted_reply;
   });
   Client client(server.url());
-  lease_of(client.try_acquire<Lease>("some-key", limited(5s))).abandon();
+  lease_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s))).abandon();
 }
 
 TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
@@ -137,7 +137,7 @@ TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
   for (const std::string& reply : nonsense) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
-    const auto result = client.try_acquire<Lease>("some-key", limited(1s));
+    const auto result = client.try_acquire<Lease>("some-key", with_op_timeout(1s));
     EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << reply << describe(result);
   }
 }
@@ -152,7 +152,7 @@ TEST(ServerReplies, RenewAndReleaseRejectMalformedReplies) {
       return ++scripts == 1 ? granted_reply : reply;
     });
     Client client(server.url());
-    Lease lease = lease_of(client.try_acquire<Lease>("some-key", limited(1s)));
+    Lease lease = lease_of(client.try_acquire<Lease>("some-key", with_op_timeout(1s)));
     EXPECT_EQ(lease.renew(), RenewOutcome::unknown) << reply;
     EXPECT_TRUE(lease.held()) << reply;
     EXPECT_EQ(lease.release(), ReleaseOutcome::unknown) << reply;
@@ -167,16 +167,16 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
     const Stopwatch watch;
-    const Error error = unknown_of(client.try_acquire<Lease>("some-key", limited(5s)));
+    const Error error = unknown_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
     EXPECT_LE(watch.elapsed_ms(), 10ms) << "it was waited for: " << reply;
-    expect_for_people(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
+    expect_helpful_error(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
   }
 }
 
 TEST(ServerReplies, NonRedisServerIsReported) {
   const ScriptedServer server([](const Command&) { return "HTTP/1.1 400 Bad Request\r\n\r\n"; });
   Client client(server.url());
-  const Error error = error_of(client.try_acquire<Lease>("some-key", limited(5s)));
+  const Error error = error_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
   EXPECT_EQ(error.code, Errc::bad_reply);
   EXPECT_TRUE(contains(error.detail, "Is it a Redis or Valkey server?")) << error.detail;
 }
@@ -185,27 +185,25 @@ TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {
   // Runs scripts, but not ours: in doubt each time, and a wait ends with the doubt.
   const ScriptedServer server(answering("-ERR syntax error\r\n"));
   Client client(server.url());
-  const Error error = unknown_of(client.try_acquire<Lease>("some-key", limited(5s)));
+  const Error error = unknown_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
   EXPECT_TRUE(contains(error.detail, "ERR syntax error")) << error.detail;
 }
 
 const std::string hostile = "\x1b[2J\u0085\u2028";
 const std::string hostile_escaped = R"(\x1b[2J\u0085\u2028)";
 
-std::string bulk(const std::string& text) { return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n"; }
-
 TEST(HostileServer, ErrorsEscapeWhatItSays) {
   const std::string all_slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n";
   // The host names are too long for DNS, so no query is sent.
-  const std::string host = bulk(hostile + std::string(300, 'x'));
+  const std::string host = bulk_string(hostile + std::string(300, 'x'));
   const std::vector<std::pair<std::string, std::string>> replies{
       {"redis://", "-ERR " + hostile + "\r\n"},
       {"redis://:password@", "-WRONGPASS " + hostile + "\r\n"},
       {"redis://", "-OOM " + hostile + " script: 0, on @user_script:1.\r\n"},
-      {"redis+cluster://", all_slots + host + ":1\r\n" + bulk("id")},
-      {"redis+cluster://", all_slots + bulk("") + ":0\r\n" + bulk(hostile)},
-      {"redis+sentinel://", "*2\r\n" + host + bulk("1")},
-      {"redis+sentinel://", "*2\r\n" + bulk("") + bulk(hostile)}};
+      {"redis+cluster://", all_slots + host + ":1\r\n" + bulk_string("id")},
+      {"redis+cluster://", all_slots + bulk_string("") + ":0\r\n" + bulk_string(hostile)},
+      {"redis+sentinel://", "*2\r\n" + host + bulk_string("1")},
+      {"redis+sentinel://", "*2\r\n" + bulk_string("") + bulk_string(hostile)}};
   for (const auto& [scheme, reply] : replies) {
     const ScriptedServer server(answering(reply));
     const std::string path = scheme == "redis+sentinel://" ? "/main" : "";

@@ -14,7 +14,7 @@ using namespace testing_support;
 class ServerState : public ::testing::Test {
  protected:
   RedisServer& server{shared_server()};
-  RawClient truth{server.url()};
+  RawClient raw{server.url()};
   const std::string key{fresh_key()};
   const std::string url{server.url()};
   Client client{url};
@@ -23,107 +23,107 @@ class ServerState : public ::testing::Test {
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
     EXPECT_TRUE(contains(error.detail, word)) << error.detail;
-    expect_for_people(error, key, "127.0.0.1:" + std::to_string(server.port()));
+    expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(server.port()));
   }
 };
 
 TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
-  Lease lease = taken(client, key + "held", limited(10s));
-  truth.config_set("maxmemory", "1");
-  const auto refused = client.try_acquire<Lease>(key, limited(10s));
+  Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
+  raw.config_set("maxmemory", "1");
+  const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
-  truth.config_set("maxmemory", "0");
+  raw.config_set("maxmemory", "0");
   expect_not_ready(refused, "OOM");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::renewed);
   EXPECT_EQ(released, ReleaseOutcome::released);
-  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
-  Lease lease = taken(client, key + "held", limited(10s));
-  truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
-  truth.command({"REPLICAOF", "127.0.0.1", "1"});
-  const auto refused = client.try_acquire<Lease>(key, limited(10s));
+  Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
+  raw.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
+  raw.command({"REPLICAOF", "127.0.0.1", "1"});
+  const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
   const Error error = lease.last_error();
-  EXPECT_TRUE(truth.exists(key + "held")) << "told as not executed";
-  truth.command({"REPLICAOF", "NO", "ONE"});
+  EXPECT_TRUE(raw.exists(key + "held")) << "told as not executed";
+  raw.command({"REPLICAOF", "NO", "ONE"});
   expect_not_ready(refused, "READONLY");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::unavailable);
   EXPECT_EQ(released, ReleaseOutcome::unavailable);
   EXPECT_EQ(error.code, Errc::not_ready);
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key + "held"); })) << "the Client repeats the release";
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key + "held"); })) << "the Client repeats the release";
 }
 
 TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
-  Lease lease = taken(client, key + "held", limited(10s));
-  truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
-  truth.config_set("min-replicas-to-write", "1");
-  const auto refused = client.try_acquire<Lease>(key, limited(10s));
+  Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
+  raw.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
+  raw.config_set("min-replicas-to-write", "1");
+  const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
   const bool still_held = lease.held();
   Lease given = std::move(lease);
   const ReleaseOutcome released = given.release();
   const Error error = given.last_error();
-  truth.config_set("min-replicas-to-write", "0");
-  if (truth.info("redis_version").starts_with("6.")) {  // applies it to plain commands alone, as docs/limits.md says
+  raw.config_set("min-replicas-to-write", "0");
+  if (raw.info("redis_version").starts_with("6.")) {  // applies it to plain commands alone, as docs/limits.md says
     EXPECT_EQ(refused.outcome(), AcquireOutcome::acquired) << describe(refused);
     EXPECT_EQ(renewed, RenewOutcome::renewed);
     EXPECT_EQ(released, ReleaseOutcome::released);
     return;
   }
   expect_not_ready(refused, "NOREPLICAS");
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::unavailable);
   EXPECT_TRUE(still_held);
   EXPECT_EQ(released, ReleaseOutcome::unavailable) << "a failed release is not silent";
   EXPECT_TRUE(contains(error.detail, "NOREPLICAS")) << error.detail;
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key + "held"); }, 15s)) << "nobody made up for the release";
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key + "held"); }, 15s)) << "nobody made up for the release";
 }
 
 TEST_F(ServerState, AFailedSaveIsNotReadyAndNoReleaseIsSilent) {
   RedisServer saving({"save 3600 100000", "dbfilename taken.rdb"});
-  RawClient raw(saving.url());
+  RawClient admin(saving.url());
   Client of_saving(saving.url());
-  Lease lease = taken(of_saving, key, limited(10s));
+  Lease lease = acquire_lease(of_saving, key, with_op_timeout(10s));
   std::filesystem::create_directories(saving.dir() + "/taken.rdb/x");
-  raw.command({"BGSAVE"});
-  ASSERT_TRUE(eventually([&] { return raw.info("rdb_last_bgsave_status") == "err"; })) << saving.log();
-  const Error error = error_of(of_saving.try_acquire<Lease>(key + "free", limited(10s)));
+  admin.command({"BGSAVE"});
+  ASSERT_TRUE(eventually([&] { return admin.info("rdb_last_bgsave_status") == "err"; })) << saving.log();
+  const Error error = error_of(of_saving.try_acquire<Lease>(key + "free", with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::not_ready);
   EXPECT_TRUE(contains(error.detail, "MISCONF")) << error.detail;
-  EXPECT_FALSE(raw.exists(key + "free"));
+  EXPECT_FALSE(admin.exists(key + "free"));
   EXPECT_EQ(lease.release(), ReleaseOutcome::unavailable);
   EXPECT_TRUE(contains(lease.last_error().detail, "MISCONF")) << lease.last_error().detail;
-  EXPECT_TRUE(raw.exists(key));
+  EXPECT_TRUE(admin.exists(key));
 }
 
 TEST_F(ServerState, ABusyServerIsNotReadyAndServesAgainAfterwards) {
-  truth.config_set("lua-time-limit", "20");
+  raw.config_set("lua-time-limit", "20");
   ASSERT_TRUE(reachable(client));
-  Lease lease = taken(client, key + "held", limited(10s));
+  Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
   RawClient looper(server.url());
   looper.send({"EVAL", "while true do end", "0"});
-  ASSERT_TRUE(eventually([&] { return truth.command({"PING"}).text.starts_with("BUSY"); }));
-  const auto refused = client.try_acquire<Lease>(key, limited(10s));
+  ASSERT_TRUE(eventually([&] { return raw.command({"PING"}).text.starts_with("BUSY"); }));
+  const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   Client fresh(url);
-  const auto refused_at_once = fresh.try_acquire<Lease>(key, limited(10s));
+  const auto refused_at_once = fresh.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
-  truth.command({"SCRIPT", "KILL"});
+  raw.command({"SCRIPT", "KILL"});
   EXPECT_EQ(looper.receive().kind, RawReply::Kind::error);
-  truth.config_set("lua-time-limit", "5000");
+  raw.config_set("lua-time-limit", "5000");
   for (const std::string word : {"BUSY", "SCRIPT KILL"}) {
     expect_not_ready(refused, word);
     expect_not_ready(refused_at_once, word);
   }
   EXPECT_EQ(renewed, RenewOutcome::unavailable);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   for (int i = 0; i < 100; ++i) {
-    ASSERT_EQ(taken(client, key, limited(10s)).release(), ReleaseOutcome::released);
+    ASSERT_EQ(acquire_lease(client, key, with_op_timeout(10s)).release(), ReleaseOutcome::released);
     ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   }
 }
@@ -132,7 +132,7 @@ TEST(LoadingServer, LoadingServerIsNotReady) {
   RedisServer slow({"key-load-delay 50000", "loading-process-events-interval-bytes 1024", "rdbcompression no"});
   RawClient(slow.url()).command({"EVAL", "for i = 1, 1000 do redis.call('SET', i, string.rep('x', 2048)) end", "0"});
   slow.restart_with_data(RedisServer::Await::answer);
-  const Error error = error_of(Client(slow.url()).try_acquire<Lease>("job", limited(10s)));
+  const Error error = error_of(Client(slow.url()).try_acquire<Lease>("job", with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "LOADING")) << error.detail;
 }
@@ -140,32 +140,32 @@ TEST(LoadingServer, LoadingServerIsNotReady) {
 TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   RawClient one(server.url());
   ASSERT_EQ(one.command({"PING"}).text, "PONG");
-  const std::string usual = truth.command({"CONFIG", "GET", "maxclients"}).elements.at(1).text;
-  truth.config_set("maxclients", truth.info("connected_clients"));
+  const std::string usual = raw.command({"CONFIG", "GET", "maxclients"}).elements.at(1).text;
+  raw.config_set("maxclients", raw.info("connected_clients"));
   Client refused(url);
-  const auto result = refused.try_acquire<Lease>(key, limited(10s));
-  truth.config_set("maxclients", usual);
+  const auto result = refused.try_acquire<Lease>(key, with_op_timeout(10s));
+  raw.config_set("maxclients", usual);
   const Error error = error_of(result);
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(outcome_of(refused.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_EQ(outcome_of(refused.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
   RedisServer node({"cluster-enabled yes"});
-  RawClient raw(node.url());
+  RawClient admin(node.url());
   Client of_node(node.url());
-  const Error down = error_of(of_node.try_acquire<Lease>(key, limited(10s)));
+  const Error down = error_of(of_node.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(down.code, Errc::not_ready) << down.detail;
   EXPECT_TRUE(contains(down.detail, "CLUSTERDOWN")) << down.detail;
   // All slots are its own: then it serves.
   std::vector<std::string> add{"CLUSTER", "ADDSLOTS"};
   for (int slot = 0; slot < 16'384; ++slot) add.push_back(std::to_string(slot));
-  raw.command(add);
+  admin.command(add);
   const auto result = of_node.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 10s});
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   for (const std::string name : {"{a}b", "a{b}{c}", "x"}) {
-    EXPECT_EQ(taken(of_node, name, limited(10s)).release(), ReleaseOutcome::released) << name;
+    EXPECT_EQ(acquire_lease(of_node, name, with_op_timeout(10s)).release(), ReleaseOutcome::released) << name;
   }
   const Error crossed = error_of(of_node.try_acquire<Lease>("a}b{c", {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(crossed.code, Errc::unsupported) << crossed.detail;
@@ -174,7 +174,7 @@ TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
 TEST_F(ServerState, WithoutScriptCommandEverythingWorks) {
   RedisServer plain({"rename-command SCRIPT \"\"", "rename-command HELLO \"\""});
   Client of_plain(plain.url(), {.call_timeout = 10s});
-  Lease lease = taken(of_plain, key, limited(10s));
+  Lease lease = acquire_lease(of_plain, key, with_op_timeout(10s));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(of_plain.inspect(key).value().held);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -183,19 +183,19 @@ TEST_F(ServerState, WithoutScriptCommandEverythingWorks) {
 TEST_F(ServerState, ServerWithoutEvalIsUnsupportedAndExecutesNothing) {
   for (const std::string renamed : {"EVAL", "EVALSHA"}) {
     RedisServer lame({"rename-command " + renamed + " \"\""});
-    RawClient raw(lame.url());
+    RawClient admin(lame.url());
     Client of_lame(lame.url());
     auto result = of_lame.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s});
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, renamed)) << error.detail;
-    expect_for_people(error, key, "127.0.0.1:" + std::to_string(lame.port()));
-    EXPECT_TRUE(raw.keys().empty());
+    expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(lame.port()));
+    EXPECT_TRUE(admin.keys().empty());
   }
 }
 
 TEST_F(ServerState, ServerWithoutItsLuaModuleIsUnsupported) {
-  if (!contains(truth.command({"INFO", "modules"}).text, "name=lua")) GTEST_SKIP() << "this server has Lua built in";
+  if (!contains(raw.command({"INFO", "modules"}).text, "name=lua")) GTEST_SKIP() << "this server has Lua built in";
   const RedisServer without_lua({"enable-module-command yes"});
   ASSERT_EQ(RawClient(without_lua.url()).command({"MODULE", "UNLOAD", "lua"}).text, "OK");
   const Error error = error_of(Client(without_lua.url()).try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}));
@@ -211,22 +211,22 @@ TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
   for (const auto& [command, busy] :
        {Case{"TIME", false}, Case{"GET", false}, Case{"SET", false}, Case{"PTTL", true}}) {
     RedisServer lame({"rename-command " + std::string(command) + " xx-" + command});
-    RawClient raw(lame.url());
-    if (busy) raw.command({"SET", key, "another", "PX", "60000"});
+    RawClient admin(lame.url());
+    if (busy) admin.command({"SET", key, "another", "PX", "60000"});
     Client of_lame(lame.url());
     const Error error = error_of(of_lame.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, command)) << error.detail;
     EXPECT_TRUE(contains(error.detail, "renamed or disabled")) << error.detail;
     EXPECT_FALSE(contains(error.detail, "+get")) << "no rule helps: " << error.detail;
-    expect_for_people(error, key, "127.0.0.1:" + std::to_string(lame.port()));
+    expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(lame.port()));
   }
 }
 
 TEST_F(ServerState, WaitersPollWithoutQueueCommands) {
   RedisServer lame({"rename-command ZADD xx-zadd"});
   Client of_lame(lame.url());
-  Lease first = taken(of_lame, key, limited(10s));
+  Lease first = acquire_lease(of_lame, key, with_op_timeout(10s));
   auto waiter =
       std::async(std::launch::async, [&] { return of_lame.try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}); });
   std::this_thread::sleep_for(100ms);
@@ -240,7 +240,7 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   FaultProxy name(former.url());
   Client client(name.url());
   LeaseGuard guard(client, "kept", {.ttl = 3s});
-  Lease lease = taken(client, "job", {.ttl = 20s});
+  Lease lease = acquire_lease(client, "job", {.ttl = 20s});
   replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
   (void)client.try_acquire<Lease>("another");  // the first who asks learns of it
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("another")), AcquireOutcome::acquired);
@@ -252,12 +252,12 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
 TEST(ServerRestart, DeadServerIsReportedAndLeaseHoldsUntilDeadline) {
   RedisServer mortal;
   Client of_mortal(mortal.url());
-  Lease lease = taken(of_mortal, "job");
+  Lease lease = acquire_lease(of_mortal, "job");
   mortal.kill();
   const RenewOutcome outcome = lease.renew();
   EXPECT_TRUE(outcome == RenewOutcome::unavailable || outcome == RenewOutcome::unknown) << to_string(outcome);
   EXPECT_TRUE(lease.held());
-  expect_for_people(lease.last_error(), "job", "127.0.0.1:" + std::to_string(mortal.port()));
+  expect_helpful_error(lease.last_error(), "job", "127.0.0.1:" + std::to_string(mortal.port()));
   EXPECT_NE(lease.release(), ReleaseOutcome::released);
 }
 

@@ -15,8 +15,8 @@
 #include <thread>
 #include <vector>
 
+#include "framework/contains.hpp"
 #include "framework/process/in_child.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/servers/lone_sentinel.hpp"
 #include "framework/servers/tls_redis_server.hpp"
@@ -159,7 +159,7 @@ TEST_F(TlsFiles, FilesThatCannotBeLoadedAgainAreKeptWithOneWarning) {
 
 TEST_F(TlsFiles, GuardIsRenewedWithoutTheKeyFile) {
   const LeaseOptions options{.ttl = 6s, .op_timeout = 2s};
-  Lease lease = taken(client, "job", options);
+  Lease lease = acquire_lease(client, "job", options);
   std::filesystem::remove(tls.key_file);
   const LeaseGuard guard(client, std::move(lease), options);
   const Deadline first = guard.deadline();
@@ -172,12 +172,12 @@ TEST_F(TlsFiles, GuardIsRenewedWithoutTheKeyFile) {
 TEST_F(TlsFiles, ForkedChildKeepsTheFilesOfItsParent) {
   Client early(url, {.tls = tls});
   std::filesystem::remove(tls.key_file);
-  expect_well_in_child([&] { require(acquires_at(early, server, 30s), "no lease"); });
+  expect_success_in_child([&] { require(acquires_at(early, server, 30s), "no lease"); });
 }
 
 // OpenSSL reports no error if the system's certificates are missing, as they are after a chroot.
 TEST_F(TlsFiles, CertificatesOfTheSystemAreKeptToo) {
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     ::setenv("SSL_CERT_FILE", tls.ca_file.c_str(), 1);
     Client trusting(url, {.tls = {.cert_file = tls.cert_file, .key_file = tls.key_file}});
     require(acquires_at(trusting, server, 30s), "no lease at first");
@@ -192,7 +192,7 @@ TEST_F(TlsFiles, LeaderStaysACandidateWhileRotatedFilesAreRefused) {
   ASSERT_TRUE(reconnects());
   present(unknown);
   disconnect_clients(server);
-  const Error error = error_of(client.try_acquire<Lease>("job", limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>("job", with_op_timeout(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "rotation")) << error.detail;
 
@@ -202,7 +202,7 @@ TEST_F(TlsFiles, LeaderStaysACandidateWhileRotatedFilesAreRefused) {
     RawClient(server.unix_url()).command({"CONFIG", "SET", "tls-ca-cert-file", unknown.cert_file});
   });
   bool has_led = false;
-  EXPECT_NO_THROW(run_as_leader(client, "job", limited(10s), {}, [&](const LeaseGuard&) { has_led = true; }));
+  EXPECT_NO_THROW(run_as_leader(client, "job", with_op_timeout(10s), {}, [&](const LeaseGuard&) { has_led = true; }));
   EXPECT_TRUE(has_led);
 }
 

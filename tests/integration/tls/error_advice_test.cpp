@@ -1,7 +1,7 @@
 // What is said when a URL and a port do not go together, or the server wants a client certificate: what to try.
 #include "framework/fixtures/leases.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/certificates.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease {
 namespace {
@@ -29,9 +29,9 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
   const RedisServer server = strict("TLSv1.3");
   Client client("redis://" + address());
   for (int i = 0; i < 10; ++i) {
-    const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
+    const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
     EXPECT_TRUE(contains(error.detail, "rediss://")) << error.detail;
-    expect_for_people(error, key, address());
+    expect_helpful_error(error, key, address());
   }
 }
 
@@ -39,12 +39,12 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
 TEST_F(TlsAdvice, SilenceQuestionsThePortButDoesNotAdviseAgainstEncryption) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
   Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(3s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(3s)));
   EXPECT_TRUE(contains(error.detail, "TLS port")) << error.detail;
   EXPECT_FALSE(contains(error.detail, "redis://")) << error.detail;
-  expect_for_people(error, key, plain);
+  expect_helpful_error(error, key, plain);
   // This call gives up before its attempt to connect does, and so gets another message.
-  const Error early = error_of(client.try_acquire<Lease>(key, limited(500ms)));
+  const Error early = error_of(client.try_acquire<Lease>(key, with_op_timeout(500ms)));
   EXPECT_FALSE(contains(early.detail, "redis://")) << early.detail;
 }
 
@@ -60,11 +60,11 @@ TEST_F(TlsAdvice, ClientCertificateErrorNamesOptions) {
       options.tls.cert_file = i % 2 == 0 ? "" : stranger.cert_file;
       options.tls.key_file = i % 2 == 0 ? "" : stranger.key_file;
       Client client("rediss://" + address(), options);
-      const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
+      const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(10s)));
       EXPECT_EQ(error.code, Errc::tls_failed) << error.detail;
       EXPECT_TRUE(contains(error.detail, "client certificate")) << error.detail;
       EXPECT_TRUE(contains(error.detail, "TlsOptions::cert_file")) << error.detail;
-      expect_for_people(error, key, address());
+      expect_helpful_error(error, key, address());
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "framework/clients/blocking_connect.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/detail/resp/tls.hpp"
 #include "tls_server.hpp"
 

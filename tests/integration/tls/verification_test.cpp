@@ -5,6 +5,8 @@
 #include <string>
 
 #include "framework/clients/blocking_connect.hpp"
+#include "framework/contains.hpp"
+#include "framework/test_kit.hpp"
 #include "tls_server.hpp"
 
 namespace redlease::inline v0 {
@@ -47,8 +49,6 @@ class Tls : public testing::Test {
   Identity good_{dir_.path() + "/good", {.name = "good", .san = "DNS:localhost,IP:127.0.0.1"}, &ca_};
 };
 
-bool has(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
-
 TEST_F(Tls, BothTlsVersionsWorkAndVerifyUrlAddress) {
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ""});
@@ -78,12 +78,12 @@ TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
   ServerConfig e = endpoint(server.url());
   e.tls.ca_file = stranger.cert_file;
   const std::string says = refusal(e);
-  EXPECT_TRUE(has(says, "unable to get local issuer certificate")) << says;
-  EXPECT_TRUE(has(says, "'" + stranger.cert_file + "'")) << says;
-  EXPECT_TRUE(has(says, "no command was sent")) << says;
+  EXPECT_TRUE(contains(says, "unable to get local issuer certificate")) << says;
+  EXPECT_TRUE(contains(says, "'" + stranger.cert_file + "'")) << says;
+  EXPECT_TRUE(contains(says, "no command was sent")) << says;
 
   e.tls.ca_file.clear();
-  EXPECT_TRUE(has(refusal(e), "the system's store"));
+  EXPECT_TRUE(contains(refusal(e), "the system's store"));
 
   e.tls.verify = false;
   EXPECT_NE(connected(e), nullptr);
@@ -93,9 +93,9 @@ TEST_F(Tls, CertificateForAnotherNameIsRejected) {
   const Identity other(dir_.path() + "/other", {.name = "127.0.0.1", .san = "DNS:redis.example.org"}, &ca_);
   const TlsServer server(other);
   std::string says = refusal(endpoint(server.url()));
-  EXPECT_TRUE(has(says, "IP address mismatch") && has(says, "does not name '127.0.0.1'")) << says;
+  EXPECT_TRUE(contains(says, "IP address mismatch") && contains(says, "does not name '127.0.0.1'")) << says;
   says = refusal(endpoint(server.url("localhost")));
-  EXPECT_TRUE(has(says, "ostname mismatch") && has(says, "does not name 'localhost'")) << says;
+  EXPECT_TRUE(contains(says, "ostname mismatch") && contains(says, "does not name 'localhost'")) << says;
 }
 
 TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
@@ -104,9 +104,9 @@ TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(other, {.version = version, .client_ca = ""});
     const std::string says = refusal(endpoint(server.url()));
-    EXPECT_TRUE(has(says, "Its names include 'a.example', '*.b.example', 'c.example'. ")) << says;
-    EXPECT_TRUE(has(says, "set TlsOptions::server_name")) << says;
-    EXPECT_TRUE(has(says, "use TlsOptions::verify_name = false")) << says;
+    EXPECT_TRUE(contains(says, "Its names include 'a.example', '*.b.example', 'c.example'. ")) << says;
+    EXPECT_TRUE(contains(says, "set TlsOptions::server_name")) << says;
+    EXPECT_TRUE(contains(says, "use TlsOptions::verify_name = false")) << says;
   }
 }
 
@@ -114,7 +114,7 @@ TEST_F(Tls, WrongNameErrorGivesTheCommonNameIfThereIsNoOther) {
   const Identity other(dir_.path() + "/other", {.name = "redis.internal", .san = ""}, &ca_);
   const TlsServer server(other);
   const std::string says = refusal(endpoint(server.url()));
-  EXPECT_TRUE(has(says, "Its names include 'redis.internal'")) << says;
+  EXPECT_TRUE(contains(says, "Its names include 'redis.internal'")) << says;
 }
 
 TEST_F(Tls, WithoutNameCheckSniIsStillSent) {
@@ -137,17 +137,17 @@ TEST_F(Tls, WithoutNameCheckTheChainIsStillVerified) {
   const Identity forged(dir_.path() + "/forged", {.name = "forged", .san = ""}, &namesake);
   const Identity self_signed(dir_.path() + "/self", {.name = "self", .san = ""});
   const Identity old(dir_.path() + "/old", {.name = "old", .san = "", .valid_days = -1}, &ca_);
-  EXPECT_TRUE(has(refusal_of(forged), "certificate was refused"));
-  EXPECT_TRUE(has(refusal_of(self_signed), "signed certificate"));
-  EXPECT_TRUE(has(refusal_of(old), "certificate has expired"));
+  EXPECT_TRUE(contains(refusal_of(forged), "certificate was refused"));
+  EXPECT_TRUE(contains(refusal_of(self_signed), "signed certificate"));
+  EXPECT_TRUE(contains(refusal_of(old), "certificate has expired"));
 }
 
 TEST_F(Tls, ExpiredCertificateIsRejected) {
   const Identity old(dir_.path() + "/old", {.name = "old", .san = "IP:127.0.0.1", .valid_days = -1}, &ca_);
   const TlsServer server(old);
   const std::string says = refusal(endpoint(server.url()));
-  EXPECT_TRUE(has(says, "certificate has expired") && has(says, "clock")) << says;
-  EXPECT_FALSE(has(says, "ca_file")) << "another authority would not help: " << says;
+  EXPECT_TRUE(contains(says, "certificate has expired") && contains(says, "clock")) << says;
+  EXPECT_FALSE(contains(says, "ca_file")) << "another authority would not help: " << says;
 }
 
 TEST_F(Tls, ClientCertificateIsSentIfRequired) {
@@ -166,14 +166,14 @@ TEST_F(Tls, ClientCertificateIsSentIfRequired) {
 TEST_F(Tls, MissingClientCertificateIsReported) {
   const TlsServer old(good_, {.version = TLS1_2_VERSION, .client_ca = ca_.cert_file});
   const std::string says = refusal(endpoint(old.url()));
-  EXPECT_TRUE(has(says, "handshake failed") && has(says, "alert")) << says;
+  EXPECT_TRUE(contains(says, "handshake failed") && contains(says, "alert")) << says;
 
   // With TLS 1.3 our side of the handshake is over before the server has looked.
   const TlsServer server(good_, {.version = TLS1_3_VERSION, .client_ca = ca_.cert_file});
   const auto connection = connected(endpoint(server.url()));
   ASSERT_NE(connection, nullptr);
   const std::string error = echoed(*connection, "PING");
-  EXPECT_TRUE(has(error, "certificate required")) << error;
+  EXPECT_TRUE(contains(error, "certificate required")) << error;
   EXPECT_EQ(connection->error().code, Errc::tls_failed);
   EXPECT_EQ(::ERR_peek_error(), 0UL);
 }
@@ -184,23 +184,23 @@ TEST_F(Tls, UnusableTlsFileIsNamed) {
   ServerConfig e = endpoint(server.url());
   e.tls.ca_file = none;
   std::string says = refusal(e);
-  EXPECT_TRUE(has(says, "the CA file '" + none + "'") && has(says, "No such file")) << says;
+  EXPECT_TRUE(contains(says, "the CA file '" + none + "'") && contains(says, "No such file")) << says;
 
   e = endpoint(server.url());
   e.tls.cert_file = none;
   e.tls.key_file = good_.key_file;
   says = refusal(e);
-  EXPECT_TRUE(has(says, "the certificate file '" + none + "'") && has(says, "No such file")) << says;
+  EXPECT_TRUE(contains(says, "the certificate file '" + none + "'") && contains(says, "No such file")) << says;
 
   e.tls.cert_file = good_.cert_file;
   e.tls.key_file = ca_.key_file;
   says = refusal(e);
-  EXPECT_TRUE(has(says, "'" + ca_.key_file + "'") && has(says, "mismatch")) << says;
+  EXPECT_TRUE(contains(says, "'" + ca_.key_file + "'") && contains(says, "mismatch")) << says;
 
   e.tls.key_file = dir_.path() + "/locked.key";
   good_.save_key_encrypted(e.tls.key_file, "secret");
   says = refusal(e);  // and asks no terminal for the password
-  EXPECT_TRUE(has(says, "'" + e.tls.key_file + "'") && has(says, "unencrypted")) << says;
+  EXPECT_TRUE(contains(says, "'" + e.tls.key_file + "'") && contains(says, "unencrypted")) << says;
 }
 
 TEST_F(Tls, ServerWithoutTlsIsReported) {
@@ -216,8 +216,9 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
     // One that merely closes may be full or restarting, so that a wait goes on; one that answers otherwise is no TLS
     // server.
     const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
-    EXPECT_TRUE(has(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
-    EXPECT_TRUE(has(says, "redis://") != reply.empty() && has(says, "does not seem to") != reply.empty()) << says;
+    EXPECT_TRUE(contains(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
+    EXPECT_TRUE(contains(says, "redis://") != reply.empty() && contains(says, "does not seem to") != reply.empty())
+        << says;
   }
 }
 
@@ -226,7 +227,8 @@ TEST_F(Tls, StalledHandshakeEndsAtDeadlineOrStop) {
   const ServerConfig silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
   expect_times_out(100ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
   // On a busy machine the time may run out while the certificates are loaded.
-  EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "is this not its TLS port?"); }));
+  EXPECT_TRUE(
+      eventually([&] { return contains(refusal(silent, Errc::timed_out, 100ms), "is this not its TLS port?"); }));
   std::stop_source source;
   Result<std::unique_ptr<Connection>> result = Error{};
   std::jthread waiting([&] { result = connect_blocking(loop_, silent, within(30s, source.get_token())); });
@@ -247,10 +249,10 @@ TEST_F(Tls, TlsFailsWithoutCrashAfterOpenSslCleanup) {
     const Listener silent;
     ::OPENSSL_cleanup();  // as its exit handler does
     const ServerConfig other = endpoint("rediss://127.0.0.1:" + std::to_string(silent.port()));
-    const bool well = has(echoed(*connection, "x"), "exiting") &&
-                      has(connect_blocking(loop_, other, within(10s)).error().detail, "exiting");
+    const bool succeeded = contains(echoed(*connection, "x"), "exiting") &&
+                           contains(connect_blocking(loop_, other, within(10s)).error().detail, "exiting");
     connection.reset();
-    ::_exit(well ? 0 : 1);
+    ::_exit(succeeded ? 0 : 1);
   };
   EXPECT_EXIT(use_it_too_late(), testing::ExitedWithCode(0), "");
 }

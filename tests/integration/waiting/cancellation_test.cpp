@@ -28,7 +28,7 @@ class QueueCancellation : public QueueFaults {
       });
       std::this_thread::sleep_for(due - LeaseClock::now());
       if (stopped) source.request_stop();
-      const WaitEnd end = first.get();
+      const WaitResult end = first.get();
       outcomes.insert(end.outcome);
       EXPECT_LE(end.at, due + at_once);
       expect_served(second);
@@ -38,10 +38,10 @@ class QueueCancellation : public QueueFaults {
     expect_nothing_left();
   }
 
-  WaitEnd stop(std::future<WaitEnd>& waiter) {
+  WaitResult stop(std::future<WaitResult>& waiter) {
     const Deadline due = deadline_in(stop_limit);
     std::exchange(source, {}).request_stop();
-    const WaitEnd end = waiter.get();
+    const WaitResult end = waiter.get();
     EXPECT_LE(end.at, due);
     return end;
   }
@@ -63,7 +63,7 @@ TEST_F(QueueCancellation, StopAtAnyStepOfEnqueueLeavesNoEntry) {
     Client far(proxy.url());
     auto waiter = start_waiter(far, long_wait, source.get_token());
     std::this_thread::sleep_for(delay);
-    const WaitEnd end = stop(waiter);
+    const WaitResult end = stop(waiter);
     EXPECT_TRUE(end.cancelled || end.outcome == AcquireOutcome::unknown);
     EXPECT_TRUE(eventually([&] { return queued() == 0; }, 1s));
   }

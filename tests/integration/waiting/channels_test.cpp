@@ -11,11 +11,11 @@ using namespace testing_support;
 class QueueChannels : public QueueTest {
  protected:
   void SetUp() override {
-    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "reset", "on", ">pw", "~*", "&*", "+@all"}).text, "OK");
+    ASSERT_EQ(raw.command({"ACL", "SETUSER", "channels", "reset", "on", ">pw", "~*", "&*", "+@all"}).text, "OK");
     hold();
     staying.subscribe();
   }
-  void deny_unsubscribe() { ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK"); }
+  void deny_unsubscribe() { ASSERT_EQ(raw.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK"); }
 
   enum class Exit { clean, unclean };
   // Another waiter comes and goes. Returns its channel.
@@ -23,7 +23,7 @@ class QueueChannels : public QueueTest {
     TestWaiter visitor(shared, key, "visitor");
     visitor.enqueue();
     std::string channel = subscription_of(visitor);
-    if (how == Exit::clean) visitor.steps().leave(ample());
+    if (how == Exit::clean) visitor.blocking().leave(generous_timeout());
     return channel;
   }
   bool is_unsubscribed_soon(const std::string& channel) {
@@ -52,16 +52,16 @@ TEST_F(QueueChannels, UncleanExitKeepsOtherWaitersSubscribed) {
 
 TEST_F(QueueChannels, SubscribeTimeoutKeepsOtherWaitersSubscribedAndLeaksNoChannel) {
   proxy.withhold_replies();
-  EXPECT_EQ(TestWaiter(shared, key, "hasty").steps().subscribe({deadline_in(500ms), {}}), Subscribed::no);
+  EXPECT_EQ(TestWaiter(shared, key, "hasty").blocking().subscribe({deadline_in(500ms), {}}), Subscribed::no);
   proxy.heal();
-  EXPECT_TRUE(eventually([&] { return truth.command({"PUBSUB", "CHANNELS"}).elements.size() == 1; }));
+  EXPECT_TRUE(eventually([&] { return raw.command({"PUBSUB", "CHANNELS"}).elements.size() == 1; }));
   expect_staying_is_notified();
 }
 
 TEST_F(QueueChannels, IdleChannelIsUnsubscribedAndLastWaiterClosesConnection) {
   EXPECT_TRUE(is_unsubscribed_soon(visit(Exit::clean)));
   expect_staying_is_notified();
-  staying.go_away();
+  staying.destroy();
   EXPECT_TRUE(is_closed_soon(0));
 }
 
@@ -69,17 +69,17 @@ TEST_F(QueueChannels, IdleChannelIsKeptForReuseIfUnsubscribeIsDenied) {
   deny_unsubscribe();
   const std::string channel = visit(Exit::clean);
   std::this_thread::sleep_for(2s);  // it expires
-  ASSERT_TRUE(eventually([&] { return TestWaiter(shared, key, "probe").steps().subscribed_at_once(); }));
+  ASSERT_TRUE(eventually([&] { return TestWaiter(shared, key, "probe").blocking().subscribed_at_once(); }));
   EXPECT_EQ(visit(Exit::clean), channel);
   expect_staying_is_notified();
-  staying.go_away();
+  staying.destroy();
   EXPECT_TRUE(is_unsubscribed_soon(channel));
 }
 
 TEST_F(QueueChannels, UncleanExitClosesConnectionIfUnsubscribeIsDenied) {
   deny_unsubscribe();
   EXPECT_TRUE(is_unsubscribed_soon(visit(Exit::unclean)));
-  EXPECT_EQ(staying.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
+  EXPECT_EQ(staying.blocking().listen(generous_timeout()).value().kind, Notification::Kind::subscription_lost);
   staying.subscribe();
   expect_staying_is_notified();
 }
@@ -92,7 +92,7 @@ TEST_F(QueueChannels, SubscriberStopsConnectingAfterLastWaiterLeft) {
     EXPECT_TRUE(eventually([&] { return proxy.connections() == 2; }));
     source.request_stop();
   });
-  EXPECT_EQ(TestWaiter(other, key, "stopped").steps().subscribe({deadline_in(60s), source.get_token()}),
+  EXPECT_EQ(TestWaiter(other, key, "stopped").blocking().subscribe({deadline_in(60s), source.get_token()}),
             Subscribed::no);
   EXPECT_TRUE(is_closed_soon(1));
 }
@@ -100,7 +100,7 @@ TEST_F(QueueChannels, SubscriberStopsConnectingAfterLastWaiterLeft) {
 TEST_F(QueueChannels, NextWaiterReusesSubscription) {
   const std::string channel = visit(Exit::clean);
   TestWaiter next(shared, key, "next");
-  EXPECT_TRUE(next.steps().subscribed_at_once());
+  EXPECT_TRUE(next.blocking().subscribed_at_once());
   next.enqueue();
   EXPECT_EQ(subscription_of(next), channel);
   release();

@@ -43,7 +43,7 @@ class QueueCuts : public QueueFaults {
   }
 
   // Stops a waiter whose leave request needs a new connection. The next waiter must not suffer.
-  WaitEnd leave_after(const std::function<void()>& fault) {
+  WaitResult leave_after(const std::function<void()>& fault) {
     Client shared(proxy.url(), {.name = "shared"});
     Lease lease = hold();
     std::stop_source source;
@@ -54,7 +54,7 @@ class QueueCuts : public QueueFaults {
     EXPECT_GT(kill_named("shared", "normal"), 0);
     std::this_thread::sleep_for(at_once);
     source.request_stop();
-    const WaitEnd end = first.get();
+    const WaitResult end = first.get();
     proxy.refuse(false);
     lease.release();
     expect_served(second, deadline_in(2s));

@@ -45,7 +45,7 @@ class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface
 
 TEST_P(QueueAclDenials, AclDenialKeepsOrderAndIsReportedOnce) {
   Client releaser(url);
-  Lease lease = taken(releaser, key);
+  Lease lease = acquire_lease(releaser, key);
   auto waiters = enqueue_many(6, restricted, fast_heartbeat);
   if (!GetParam().from_the_start) {
     deny();

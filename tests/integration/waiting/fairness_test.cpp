@@ -10,9 +10,9 @@ using QueueFairness = QueueFaults;
 
 TEST_F(QueueFairness, ConstantWaitersAcquireEquallyOften) {
   work_time = 2ms;
-  const Crew crew(5, [&](int index) { take_turn(index % 2 == 0 ? client : holder); });
-  EXPECT_TRUE(eventually([&] { return crew.minimum() >= 40; }));
-  EXPECT_LE(crew.maximum() - crew.minimum(), 1);
+  const WorkerThreads workers(5, [&](int index) { take_turn(index % 2 == 0 ? client : holder); });
+  EXPECT_TRUE(eventually([&] { return workers.minimum() >= 40; }));
+  EXPECT_LE(workers.maximum() - workers.minimum(), 1);
 }
 
 TEST_F(QueueFairness, TryAcquireNeverOvertakesWaiters) {
@@ -56,7 +56,7 @@ TEST_F(QueueFairness, ALeaseThatIsBrokenOrDeletedGoesToTheNextInOrder) {
 TEST_F(QueueFairness, WaiterIsServedWhenMinHoldEnds) {
   for (const bool first_leaves : {false, true}) {
     const Deadline end = deadline_in(2s);
-    Lease lease = taken(holder, key, {.min_hold = 2s});
+    Lease lease = acquire_lease(holder, key, {.min_hold = 2s});
     const auto leavers = enqueue_many(first_leaves ? 1 : 0, client, {.wait = 1'500ms});
     auto waiter = enqueue(client);
     lease.release();
@@ -67,17 +67,17 @@ TEST_F(QueueFairness, WaiterIsServedWhenMinHoldEnds) {
 
 TEST_F(QueueFairness, TheSameNameUnderTwoPrefixesHasTwoQueues) {
   Client one(server.url(), {.key_prefix = "one:"}), two(server.url(), {.key_prefix = "two:"});
-  Lease of_one = taken(one, key), of_two = taken(two, key);
+  Lease of_one = acquire_lease(one, key), of_two = acquire_lease(two, key);
   auto waiting = std::async(std::launch::async, [&] { return one.try_acquire<Lease>(key, {.ttl = 60s, .wait = 60s}); });
   ASSERT_TRUE(eventually([&] { return one.inspect(key).value().waiters == 1; }, 20s));
   EXPECT_EQ(two.inspect(key).value().waiters, 0U);
-  EXPECT_TRUE(raw.exists(queue_of("one:" + key)));
+  EXPECT_TRUE(raw.exists(queue_key_of("one:" + key)));
   EXPECT_EQ(of_two.release(), ReleaseOutcome::released);
   EXPECT_EQ(raw.get("one:" + key), of_one.token().str());
   EXPECT_FALSE(raw.exists("two:" + key));
   EXPECT_EQ(of_one.release(), ReleaseOutcome::released);
   EXPECT_EQ(lease_of(waiting.get()).release(), ReleaseOutcome::released);
-  EXPECT_FALSE(raw.exists(queue_of("one:" + key)));
+  EXPECT_FALSE(raw.exists(queue_key_of("one:" + key)));
 }
 
 }  // namespace

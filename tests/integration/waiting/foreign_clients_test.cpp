@@ -31,18 +31,18 @@ class QueueForeignClients : public QueueFaults {
 
 TEST_F(QueueForeignClients, WaitersProgressDespiteBargingForeignClients) {
   const auto first = foreigner(2ms), second = foreigner(3ms);
-  const Crew crew(3, [&](int index) {
+  const WorkerThreads workers(3, [&](int index) {
     EXPECT_EQ(take_turn(client).outcome, AcquireOutcome::acquired);
     std::this_thread::sleep_for(10ms + index * 3ms);  // while one of ours waits, the lease is never free
   });
-  EXPECT_TRUE(eventually([&] { return crew.minimum() >= 10 && foreign_turns >= 20; }));
+  EXPECT_TRUE(eventually([&] { return workers.minimum() >= 10 && foreign_turns >= 20; }));
 }
 
 // As docs/limits.md advises where both must share a key.
 TEST_F(QueueForeignClients, TryAcquireDoesNotStarveForeignClients) {
   std::atomic<int> ours{0};
   const auto first = foreigner(2ms), second = foreigner(3ms);
-  const Crew crew(2, [&](int index) {
+  const WorkerThreads workers(2, [&](int index) {
     ours += take_turn(client, {.wait = 0ms}).outcome == AcquireOutcome::acquired;
     std::this_thread::sleep_for(2ms + index * 1ms);
   });

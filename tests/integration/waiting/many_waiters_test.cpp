@@ -111,7 +111,7 @@ TEST_F(ManyWaiters, ClientShutsDownImmediatelyAfterLastWaiter) {
 TEST_F(ManyWaiters, LossAndStopCallbacksMayWaitForLease) {
   for (const bool on_lost : {true, false}) {
     Lease lease = hold();
-    std::promise<WaitEnd> end;
+    std::promise<WaitResult> end;
     auto waiter = end.get_future();
     const auto wait_if = [&](bool wanted) {
       if (wanted) end.set_value(take_turn(client));

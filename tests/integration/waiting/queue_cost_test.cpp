@@ -20,12 +20,12 @@ class QueueCost : public QueueTest {
   void fill(std::size_t size) {
     std::vector<std::string> zadd{"ZADD", queue};
     std::int64_t arrival = server_now() - static_cast<std::int64_t>(size);
-    for (std::size_t i = static_cast<std::size_t>(truth.command({"ZCARD", queue}).integer); i < size; ++i) {
+    for (std::size_t i = static_cast<std::size_t>(raw.command({"ZCARD", queue}).integer); i < size; ++i) {
       zadd.push_back(std::to_string(arrival++));
       zadd.push_back(RawAcquire{.token = "w" + std::to_string(++last), .subscription = "listener"}.member());
     }
-    if (zadd.size() > 2) truth.command(zadd);
-    truth.command({"PEXPIRE", queue, "3600000"});
+    if (zadd.size() > 2) raw.command(zadd);
+    raw.command({"PEXPIRE", queue, "3600000"});
   }
   std::vector<std::string> commands_of_a_release(std::size_t size) {
     fill(size);
@@ -48,7 +48,7 @@ TEST_F(QueueCost, ReleaseRunsSameCommandsFor2And2000Waiters) {
   const std::vector<std::string> for_many = commands_of_a_release(2'000);
   EXPECT_EQ(for_two, for_many);
   EXPECT_LE(for_two.size(), 9U) << ::testing::PrintToString(for_two);
-  EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 1'999) << "each was handed to one";
+  EXPECT_EQ(raw.command({"ZCARD", queue}).integer, 1'999) << "each was handed to one";
 }
 
 TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
@@ -57,14 +57,14 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
     TestWaiter late(backend, key, "late");
     late.subscribe();
     Monitor monitor(server.url());
-    EXPECT_EQ(only<Queued>(late.ask()).position.ahead, size);
+    EXPECT_EQ(reply_as<Queued>(late.ask()).position.ahead, size);
     std::vector<std::string> names;
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
     }
     if (names.at(0) == "TIME") names.erase(names.begin());  // the client may have sampled the clock first
     EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
-    late.steps().leave(ample());
+    late.blocking().leave(generous_timeout());
     return names;
   };
   const auto behind_two = commands(2);
@@ -76,7 +76,7 @@ TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
   TestWaiter a(backend, key, "label of a"), b(backend, key, "");
   a.enqueue();
   b.enqueue();
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   EXPECT_EQ(info.waiters, 2U);
   ASSERT_EQ(info.waiting.size(), 2U);
   for (const LeaseInfo::Waiter& waiter : info.waiting) EXPECT_EQ(waiter.holder, "host:1");
@@ -89,7 +89,7 @@ TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
 TEST_F(QueueCost, InspectReportsWaitingTimes) {
   ask({.token = "x", .arrival = seconds_ago(100)});
   ask({.token = "y", .arrival = seconds_ago(50)});
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   ASSERT_EQ(info.waiting.size(), 2U);
   EXPECT_GE(info.waiting[0].waited, 100s);
   EXPECT_LT(info.waiting[0].waited, 110s);
@@ -99,7 +99,7 @@ TEST_F(QueueCost, InspectReportsWaitingTimes) {
 
 TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
   fill(150);
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   EXPECT_EQ(info.waiters, 150U);
   ASSERT_EQ(info.waiting.size(), 100U);
   EXPECT_EQ(info.waiting[0].label, "w1");
@@ -107,8 +107,9 @@ TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
 }
 
 TEST_F(QueueCost, InspectToleratesMalformedEntries) {
-  for (const std::string odd : {"", " ", "x", "a b c", "a b c d e ", "a b c d e f g h"}) plant(odd, seconds_ago(1));
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  for (const std::string odd : {"", " ", "x", "a b c", "a b c d e ", "a b c d e f g h"})
+    insert_queue_entry(odd, seconds_ago(1));
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   EXPECT_EQ(info.waiters, 6U);
   EXPECT_EQ(info.waiting.size(), 6U);
 }
@@ -120,7 +121,7 @@ TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
     return script_result({"held", 1'760'000'005'000'000, 1'000, "other", "", 1, entries, Element::array({})});
   });
   BlockingBackend backend(server.url());
-  const auto info = backend.inspect("k", ample());
+  const auto info = backend.inspect("k", generous_timeout());
   ASSERT_TRUE(info.has_value()) << info.error().detail;
   ASSERT_EQ(info.value().waiting.size(), 1U);
   EXPECT_EQ(info.value().waiting[0].holder, "h:1");

@@ -20,13 +20,13 @@ class QueueDeadWaiters : public QueueTest {
       zadd.push_back(arrival);
       zadd.push_back(RawAcquire{.token = "dead" + std::to_string(i), .life = "15000"}.member());
     }
-    truth.command(zadd);
-    truth.command({"PEXPIRE", queue, "3600000"});
+    raw.command(zadd);
+    raw.command({"PEXPIRE", queue, "3600000"});
   }
 
   // Returns the tokens of the RawAcquires that inspect lists, and checks that it counts as many.
   Tokens inspected(BlockingBackend& through) {
-    const LeaseInfo info = through.inspect(key, ample()).value();
+    const LeaseInfo info = through.inspect(key, generous_timeout()).value();
     Tokens labels;
     for (const LeaseInfo::Waiter& waiter : info.waiting) labels.push_back(waiter.label);
     EXPECT_EQ(info.waiters, labels.size());
@@ -35,7 +35,7 @@ class QueueDeadWaiters : public QueueTest {
   // Inspects as a user who may run only these commands.
   Tokens inspected_with(std::vector<std::string> rules) {
     rules.insert(rules.begin(), {"ACL", "SETUSER", "inspector", "reset", "on", ">pw", "~*"});
-    EXPECT_EQ(truth.command(rules).text, "OK");
+    EXPECT_EQ(raw.command(rules).text, "OK");
     BlockingBackend inspector("redis://inspector:pw@127.0.0.1:" + std::to_string(server.port()));
     return inspected(inspector);
   }
@@ -43,7 +43,7 @@ class QueueDeadWaiters : public QueueTest {
 
 TEST_F(QueueDeadWaiters, StaleWaiterIsSkipped) {
   hold();
-  plant(stale("old").member(), seconds_ago(60));
+  insert_queue_entry(stale("old").member(), seconds_ago(60));
   TestWaiter a(backend, key, "a");
   EXPECT_EQ(a.enqueue().position.ahead, 1U);
   release();
@@ -55,14 +55,14 @@ TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
   hold();
   const RawAcquire old = stale("old");
   ask(old);  // which says that it lives
-  const double until = std::stod(truth.command({"HGET", seen, "old"}).text);
+  const double until = std::stod(raw.command({"HGET", seen, "old"}).text);
   EXPECT_NEAR(until, static_cast<double>(server_now()) / 1000 + 15'000, 5'000);
-  EXPECT_GT(truth.pttl(seen), 0);
+  EXPECT_GT(raw.pttl(seen), 0);
   TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), "old");
-  EXPECT_FALSE(truth.exists(seen)) << "its entry goes with it";
+  EXPECT_FALSE(raw.exists(seen)) << "its entry goes with it";
   const Tokens rest{a.token()};
   EXPECT_EQ(queued_tokens(), rest);
 }
@@ -71,19 +71,19 @@ TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
 TEST_F(QueueDeadWaiters, SecondRequestRestartsWaiterLifetime) {
   hold();
   ask({.token = "w", .arrival = std::to_string(server_now() - 4'500'000), .life = "15000"});
-  EXPECT_TRUE(truth.exists(seen));
+  EXPECT_TRUE(raw.exists(seen));
 }
 
 TEST_F(QueueDeadWaiters, OldWaiterTakingFreeLeaseLeavesNoHeartbeat) {
   hold();
   const RawAcquire old = stale("old");
   ask(old);
-  ASSERT_TRUE(truth.exists(seen));
-  truth.del(key);
+  ASSERT_TRUE(raw.exists(seen));
+  raw.del(key);
   EXPECT_EQ(outcome_in(ask(old)), "granted");
   EXPECT_EQ(holder(), "old");
-  EXPECT_FALSE(truth.exists(seen));
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_FALSE(raw.exists(seen));
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
@@ -92,13 +92,13 @@ TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
   a.enqueue();
   b.enqueue();
   release();
-  EXPECT_FALSE(truth.exists(key));
-  only<Granted>(b.ask());
+  EXPECT_FALSE(raw.exists(key));
+  reply_as<Granted>(b.ask());
   EXPECT_EQ(holder(), b.token());
   const Tokens rest{a.token()};
   EXPECT_EQ(queued_tokens(), rest);
-  EXPECT_EQ(only<Error>((release(b.token()), a.ask())).code, Errc::server_error);
-  a.steps().leave(ample());
+  EXPECT_EQ(reply_as<Error>((release(b.token()), a.ask())).code, Errc::server_error);
+  a.blocking().leave(generous_timeout());
 }
 
 // After its key has moved to this server, a waiter is in the queue with its former subscription too.
@@ -108,9 +108,9 @@ TEST_F(QueueDeadWaiters, WaiterWithTwoSubscriptionsIsServedThroughSecond) {
   listener.command({"SUBSCRIBE", "redlease:notify:second"});
   const std::string arrival = seconds_ago(60);
   for (const char* subscription : {"first", "second"}) {
-    plant(RawAcquire{.token = "old", .subscription = subscription, .life = "15000"}.member(), arrival);
+    insert_queue_entry(RawAcquire{.token = "old", .subscription = subscription, .life = "15000"}.member(), arrival);
   }
-  truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 + 15'000)});
+  raw.command({"HSET", seen, "old", std::to_string(server_now() / 1000 + 15'000)});
   release();
   EXPECT_EQ(holder(), "old");
 }
@@ -118,18 +118,18 @@ TEST_F(QueueDeadWaiters, WaiterWithTwoSubscriptionsIsServedThroughSecond) {
 TEST_F(QueueDeadWaiters, WaiterThatStoppedPollingIsSkipped) {
   hold();
   ask(stale("old"));
-  truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
+  raw.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
   TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
-  EXPECT_FALSE(truth.exists(seen));
+  EXPECT_FALSE(raw.exists(seen));
 }
 
 TEST_F(QueueDeadWaiters, NewWaiterWritesNoHeartbeat) {
   hold();
   for (int i = 0; i < 3; ++i) ask({.token = "young", .arrival = seconds_ago(1)});
-  EXPECT_FALSE(truth.exists(seen));
+  EXPECT_FALSE(raw.exists(seen));
 }
 
 TEST_F(QueueDeadWaiters, UnreachableWaiterIsSkipped) {
@@ -145,7 +145,7 @@ TEST_F(QueueDeadWaiters, UnreachableWaiterIsSkipped) {
   EXPECT_EQ(holder(), b.token());
   EXPECT_TRUE(b.receive());
   EXPECT_TRUE(members().empty());
-  EXPECT_EQ(a.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
+  EXPECT_EQ(a.blocking().listen(generous_timeout()).value().kind, Notification::Kind::subscription_lost);
 }
 
 TEST_F(QueueDeadWaiters, LeaseIsFreedIfNoWaiterIsReachable) {
@@ -157,25 +157,25 @@ TEST_F(QueueDeadWaiters, LeaseIsFreedIfNoWaiterIsReachable) {
   kill_subscriptions();
   ASSERT_TRUE(eventually([&] { return listeners(of_a) + listeners(of_b) == 0; }));
   release();
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_FALSE(truth.exists(queue));
-  EXPECT_TRUE(free_try());
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_FALSE(raw.exists(queue));
+  EXPECT_TRUE(try_is_granted());
 }
 
 TEST_F(QueueDeadWaiters, TryAcquiresIfDeadWaitersAreBelowSkipLimit) {
   plant_dead(maximum - 1);
-  EXPECT_TRUE(free_try());
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_TRUE(try_is_granted());
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueDeadWaiters, TryAtSkipLimitIsBusyAndNextTryContinues) {
   plant_dead(2 * maximum + 22);
-  EXPECT_EQ(busy_try().remaining, 0ms);
+  EXPECT_EQ(try_expecting_busy().remaining, 0ms);
   EXPECT_EQ(members().size(), maximum + 22);
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(busy_try().remaining, 0ms);
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_EQ(try_expecting_busy().remaining, 0ms);
   EXPECT_EQ(members().size(), 22U);
-  EXPECT_TRUE(free_try());
+  EXPECT_TRUE(try_is_granted());
   EXPECT_EQ(holder(), "passer-by");
 }
 
@@ -183,10 +183,10 @@ TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
   plant_dead(maximum);
   TestWaiter a(backend, key, "a");
   a.subscribe();
-  const auto queued = only<Queued>(a.ask());
+  const auto queued = reply_as<Queued>(a.ask());
   EXPECT_EQ(queued.position.remaining, 0ms);
   EXPECT_EQ(queued.position.ahead, 0U);
-  only<Granted>(a.ask());
+  reply_as<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
 }
 
@@ -195,9 +195,9 @@ TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
   TestWaiter a(backend, key, "a");
   a.enqueue();
   plant_dead(maximum);
-  truth.del(key);
-  EXPECT_EQ(only<Busy>(a.ask(QueueMode::last)).remaining, 0ms);
-  EXPECT_FALSE(truth.exists(queue));
+  raw.del(key);
+  EXPECT_EQ(reply_as<Busy>(a.ask(QueueMode::last)).remaining, 0ms);
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueDeadWaiters, ReleaseAtSkipLimitFreesLeaseAndKeepsLiveWaiterFirst) {
@@ -206,10 +206,10 @@ TEST_F(QueueDeadWaiters, ReleaseAtSkipLimitFreesLeaseAndKeepsLiveWaiterFirst) {
   TestWaiter a(backend, key, "a");
   EXPECT_EQ(a.enqueue().position.ahead, maximum);
   EXPECT_EQ(release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   const Tokens rest{a.token()};
   EXPECT_EQ(queued_tokens(), rest);
-  EXPECT_EQ(busy_try().holder, "host:1 a");
+  EXPECT_EQ(try_expecting_busy().holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());
 }
 
@@ -218,7 +218,7 @@ TEST_F(QueueDeadWaiters, MalformedEntryIsDropped) {
   const std::string arrival = seconds_ago(1);
   for (const std::string odd : {"", "garbage", "v1 a b c d e f", "v1 x 30000 60000 0 -", "v1 x -1 60000 0 - host:1 x",
                                 "v1 x 1e9 60000 0 - host:1 x", "\xff\xfe"}) {
-    plant(odd, arrival);
+    insert_queue_entry(odd, arrival);
   }
   TestWaiter a(backend, key, "a");
   a.enqueue();
@@ -230,9 +230,9 @@ TEST_F(QueueDeadWaiters, MalformedEntryIsDropped) {
 TEST_F(QueueDeadWaiters, FutureEntryCountsOnlyWithHeartbeat) {
   hold();
   const RawAcquire early{.token = "early", .arrival = std::to_string(server_now() + 3'600'000'000)};
-  plant(early.member(), early.arrival);
+  insert_queue_entry(early.member(), early.arrival);
   release();
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   hold();
   ask(early);  // the clock was set back, and it still asks
   release();
@@ -241,27 +241,27 @@ TEST_F(QueueDeadWaiters, FutureEntryCountsOnlyWithHeartbeat) {
 
 TEST_F(QueueDeadWaiters, InspectLeavesOutDeadWaitersAndRemovesNone) {
   hold();
-  plant(stale("silent").member(), seconds_ago(70));
+  insert_queue_entry(stale("silent").member(), seconds_ago(70));
   ask(stale("stopped"));
-  truth.command({"HSET", seen, "stopped", std::to_string(server_now() / 1000 - 1)});
+  raw.command({"HSET", seen, "stopped", std::to_string(server_now() / 1000 - 1)});
   ask(stale("old"));
   ask({.token = "young"});
   EXPECT_EQ(inspected(backend), (Tokens{"old", "young"}));
   EXPECT_EQ(members().size(), 4U);
-  EXPECT_EQ(truth.command({"HLEN", seen}).integer, 2);
+  EXPECT_EQ(raw.command({"HLEN", seen}).integer, 2);
 }
 
 // A release would skip both of these waiters, but they are alive, and return with their next request.
 TEST_F(QueueDeadWaiters, InspectListsWaitersWithoutSubscriptionOrFromTheFuture) {
   hold();
   ask({.token = "resubscribing", .arrival = seconds_ago(70), .subscription = "lost"});
-  plant(RawAcquire{.token = "early"}.member(), seconds_ago(-3'600));
+  insert_queue_entry(RawAcquire{.token = "early"}.member(), seconds_ago(-3'600));
   EXPECT_EQ(inspected(backend), (Tokens{"resubscribing", "early"}));
 }
 
 TEST_F(QueueDeadWaiters, InspectHidesOnlyThoseThatItsUserCanTellAreDead) {
   hold();
-  plant(stale("dead").member(), seconds_ago(70));
+  insert_queue_entry(stale("dead").member(), seconds_ago(70));
   ask(stale("old"));
   // This is the rule that acl.md gives for a user who only inspects.
   EXPECT_EQ(inspected_with({"+eval", "+evalsha", "+get", "+hmget", "+hgetall", "+pttl", "+time", "+zcard", "+zrange"}),
@@ -274,9 +274,9 @@ TEST_F(QueueDeadWaiters, ReplicaTellsLiveWaitersFromDeadOnes) {
   hold();
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:notify:primary"});
-  plant(stale("dead").member(), seconds_ago(70));
+  insert_queue_entry(stale("dead").member(), seconds_ago(70));
   ask({.token = "old", .arrival = seconds_ago(70), .subscription = "primary"});
-  truth.command({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
+  raw.command({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
   const RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});
   RawClient at_replica(replica.url());
   ASSERT_TRUE(eventually([&] { return at_replica.command({"EXISTS", seen}).integer == 1; }, 30s));
@@ -293,7 +293,7 @@ TEST_F(QueueDeadWaiters, InspectFindsLiveWaiterBehindMoreDeadOnesThanItLists) {
 
 TEST_F(QueueDeadWaiters, InspectTakesWaitersBeyondSkipLimitForAlive) {
   plant_dead(5'000);
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   EXPECT_EQ(info.waiters, 5'000 - maximum);
   EXPECT_EQ(info.waiting.size(), 100U);
 }

@@ -27,11 +27,11 @@ TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) 
   b.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_EQ(holder(), a.token());
-  const long long pttl = truth.pttl(key);
+  const long long pttl = raw.pttl(key);
   EXPECT_LE(pttl, 20'000);
   EXPECT_GT(pttl, 10'000);
   EXPECT_EQ(fence(), floor + 1);
-  const LeaseInfo info = backend.inspect(key, ample()).value();
+  const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
   EXPECT_TRUE(info.held);
   EXPECT_EQ(info.holders.at(0).holder, "host:1");
   EXPECT_EQ(info.holders.at(0).label, "label of a");
@@ -64,7 +64,7 @@ TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   EXPECT_EQ(writes, in_order);
   ASSERT_EQ(said.size(), 3U);
   EXPECT_EQ(said[1], "redlease:notify:" + subscription);
-  const std::string time = word(said[2], 1);
+  const std::string time = nth_word(said[2], 1);
   EXPECT_EQ(said[2], grant_message(std::to_string(fence()) + " " + time, key, a.token()));
   EXPECT_GE(std::stoll(time), before);
   EXPECT_LE(std::stoll(time), after);
@@ -89,45 +89,45 @@ TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(a.receive());
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
   EXPECT_EQ(holder(), b.token());
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_FALSE(backend.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_FALSE(backend.break_lease(key, generous_timeout()).value());
 }
 
 TEST_F(QueueHandOver, ABreakOfAFreeKeyOrOfNoLeaseLeavesTheQueueAlone) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  truth.set(key, std::string(300, 'x'));
-  EXPECT_FALSE(backend.break_lease(key, ample()).has_value());
-  truth.del(key);
-  EXPECT_FALSE(backend.break_lease(key, ample()).value());
+  raw.set(key, std::string(300, 'x'));
+  EXPECT_FALSE(backend.break_lease(key, generous_timeout()).has_value());
+  raw.del(key);
+  EXPECT_FALSE(backend.break_lease(key, generous_timeout()).value());
   EXPECT_EQ(members().size(), 1U);
 }
 
 TEST_F(QueueHandOver, AReleaseWithNobodyWaitingFreesTheKey) {
   hold();
   EXPECT_EQ(release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  Released other = backend.release(key, "somebody", ample());
+  Released other = backend.release(key, "somebody", generous_timeout());
   EXPECT_EQ(other.outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(other.cause, LossCause::taken);
-  truth.del(key);
-  other = backend.release(key, "holder", ample());
+  raw.del(key);
+  other = backend.release(key, "holder", generous_timeout());
   EXPECT_EQ(other.outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(other.cause, LossCause::gone);
-  EXPECT_FALSE(truth.exists(key)) << "that is for those who ask";
+  EXPECT_FALSE(raw.exists(key)) << "that is for those who ask";
   EXPECT_EQ(members().size(), 1U);
 }
 
@@ -136,9 +136,9 @@ TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  truth.command({"PEXPIRE", key, "1"});
-  ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
+  raw.command({"PEXPIRE", key, "1"});
+  ASSERT_TRUE(eventually([&] { return !raw.exists(key); }));
+  EXPECT_EQ(reply_as<Queued>(b.ask()).position.ahead, 0U);
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(a.receive());
 }
@@ -147,11 +147,11 @@ TEST_F(QueueHandOver, ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  truth.command({"SET", meta, "v1 9007199254740990 someone 0 host:9 ", "PX", "60000"});
+  raw.command({"SET", meta, "v1 9007199254740990 someone 0 host:9 ", "PX", "60000"});
   EXPECT_EQ(release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(members().size(), 1U);
-  EXPECT_GT(truth.pttl(queue), 0) << "what was put back expires like all else";
+  EXPECT_GT(raw.pttl(queue), 0) << "what was put back expires like all else";
 }
 
 }  // namespace

@@ -22,27 +22,27 @@ class QueueKeys : public QueueTest {
     d.ask(QueueMode::reserve);
     d.ask(QueueMode::reserve);
     ask({.token = "old", .arrival = seconds_ago(60)});  // writes a sign of life
-    plant(RawAcquire{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
+    insert_queue_entry(RawAcquire{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
     release();
-    (void)backend.inspect(key, ample());
-    busy_try();
+    (void)backend.inspect(key, generous_timeout());
+    try_expecting_busy();
     c.ask(QueueMode::last);
     release("old");
     release(a.token());
-    truth.del(key);
+    raw.del(key);
     b.ask();
-    busy_try();
-    (void)backend.break_lease(key, ample());
-    (void)backend.break_lease(key, ample());
-    d.steps().leave(ample());
+    try_expecting_busy();
+    (void)backend.break_lease(key, generous_timeout());
+    (void)backend.break_lease(key, generous_timeout());
+    d.blocking().leave(generous_timeout());
     release("nobody");
-    EXPECT_TRUE(free_try());
+    EXPECT_TRUE(try_is_granted());
   }
   std::vector<std::string> keys_in(const std::vector<std::string>& command) {
     std::vector<std::string> argv{"COMMAND", "GETKEYS"};
     argv.insert(argv.end(), command.begin(), command.end());
     std::vector<std::string> keys;
-    for (const RawReply& each : truth.command(argv).elements) keys.push_back(each.text);  // an error for those without
+    for (const RawReply& each : raw.command(argv).elements) keys.push_back(each.text);  // an error for those without
     return keys;
   }
   // MONITOR in Valkey 8.1.1 does not escape all quotation marks, and the comments of our scripts have some. So the
@@ -110,29 +110,29 @@ TEST_F(QueueKeys, NoKeyIsWrittenWithoutAnExpiryInTheSameScript) {
 TEST_F(QueueKeys, OnlyMetaKeyRemainsAfterLastRelease) {
   life_cycle();
   release("passer-by");
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_FALSE(truth.exists(queue));
-  EXPECT_FALSE(truth.exists(seen));
-  EXPECT_GT(truth.pttl(meta), 0);
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_FALSE(raw.exists(queue));
+  EXPECT_FALSE(raw.exists(seen));
+  EXPECT_GT(raw.pttl(meta), 0);
 }
 
 TEST_F(QueueKeys, WrongTypeQueueKeyBlocksNeitherReleaseNorTry) {
-  truth.set(queue, "somebody's");
+  raw.set(queue, "somebody's");
   hold();
   TestWaiter a(backend, key, "a");
   a.subscribe();
-  (void)only<Busy>(a.ask());  // without a place: it asks again and again
+  (void)reply_as<Busy>(a.ask());  // without a place: it asks again and again
   EXPECT_EQ(release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_TRUE(free_try());
-  EXPECT_EQ(backend.inspect(key, ample()).value().waiters, 0U);
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
-  EXPECT_EQ(truth.get(queue), "somebody's");
-  truth.del(queue);
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_TRUE(try_is_granted());
+  EXPECT_EQ(backend.inspect(key, generous_timeout()).value().waiters, 0U);
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
+  EXPECT_EQ(raw.get(queue), "somebody's");
+  raw.del(queue);
 }
 
 TEST_F(QueueKeys, WrongTypeHeartbeatKeyIsLeftAlone) {
-  truth.set(seen, "somebody's");
+  raw.set(seen, "somebody's");
   hold();
   ask({.token = "old", .arrival = seconds_ago(40)});
   TestWaiter a(backend, key, "a");
@@ -141,27 +141,27 @@ TEST_F(QueueKeys, WrongTypeHeartbeatKeyIsLeftAlone) {
   EXPECT_EQ(holder(), "old") << "its lifetime is a minute";
   EXPECT_EQ(release("old"), ReleaseOutcome::released);
   EXPECT_TRUE(a.receive());
-  EXPECT_EQ(truth.get(seen), "somebody's");
-  EXPECT_EQ(truth.pttl(seen), -1);
-  truth.del(seen);
+  EXPECT_EQ(raw.get(seen), "somebody's");
+  EXPECT_EQ(raw.pttl(seen), -1);
+  raw.del(seen);
 }
 
 TEST_F(QueueKeys, WrongTypeMetaKeyIsReportedByTryAndAllowsHandOver) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  truth.del(meta);
-  truth.command({"HSET", meta, "f", "v"});
+  raw.del(meta);
+  raw.command({"HSET", meta, "f", "v"});
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_EQ(holder(), a.token());
   EXPECT_EQ(release(a.token()), ReleaseOutcome::released);
-  truth.del(meta);
-  truth.command({"HSET", meta, "f", "v"});
-  const Acquisition outcome = backend.acquire({.key = key, .token = "t", .ttl = 30s}, ample());
+  raw.del(meta);
+  raw.command({"HSET", meta, "f", "v"});
+  const Acquisition outcome = backend.acquire({.key = key, .token = "t", .ttl = 30s}, generous_timeout());
   const auto* error = std::get_if<Error>(&outcome);
   ASSERT_NE(error, nullptr);
   EXPECT_TRUE(contains(error->detail, meta)) << error->detail;
-  truth.del(meta);
+  raw.del(meta);
 }
 
 TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
@@ -170,28 +170,29 @@ TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
   names.push_back(key + ":{" + key + "}");
   std::vector<std::unique_ptr<TestWaiter>> waiters;
   for (const std::string& name : names) {
-    const Acquisition held = backend.acquire({.key = name, .token = "holder", .ttl = 60s}, ample());
+    const Acquisition held = backend.acquire({.key = name, .token = "holder", .ttl = 60s}, generous_timeout());
     ASSERT_TRUE(std::holds_alternative<Granted>(held)) << name;
     waiters.push_back(std::make_unique<TestWaiter>(backend, name, name));
     EXPECT_EQ(waiters.back()->enqueue().position.ahead, 0U) << name;
   }
   for (std::size_t i = 0; i < names.size(); ++i) {
-    EXPECT_EQ(backend.inspect(names[i], ample()).value().waiters, 1U) << names[i];
-    EXPECT_EQ(backend.release(names[i], "holder", ample()).outcome, ReleaseOutcome::released);
-    EXPECT_EQ(truth.get(names[i]), waiters[i]->token());
+    EXPECT_EQ(backend.inspect(names[i], generous_timeout()).value().waiters, 1U) << names[i];
+    EXPECT_EQ(backend.release(names[i], "holder", generous_timeout()).outcome, ReleaseOutcome::released);
+    EXPECT_EQ(raw.get(names[i]), waiters[i]->token());
     EXPECT_TRUE(waiters[i]->receive()) << names[i];
-    EXPECT_EQ(backend.inspect(names[i], ample()).value().holders.at(0).label, names[i]);
+    EXPECT_EQ(backend.inspect(names[i], generous_timeout()).value().holders.at(0).label, names[i]);
   }
 }
 
 TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
   BlockingBackend elsewhere(server.url() + "/1");
   hold();
-  ASSERT_TRUE(std::holds_alternative<Granted>(elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, ample())));
+  ASSERT_TRUE(std::holds_alternative<Granted>(
+      elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, generous_timeout())));
   TestWaiter here(backend, key, "here"), there(elsewhere, key, "there");
   EXPECT_EQ(here.enqueue().position.ahead, 0U);
   EXPECT_EQ(there.enqueue().position.ahead, 0U);
-  EXPECT_EQ(elsewhere.release(key, "holder", ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(elsewhere.release(key, "holder", generous_timeout()).outcome, ReleaseOutcome::released);
   EXPECT_TRUE(there.receive());
   EXPECT_EQ(holder(), "holder");
   EXPECT_FALSE(here.receive(20ms));

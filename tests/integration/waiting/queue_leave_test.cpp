@@ -14,23 +14,23 @@ TEST_F(QueueLeave, LastRequestLeavesQueue) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  truth.command({"HSET", seen, a.token(), "1", b.token(), "1"});
-  truth.command({"PEXPIRE", seen, "60000"});
-  only<Busy>(a.ask(QueueMode::last));
+  raw.command({"HSET", seen, a.token(), "1", b.token(), "1"});
+  raw.command({"PEXPIRE", seen, "60000"});
+  reply_as<Busy>(a.ask(QueueMode::last));
   const Tokens rest{b.token()};
   EXPECT_EQ(queued_tokens(), rest);
-  EXPECT_FALSE(truth.command({"HEXISTS", seen, a.token()}).integer);
-  EXPECT_TRUE(truth.command({"HEXISTS", seen, b.token()}).integer);
+  EXPECT_FALSE(raw.command({"HEXISTS", seen, a.token()}).integer);
+  EXPECT_TRUE(raw.command({"HEXISTS", seen, b.token()}).integer);
 }
 
 TEST_F(QueueLeave, LastRequestTakesFreeLease) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  truth.del(key);
-  only<Granted>(a.ask(QueueMode::last));
+  raw.del(key);
+  reply_as<Granted>(a.ask(QueueMode::last));
   EXPECT_EQ(holder(), a.token());
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueLeave, LeaveRemovesOnlyTheQueueEntry) {
@@ -38,12 +38,12 @@ TEST_F(QueueLeave, LeaveRemovesOnlyTheQueueEntry) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  truth.command({"HSET", seen, a.token(), "1"});
-  truth.command({"PEXPIRE", seen, "60000"});
-  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
+  raw.command({"HSET", seen, a.token(), "1"});
+  raw.command({"PEXPIRE", seen, "60000"});
+  EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::not_held);
   const Tokens rest{b.token()};
   EXPECT_EQ(queued_tokens(), rest);
-  EXPECT_FALSE(truth.exists(seen));
+  EXPECT_FALSE(raw.exists(seen));
   EXPECT_EQ(holder(), "holder");
 }
 
@@ -53,26 +53,26 @@ TEST_F(QueueLeave, LeaveRemovesEntryInEitherForm) {
     const std::string subscription = " " + subscription_of(waiter) + " ";  // a token may begin as a channel ID does
     std::string bare = members().at(0);
     bare.replace(bare.find(subscription), subscription.size(), " - ");
-    plant(bare, std::to_string(server_now()));
+    insert_queue_entry(bare, std::to_string(server_now()));
   };
   {
     hold();
     TestWaiter a(backend, key, "a");
     doubled(a);
-    EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
-    EXPECT_FALSE(truth.exists(queue));
+    EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::not_held);
+    EXPECT_FALSE(raw.exists(queue));
   }
   {
     TestWaiter a(backend, key, "a");
     doubled(a);
-    only<Busy>(a.ask(QueueMode::last));
-    EXPECT_FALSE(truth.exists(queue));
+    reply_as<Busy>(a.ask(QueueMode::last));
+    EXPECT_FALSE(raw.exists(queue));
   }
   TestWaiter a(backend, key, "a");
   doubled(a);
-  truth.del(key);
-  only<Granted>(a.ask());
-  EXPECT_FALSE(truth.exists(queue));
+  raw.del(key);
+  reply_as<Granted>(a.ask());
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueLeave, RejectedLeaveIsNotTreatedAsDone) {
@@ -80,16 +80,16 @@ TEST_F(QueueLeave, RejectedLeaveIsNotTreatedAsDone) {
   TestWaiter a(backend, key, "a");
   a.enqueue();
   const Tokens still{a.token()};
-  truth.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  raw.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
   const WaitReply last = a.ask(QueueMode::last);
-  const Released left = a.steps().leave(ample());
-  truth.command({"CONFIG", "SET", "min-replicas-to-write", "0"});
-  EXPECT_TRUE(contains(only<Error>(last).detail, "refused ZREM")) << describe(last);
+  const Released left = a.blocking().leave(generous_timeout());
+  raw.command({"CONFIG", "SET", "min-replicas-to-write", "0"});
+  EXPECT_TRUE(contains(reply_as<Error>(last).detail, "refused ZREM")) << describe(last);
   EXPECT_EQ(left.outcome, ReleaseOutcome::unavailable);
   EXPECT_TRUE(contains(left.error.detail, "a place in the queue may be left")) << left.error.detail;
   EXPECT_EQ(queued_tokens(), still);
-  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::not_held);
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueLeave, GrantRacingWithLeaveGoesToNextWaiter) {
@@ -99,10 +99,10 @@ TEST_F(QueueLeave, GrantRacingWithLeaveGoesToNextWaiter) {
   b.enqueue();
   release();
   ASSERT_EQ(holder(), a.token());
-  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), b.token());
   EXPECT_TRUE(b.receive());
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueLeave, VanishedWaiterIsUnsubscribedAndSkipped) {
@@ -112,7 +112,7 @@ TEST_F(QueueLeave, VanishedWaiterIsUnsubscribedAndSkipped) {
   b.enqueue();
   const std::string subscription = subscription_of(a);
   EXPECT_EQ(listeners(subscription), 1);
-  a.go_away();
+  a.destroy();
   ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
   TestWaiter c(backend, key, "c");
   c.enqueue();
@@ -128,7 +128,7 @@ TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
     TestWaiter a(backend, key, "a");
     a.enqueue();
     subscription = subscription_of(a);
-    a.steps().leave(ample());
+    a.blocking().leave(generous_timeout());
   }
   EXPECT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
 }
@@ -136,36 +136,36 @@ TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
 TEST_F(QueueLeave, EntryOfReleasingHolderIsDroppedNotGranted) {
   hold();
   ask({.token = "holder"});  // changes nothing: it holds
-  plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
+  insert_queue_entry(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
   TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(members().empty());
   release(a.token());
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QueueLeave, AnEntryOfABrokenLeaseIsDroppedAndNotGranted) {
   hold();
-  plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_FALSE(truth.exists(queue));
+  insert_queue_entry(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
+  EXPECT_FALSE(raw.exists(key));
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueLeave, UnreachableWaiterHasOneEntryAndRemovesItOnLeave) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  EXPECT_EQ(only<Queued>(a.ask(QueueMode::reserve)).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(a.ask(QueueMode::reserve)).position.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
   EXPECT_EQ(subscription_in(members().at(0)), "-");
-  EXPECT_EQ(only<Queued>(a.ask(QueueMode::queue)).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(a.ask(QueueMode::queue)).position.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
   a.ask(QueueMode::reserve);
-  a.steps().leave(ample());
-  EXPECT_FALSE(truth.exists(queue));
+  a.blocking().leave(generous_timeout());
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 }  // namespace

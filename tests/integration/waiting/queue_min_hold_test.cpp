@@ -13,13 +13,13 @@ using namespace testing_support;
 class MinHoldQueue : public QueueTest {
  protected:
   Released release_after(Millis min_hold, const std::string& token = "holder") {
-    return backend.release_after(key, token, min_hold, ample());
+    return backend.release_after(key, token, min_hold, generous_timeout());
   }
   void expect_hinted(TestWaiter& waiter, Millis at_most = minimum) {
     const auto notification = waiter.receive();
     ASSERT_TRUE(notification) << "not told to ask";
     EXPECT_EQ(notification->fence, FencingToken{}) << "granted";
-    const auto queued = only<Queued>(waiter.ask());
+    const auto queued = reply_as<Queued>(waiter.ask());
     EXPECT_TRUE(queued.busy.released);
     EXPECT_FALSE(queued.position.foreign);
     EXPECT_LE(queued.position.remaining.value_or(1h), at_most);
@@ -42,8 +42,8 @@ TEST_F(MinHoldQueue, EarlyReleaseNotifiesFirstWaitersAndKeepsOrder) {
 TEST_F(MinHoldQueue, EarlyReleaseNotifiesLiveWaitersNotDeadOnes) {
   hold();
   for (int i = 0; i < 5; ++i)
-    plant(RawAcquire{.token = "dead" + std::to_string(i), .subscription = "nobody"}.member(), "1");
-  plant(RawAcquire{.token = "polls"}.member(), "2");
+    insert_queue_entry(RawAcquire{.token = "dead" + std::to_string(i), .subscription = "nobody"}.member(), "1");
+  insert_queue_entry(RawAcquire{.token = "polls"}.member(), "2");
   TestWaiter alive(backend, key, "alive");
   alive.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
@@ -58,16 +58,16 @@ TEST_F(MinHoldQueue, EarlyReleaseCostIsIndependentOfQueueLength) {
     hold();
     const int waiters = names == &few ? 4 : 200;
     for (int i = 0; i < waiters; ++i) {
-      plant(RawAcquire{.token = "w" + std::to_string(i), .subscription = "listener"}.member(),
-            std::to_string(server_now()));
+      insert_queue_entry(RawAcquire{.token = "w" + std::to_string(i), .subscription = "listener"}.member(),
+                         std::to_string(server_now()));
     }
     Monitor monitor(server.url());
     EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names->push_back(line.name());
     }
-    truth.del(key);
-    truth.del(queue);
+    raw.del(key);
+    raw.del(queue);
   }
   EXPECT_EQ(few, many);
   EXPECT_EQ(std::count(few.begin(), few.end(), "PUBLISH"), 3);
@@ -90,7 +90,7 @@ TEST_F(MinHoldQueue, BreakHandsOverAtOnce) {
   TestWaiter a(backend, key, "a");
   a.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
-  EXPECT_TRUE(backend.break_lease(key, ample()).value());
+  EXPECT_TRUE(backend.break_lease(key, generous_timeout()).value());
   EXPECT_EQ(holder(), a.token());
 }
 
@@ -101,24 +101,24 @@ TEST_F(MinHoldQueue, LateRequestNeitherEnqueuesNorExtendsLease) {
     const RawReply reply = ask({.token = "holder", .how = how});
     EXPECT_EQ(outcome_in(reply), "busy") << to_string(reply);
   }
-  EXPECT_LE(truth.pttl(key), minimum.count());
+  EXPECT_LE(raw.pttl(key), minimum.count());
   EXPECT_TRUE(members().empty());
 }
 
 TEST_F(MinHoldQueue, LeaseWithoutMetaKeyLastsAtMostFullMinHold) {
   hold();
-  truth.del(meta);
+  raw.del(meta);
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
-  EXPECT_LE(truth.pttl(key), minimum.count());
-  EXPECT_GT(truth.pttl(key), minimum.count() / 2);
+  EXPECT_LE(raw.pttl(key), minimum.count());
+  EXPECT_GT(raw.pttl(key), minimum.count() / 2);
 }
 
 TEST_F(MinHoldQueue, EarlyReleaseKeepsFenceRetention) {
   const std::uint64_t granted = hold();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(fence(), granted);
-  EXPECT_LE(truth.pttl(meta), minimum.count() + 600'000);
-  EXPECT_GT(truth.pttl(meta), 600'000);
+  EXPECT_LE(raw.pttl(meta), minimum.count() + 600'000);
+  EXPECT_GT(raw.pttl(meta), 600'000);
 }
 
 }  // namespace

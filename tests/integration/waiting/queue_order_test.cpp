@@ -30,11 +30,11 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
   a.enqueue();
   b.enqueue();
   c.enqueue();
-  truth.del(queue);
-  EXPECT_EQ(only<Queued>(c.ask()).position.ahead, 0U);
-  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
-  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
-  EXPECT_EQ(only<Queued>(c.ask()).position.ahead, 2U);
+  raw.del(queue);
+  EXPECT_EQ(reply_as<Queued>(c.ask()).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(b.ask()).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(c.ask()).position.ahead, 2U);
   TestWaiter late(backend, key, "late");
   EXPECT_EQ(late.enqueue().position.ahead, 3U) << "newcomers stand behind those who had a place";
   const Tokens in_order{a.token(), b.token(), c.token(), late.token()};
@@ -55,7 +55,7 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterLosingSubscriptionInItsTurn) {
   late.subscribe();
   late.enqueue();
   a.subscribe();
-  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(a.ask()).position.ahead, 0U);
 }
 
 TEST_F(QueueOrder, RepeatedFirstRequestFindsOriginalArrival) {
@@ -63,10 +63,10 @@ TEST_F(QueueOrder, RepeatedFirstRequestFindsOriginalArrival) {
   const RawReply first = ask({.token = "w"});
   const RawReply other = ask({.token = "x"});
   const RawReply again = ask({.token = "w"});
-  EXPECT_EQ(RawPlace(again).arrival, RawPlace(first).arrival);
-  EXPECT_EQ(RawPlace(other).ahead, 1);
-  EXPECT_EQ(RawPlace(again).ahead, 0);
-  EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 2);
+  EXPECT_EQ(QueuedReply(again).arrival, QueuedReply(first).arrival);
+  EXPECT_EQ(QueuedReply(other).ahead, 1);
+  EXPECT_EQ(QueuedReply(again).ahead, 0);
+  EXPECT_EQ(raw.command({"ZCARD", queue}).integer, 2);
 }
 
 TEST_F(QueueOrder, RepeatedFirstRequestKeepsPositionWithoutSubscription) {
@@ -75,16 +75,16 @@ TEST_F(QueueOrder, RepeatedFirstRequestKeepsPositionWithoutSubscription) {
   const RawReply first = ask(w);
   ask({.token = "x"});
   const RawReply again = ask({.token = "w", .subscription = "channel", .polls = true});
-  EXPECT_EQ(RawPlace(again).ahead, 0);
-  EXPECT_EQ(RawPlace(again).arrival, RawPlace(first).arrival);
+  EXPECT_EQ(QueuedReply(again).ahead, 0);
+  EXPECT_EQ(QueuedReply(again).arrival, QueuedReply(first).arrival);
 }
 
 TEST_F(QueueOrder, ArrivalInExponentNotationIsReturnedInDigits) {
   hold();
   const RawAcquire w{.token = "w"};
-  plant(w.member(), "100000000000000000");
+  insert_queue_entry(w.member(), "100000000000000000");
   const RawReply again = ask(w);
-  EXPECT_EQ(RawPlace(again).arrival, "100000000000000000");
+  EXPECT_EQ(QueuedReply(again).arrival, "100000000000000000");
 }
 
 TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
@@ -93,9 +93,9 @@ TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
   for (const std::string round : {"1700000000000000", "1760000000000000", "1760000000100000"}) {
     const RawAcquire w{.token = "w" + round, .arrival = round};
     const RawReply reply = ask(w);
-    EXPECT_EQ(RawPlace(reply).arrival, round);
+    EXPECT_EQ(QueuedReply(reply).arrival, round);
     const RawReply first_again = ask({.token = w.token});
-    EXPECT_EQ(RawPlace(first_again).arrival, round);
+    EXPECT_EQ(QueuedReply(first_again).arrival, round);
   }
   const Tokens in_order{"w1700000000000000", "w1760000000000000", "w1760000000100000"};
   EXPECT_EQ(queued_tokens(), in_order);
@@ -105,8 +105,8 @@ TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
   hold();
   TestWaiter a(backend, key, "a", 20s);
   a.enqueue();
-  truth.del(key);  // as if it had expired
-  const Busy busy = busy_try();
+  raw.del(key);  // as if it had expired
+  const Busy busy = try_expecting_busy();
   EXPECT_EQ(busy.holder, "host:1 a");
   EXPECT_LE(busy.remaining.value_or(1h), 20s);
   EXPECT_GT(busy.remaining.value_or(0ms), 10s);
@@ -122,9 +122,9 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c");
   a.enqueue();
   b.enqueue();
-  truth.del(key);
+  raw.del(key);
   c.subscribe();
-  const auto queued = only<Queued>(c.ask());  // its first request
+  const auto queued = reply_as<Queued>(c.ask());  // its first request
   EXPECT_EQ(queued.position.ahead, 1U);
   EXPECT_EQ(queued.busy.holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());
@@ -139,9 +139,9 @@ TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
   a.enqueue();
   b.enqueue();
   c.enqueue();
-  truth.del(key);
+  raw.del(key);
   Monitor monitor(server.url());
-  const auto granted = only<Granted>(a.ask());
+  const auto granted = reply_as<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
   EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), fence());
   const Tokens rest{b.token(), c.token()};
@@ -152,10 +152,10 @@ TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
 TEST_F(QueueOrder, FirstRequestTakesFreeLeaseWithoutQueueEntry) {
   TestWaiter a(backend, key, "a");
   a.subscribe();
-  only<Granted>(a.ask());
+  reply_as<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
-  EXPECT_FALSE(truth.exists(queue));
-  EXPECT_FALSE(truth.exists(seen));
+  EXPECT_FALSE(raw.exists(queue));
+  EXPECT_FALSE(raw.exists(seen));
 }
 
 TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
@@ -163,21 +163,21 @@ TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
   TestWaiter a(backend, key, "a");
   a.enqueue();
   release();
-  const auto granted = only<Granted>(a.ask());
+  const auto granted = reply_as<Granted>(a.ask());
   const auto grant = a.receive();
   ASSERT_TRUE(grant);
   EXPECT_EQ(grant->fence, granted.fence);
-  EXPECT_FALSE(truth.exists(queue));
+  EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueOrder, ForeignHolderIsReportedAsForeign) {
-  truth.command({"SET", key, "of-another-library", "PX", "60000"});
+  raw.command({"SET", key, "of-another-library", "PX", "60000"});
   TestWaiter a(backend, key, "a");
   EXPECT_TRUE(a.enqueue().position.foreign);
 }
 
 TEST_F(QueueOrder, AHolderWithoutExpiryIsBusyWithoutRemainingAndIsNotStolen) {
-  truth.set(key, "for-ever");
+  raw.set(key, "for-ever");
   TestWaiter a(backend, key, "a");
   EXPECT_FALSE(a.enqueue().position.remaining.has_value());
   EXPECT_EQ(holder(), "for-ever");

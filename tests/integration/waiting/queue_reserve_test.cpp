@@ -11,29 +11,29 @@ using namespace testing_support;
 class QueueReserve : public QueueTest {
  protected:
   // A backend whose user may do everything with keys, but for what the rules take away.
-  BlockingBackend limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
-    std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + secret, "~*", "+@all"};
-    if (truth.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");  // not Redis 6.0
+  BlockingBackend limited_backend(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
+    std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + test_password, "~*", "+@all"};
+    if (raw.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");  // not Redis 6.0
     command.insert(command.end(), rules.begin(), rules.end());
-    if (truth.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
-    return BlockingBackend("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port()),
+    if (raw.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
+    return BlockingBackend("redis://waiting:" + test_password + "@127.0.0.1:" + std::to_string(server.port()),
                            {.observer = std::move(observer)});
   }
   void expect_reserved_for(const TestWaiter& waiter) {
     EXPECT_EQ(holder(), waiter.token());
-    EXPECT_LE(truth.pttl(key), lifetime.count() / 2);
-    EXPECT_GT(truth.pttl(key), lifetime.count() / 4);
-    EXPECT_TRUE(contains(truth.get(meta).value_or(""), std::to_string(fence()) + " " + waiter.token() + " "));
+    EXPECT_LE(raw.pttl(key), lifetime.count() / 2);
+    EXPECT_GT(raw.pttl(key), lifetime.count() / 4);
+    EXPECT_TRUE(contains(raw.get(meta).value_or(""), std::to_string(fence()) + " " + waiter.token() + " "));
   }
   // Which makes it whole.
   void expect_whole_after_asking(TestWaiter& waiter, Millis ttl) {
     const std::uint64_t reserved = fence();
-    const auto granted = only<Granted>(waiter.ask());
+    const auto granted = reply_as<Granted>(waiter.ask());
     EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), reserved);
     EXPECT_EQ(fence(), reserved);
     EXPECT_EQ(holder(), waiter.token());
-    EXPECT_LE(truth.pttl(key), ttl.count());
-    EXPECT_GT(truth.pttl(key), ttl.count() - 20'000);
+    EXPECT_LE(raw.pttl(key), ttl.count());
+    EXPECT_GT(raw.pttl(key), ttl.count() - 20'000);
   }
   // The releaser cannot notify the three waiters, so each gets a reservation, and its full ttl when it asks.
   void expect_served_in_order_by(const BlockingBackend& releaser) {
@@ -44,13 +44,13 @@ class QueueReserve : public QueueTest {
     c.enqueue();
     std::string holding = "holder";
     for (TestWaiter* next : {&a, &b, &c}) {
-      EXPECT_EQ(releaser.release(key, holding, ample()).outcome, ReleaseOutcome::released);
+      EXPECT_EQ(releaser.release(key, holding, generous_timeout()).outcome, ReleaseOutcome::released);
       expect_reserved_for(*next);
       expect_whole_after_asking(*next, 120s);
       holding = next->token();
     }
-    EXPECT_EQ(releaser.release(key, holding, ample()).outcome, ReleaseOutcome::released);
-    EXPECT_FALSE(truth.exists(key));
+    EXPECT_EQ(releaser.release(key, holding, generous_timeout()).outcome, ReleaseOutcome::released);
+    EXPECT_FALSE(raw.exists(key));
   }
   struct PollingObserver final : Observer {
     int times{0};
@@ -66,14 +66,14 @@ class QueueReserve : public QueueTest {
 TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
   hold();
   TestWaiter a(backend, key, "a", 120s);
-  const auto queued = only<Queued>(a.ask(QueueMode::reserve));
+  const auto queued = reply_as<Queued>(a.ask(QueueMode::reserve));
   EXPECT_EQ(queued.position.ahead, 0U);
   EXPECT_TRUE(queued.position.subscribed) << "there is nothing to be received";
   Monitor monitor(server.url());
   release();
   for (const MonitorLine& line : monitor.lines()) EXPECT_NE(line.name(), "PUBLISH") << line.line;
   expect_reserved_for(a);
-  EXPECT_EQ(busy_try().holder, "host:1 a");
+  EXPECT_EQ(try_expecting_busy().holder, "host:1 a");
   expect_whole_after_asking(a, 120s);
 }
 
@@ -100,9 +100,9 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   release();
   expect_reserved_for(a);
   const std::uint64_t unused = fence();
-  truth.command({"PEXPIRE", key, "1"});  // sooner than it would
-  ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
-  const auto granted = only<Granted>(b.ask());
+  raw.command({"PEXPIRE", key, "1"});  // sooner than it would
+  ASSERT_TRUE(eventually([&] { return !raw.exists(key); }));
+  const auto granted = reply_as<Granted>(b.ask());
   EXPECT_GT(static_cast<std::uint64_t>(granted.fence), unused);
 }
 
@@ -110,8 +110,8 @@ TEST_F(QueueReserve, TryAlsoReservesFreeLeaseForWaiter) {
   hold();
   TestWaiter a(backend, key, "a", 120s);
   a.ask(QueueMode::reserve);
-  truth.del(key);
-  const Busy busy = busy_try();
+  raw.del(key);
+  const Busy busy = try_expecting_busy();
   EXPECT_EQ(busy.holder, "host:1 a");
   EXPECT_LE(busy.remaining.value_or(1h), lifetime / 2);
   expect_reserved_for(a);
@@ -123,7 +123,7 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   a.ask(QueueMode::reserve);
   b.enqueue();
   release();
-  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), b.token());
 }
 
@@ -131,27 +131,30 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
 TEST_F(QueueReserve, ScriptReservesForWaitersThatItCannotNotify) {
   hold();
   TestWaiter polls(backend, key, "polls", 10s), listens(backend, key, "listens", 10s);
-  (void)only<Queued>(polls.ask(QueueMode::reserve));
+  (void)reply_as<Queued>(polls.ask(QueueMode::reserve));
   listens.enqueue();
   release();
   expect_reserved_for(polls);
-  EXPECT_EQ(limited({"-publish"}).release(key, polls.token(), ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(limited_backend({"-publish"}).release(key, polls.token(), generous_timeout()).outcome,
+            ReleaseOutcome::released);
   expect_reserved_for(listens);
 }
 
-TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(limited({"-publish"})); }
+TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(limited_backend({"-publish"})); }
 
 TEST_F(QueueReserve, UserDeniedChannelReservesInOrder) {
-  expect_served_in_order_by(limited({"resetchannels", "&other:*"}));
+  expect_served_in_order_by(limited_backend({"resetchannels", "&other:*"}));
 }
 
-TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) { expect_served_in_order_by(limited({"-pubsub"})); }
+TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) {
+  expect_served_in_order_by(limited_backend({"-pubsub"}));
+}
 
 TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
   hold();
   TestWaiter a(backend, key, "a", 120s);
   a.enqueue();
-  limited({"-pubsub"}).release(key, "holder", ample());
+  limited_backend({"-pubsub"}).release(key, "holder", generous_timeout());
   expect_reserved_for(a);
   const auto hint = a.receive();
   ASSERT_TRUE(hint);
@@ -163,11 +166,11 @@ TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  EXPECT_EQ(limited({"-time"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_EQ(limited_backend({"-time"}).release(key, "holder", generous_timeout()).outcome, ReleaseOutcome::released);
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(members().size(), 1U);
-  EXPECT_GT(truth.pttl(queue), 0);
-  only<Granted>(a.ask());
+  EXPECT_GT(raw.pttl(queue), 0);
+  reply_as<Granted>(a.ask());
 }
 
 TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
@@ -175,8 +178,8 @@ TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
   TestWaiter a(backend, key, "a"), b(backend, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(limited({"-set"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_EQ(limited_backend({"-set"}).release(key, "holder", generous_timeout()).outcome, ReleaseOutcome::released);
+  EXPECT_FALSE(raw.exists(key));
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
@@ -185,30 +188,30 @@ TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  EXPECT_EQ(limited({"-zpopmin"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_EQ(limited_backend({"-zpopmin"}).release(key, "holder", generous_timeout()).outcome, ReleaseOutcome::released);
+  EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(members().size(), 1U);
-  only<Granted>(a.ask());
+  reply_as<Granted>(a.ask());
 }
 
 TEST_F(QueueReserve, WaiterThatCannotReadTheQueueLeavesNoEntryWhenItIsGranted) {
   hold();
-  const BlockingBackend blind = limited({"-zrange"});
+  const BlockingBackend blind = limited_backend({"-zrange"});
   TestWaiter a(blind, key, "a");
   a.enqueue();
-  truth.del(key);
-  only<Granted>(a.ask());
+  raw.del(key);
+  reply_as<Granted>(a.ask());
   EXPECT_TRUE(members().empty());
 }
 
 TEST_F(QueueReserve, WaiterThatCannotReadSharesStillLeavesTheQueue) {
   hold();
-  const BlockingBackend exclusive_only = limited({"-hmget"});
+  const BlockingBackend exclusive_only = limited_backend({"-hmget"});
   TestWaiter a(exclusive_only, key, "a");
   a.enqueue();
-  truth.del(key);
-  truth.command({"HSET", key, "field", "value"});
-  a.steps().leave(ample());
+  raw.del(key);
+  raw.command({"HSET", key, "field", "value"});
+  a.blocking().leave(generous_timeout());
   EXPECT_TRUE(members().empty());
 }
 
@@ -218,34 +221,34 @@ TEST_F(QueueReserve, WithdrawalHandsOverToAReaderInOneRequest) {
   TestWaiter a(backend, key, "a");
   a.enqueue();
   const std::string reader = "0123456789abcdef.0123456789abcdef0123456789abcdef+r";
-  plant(RawAcquire{.token = reader}.member(), seconds_ago(0));
+  insert_queue_entry(RawAcquire{.token = reader}.member(), seconds_ago(0));
   release();
   ASSERT_EQ(holder(), a.token());
   Monitor monitor(server.url());
-  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(a.blocking().leave(generous_timeout()).outcome, ReleaseOutcome::released);
   const auto is_script = [](const MonitorLine& line) { return line.name().starts_with("EVAL"); };
   EXPECT_EQ(std::ranges::count_if(monitor.lines(), is_script), 1);
-  EXPECT_EQ(truth.command({"HEXISTS", key, reader}).integer, 1);
+  EXPECT_EQ(raw.command({"HEXISTS", key, reader}).integer, 1);
 }
 
 TEST_F(QueueReserve, UserDeniedEnqueuePollsAndIsNotifiedOnce) {
   const auto observer = std::make_shared<PollingObserver>();
-  const auto refused = limited({"-zadd"}, observer);
+  const auto refused = limited_backend({"-zadd"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
     TestWaiter waiter(refused, key, label);
     waiter.subscribe();
-    only<Busy>(waiter.ask());
-    only<Busy>(waiter.ask());
+    reply_as<Busy>(waiter.ask());
+    reply_as<Busy>(waiter.ask());
   }
   EXPECT_EQ(observer->times, 1);
   EXPECT_TRUE(contains(observer->why, "ZADD")) << observer->why;
-  EXPECT_FALSE(contains(observer->why, secret)) << observer->why;
+  EXPECT_FALSE(contains(observer->why, test_password)) << observer->why;
 }
 
 TEST_F(QueueReserve, UnverifiableSubscriptionIsReportedOnceAndWaitContinues) {
   const auto observer = std::make_shared<PollingObserver>();
-  const auto unsure = limited({"-pubsub"}, observer);
+  const auto unsure = limited_backend({"-pubsub"}, observer);
   hold();
   TestWaiter a(unsure, key, "a"), b(unsure, key, "b");
   EXPECT_TRUE(a.enqueue().position.subscribed) << "for all that is known";
@@ -259,13 +262,13 @@ TEST_F(QueueReserve, UnverifiableSubscriptionIsReportedOnceAndWaitContinues) {
 
 TEST_F(QueueReserve, DeniedSubscribeIsReportedOnce) {
   const auto observer = std::make_shared<PollingObserver>();
-  const auto deaf = limited({"-subscribe"}, observer);
+  const auto deaf = limited_backend({"-subscribe"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
     TestWaiter waiter(deaf, key, label, 120s);
-    EXPECT_EQ(waiter.steps().subscribe(ample()), Subscribed::refused);
-    only<Queued>(waiter.ask(QueueMode::reserve));
-    waiter.steps().leave(ample());
+    EXPECT_EQ(waiter.blocking().subscribe(generous_timeout()), Subscribed::refused);
+    reply_as<Queued>(waiter.ask(QueueMode::reserve));
+    waiter.blocking().leave(generous_timeout());
   }
   EXPECT_EQ(observer->times, 1);
   EXPECT_TRUE(contains(observer->why, "SUBSCRIBE")) << observer->why;
@@ -278,10 +281,10 @@ TEST_F(QueueReserve, WaiterDetectsLostSubscriptionOnNextRequest) {
   const std::string subscription = subscription_of(a);
   kill_subscriptions();
   ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
-  EXPECT_FALSE(only<Queued>(a.ask()).position.subscribed);
+  EXPECT_FALSE(reply_as<Queued>(a.ask()).position.subscribed);
   a.subscribe();
   EXPECT_EQ(subscription_of(a), subscription) << "under its old name";
-  EXPECT_TRUE(only<Queued>(a.ask()).position.subscribed);
+  EXPECT_TRUE(reply_as<Queued>(a.ask()).position.subscribed);
 }
 
 TEST_F(QueueReserve, SubscriptionAtAnotherServerDoesNotCount) {
@@ -290,7 +293,7 @@ TEST_F(QueueReserve, SubscriptionAtAnotherServerDoesNotCount) {
   BlockingBackend moving(proxy.url());
   hold();
   TestWaiter a(moving, key, "a");
-  only<Busy>(a.ask(QueueMode::once));  // opens the connection for the requests
+  reply_as<Busy>(a.ask(QueueMode::once));  // opens the connection for the requests
   proxy.retarget(other.url());
   const Queued queued = a.enqueue();
   EXPECT_FALSE(queued.position.subscribed);

@@ -22,7 +22,7 @@ class QueueServerFaults : public QueueFaults {
 
 TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueDeletion) {
   work_time = 50ms;  // the others take turns during the heartbeat that a deleted waiter needs to return
-  take_turns_despite({"DEL", queue_of(key)});
+  take_turns_despite({"DEL", queue_key_of(key)});
 }
 
 TEST_F(QueueServerFaults, WaitersSurviveKilledSubscriptionConnections) {
@@ -53,12 +53,12 @@ TEST_F(QueueServerFaults, OldWaiterAcquiresWithinAHeartbeatAfterHeartbeatKeyLoss
 
 TEST_F(QueueServerFaults, WaitersProgressDespiteWrongTypeQueueKey) {
   auto waiters = behind_holder(4);
-  raw.set(queue_of(key), "a string");
+  raw.set(queue_key_of(key), "a string");
   waiters.push_back(start_waiter(client));  // never has an entry
   std::this_thread::sleep_for(300ms);
   EXPECT_TRUE(holder.break_lease(key).value());
   expect_all_served(waiters, 2s);
-  EXPECT_EQ(raw.get(queue_of(key)), "a string");
+  EXPECT_EQ(raw.get(queue_key_of(key)), "a string");
 }
 
 TEST_F(QueueServerFaults, FiftyWaitersAcquireAfterEmptyRestart) {

@@ -19,7 +19,7 @@ class SlowLink : public QueueFaults {
     Waiters waiters(count);
     for (auto& waiter : waiters) waiter = start_waiter(far, wait_options(30s, 1'200ms));
     for (auto& waiter : waiters) {
-      const WaitEnd end = waiter.get();
+      const WaitResult end = waiter.get();
       EXPECT_EQ(end.outcome, AcquireOutcome::busy);
       EXPECT_LE(end.at, deadline + 2 * each_way + 2ms);
       EXPECT_GE(end.at, deadline) << "it gave up too early";
@@ -52,11 +52,11 @@ TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
 
 TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
   Client far(url_over(20ms));
-  Crew crew(60, [&](int) {
+  WorkerThreads workers(60, [&](int) {
     EXPECT_EQ(lease_of(far.try_acquire<Lease>(key, wait_options(3s, 20s))).release(), ReleaseOutcome::released);
   });
   std::this_thread::sleep_for(3s);
-  crew.end();
+  workers.end();
   expect_nothing_left();
 }
 

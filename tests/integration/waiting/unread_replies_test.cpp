@@ -12,10 +12,10 @@ class QueueUnreadReplies : public QueueTest {
   // From now on the newest connection receives nothing, and the server knows no script.
   void forget_and_withhold() {
     proxy.withhold_replies();
-    truth.command({"SCRIPT", "FLUSH"});
+    raw.command({"SCRIPT", "FLUSH"});
   }
   void expect_free() {
-    EXPECT_TRUE(eventually([&] { return !truth.exists(key) && !truth.exists(queue); }, 2s)) << holder();
+    EXPECT_TRUE(eventually([&] { return !raw.exists(key) && !raw.exists(queue); }, 2s)) << holder();
   }
 
   FaultProxy proxy{server.url()};
@@ -26,17 +26,17 @@ TEST_F(QueueUnreadReplies, LeavingWaiterReleasesRacingGrant) {
   hold();
   TestWaiter waiter(far, key, "waiter");
   waiter.subscribe();
-  only<Queued>(waiter.ask());
+  reply_as<Queued>(waiter.ask());
   release();
   ASSERT_EQ(holder(), waiter.token());
   forget_and_withhold();
-  EXPECT_EQ(waiter.steps().leave({deadline_in(25ms), {}}).outcome, ReleaseOutcome::unknown);
+  EXPECT_EQ(waiter.blocking().leave({deadline_in(25ms), {}}).outcome, ReleaseOutcome::unknown);
   expect_free();
 }
 
 TEST_F(QueueUnreadReplies, LeaseIsReleasedThoughItsNoscriptIsNeverRead) {
   Client client(proxy.url());
-  Lease lease = taken(client, key, limited(300ms));
+  Lease lease = acquire_lease(client, key, with_op_timeout(300ms));
   forget_and_withhold();
   proxy.refuse();
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
@@ -45,41 +45,41 @@ TEST_F(QueueUnreadReplies, LeaseIsReleasedThoughItsNoscriptIsNeverRead) {
 
 // Asks with little time through something that delays it until the request is too old.
 template <class Delay, class GoOn>
-void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
+void ask_too_late(TestWaiter& waiter, Delay delay, GoOn resume) {
   delay();
-  const WaitReply reply = waiter.steps().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
+  const WaitReply reply = waiter.blocking().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
   ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
-  const Deadline refused_after = waiter.steps().in_doubt_requests().refused_after();
+  const Deadline refused_after = waiter.blocking().in_doubt_requests().refused_after();
   ASSERT_LT(refused_after, deadline_in(5s));
   std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
-  go_on();
+  resume();
 }
 
 TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
   hold();
   TestWaiter a(far, key, "a");
   a.subscribe();
-  only<Busy>(a.ask(QueueMode::once));  // the newest connection is now the one for requests
+  reply_as<Busy>(a.ask(QueueMode::once));  // the newest connection is now the one for requests
   const std::uint64_t before = proxy.newest().down;
   ask_too_late(
       a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
   ASSERT_TRUE(eventually([&] { return proxy.newest().down > before; })) << "it was answered";
   EXPECT_TRUE(members().empty());
   release();
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   hold();
   TestWaiter a(far, key, "a"), b(backend, key, "b");
   a.subscribe();
-  only<Busy>(a.ask(QueueMode::last));  // opens the connection, and gives the server the queue's script
+  reply_as<Busy>(a.ask(QueueMode::last));  // opens the connection, and gives the server the queue's script
   proxy.withhold_replies();
-  const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
+  const WaitReply reply = a.blocking().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
   ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   b.enqueue();
   proxy.heal();
-  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_EQ(reply_as<Queued>(a.ask()).position.ahead, 0U);
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
@@ -87,16 +87,16 @@ TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
 // As when a firewall has forgotten the connection: nobody is notified, and a new one works.
 TEST_F(QueueUnreadReplies, WaiterDropsUnresponsiveConnection) {
   TestWaiter a(far, key, "a");
-  ASSERT_TRUE(far.ping(ample()).has_value());
+  ASSERT_TRUE(far.ping(generous_timeout()).has_value());
   Faults silent;
   silent.up.withhold = true;
   proxy.on_newest(silent);
   for (int i = 0; i < 2; ++i) {
-    const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(100ms), {}});
+    const WaitReply reply = a.blocking().request(QueueMode::queue, lifetime, {deadline_in(100ms), {}});
     ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   }
-  only<Granted>(a.ask());
-  EXPECT_GT(a.steps().in_doubt_requests().refused_after(), LeaseClock::now()) << "the first two may still arrive";
+  reply_as<Granted>(a.ask());
+  EXPECT_GT(a.blocking().in_doubt_requests().refused_after(), LeaseClock::now()) << "the first two may still arrive";
 }
 
 }  // namespace

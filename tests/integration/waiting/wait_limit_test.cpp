@@ -6,7 +6,7 @@
 #include "framework/sim/kernel/kernel.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
-namespace redlease::kinds_test {
+namespace redlease::each_backend {
 namespace {
 
 using testing_support::outcome_of;
@@ -130,4 +130,4 @@ TEST_P(PausedWaiter, LongTtlDoesNotBlockTheName) {
 }
 
 }  // namespace
-}  // namespace redlease::kinds_test
+}  // namespace redlease::each_backend

@@ -10,9 +10,9 @@ namespace {
 
 using namespace testing_support;
 
-class BlockingAcquire : public OverBothWays {
+class BlockingAcquire : public EachTransport {
  protected:
-  void hold(Millis ttl) { truth.command({"SET", key, "another", "PX", std::to_string(ttl.count())}); }
+  void hold(Millis ttl) { raw.command({"SET", key, "another", "PX", std::to_string(ttl.count())}); }
 
   static LeaseOptions long_wait(std::chrono::nanoseconds wait, std::optional<Millis> op_timeout = {}) {
     return {.ttl = 30s, .wait = wait, .op_timeout = op_timeout};
@@ -31,7 +31,7 @@ class BlockingAcquire : public OverBothWays {
     EXPECT_LE(watch.elapsed_ms(), 550ms);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, all_transports, transport_name);
 
 TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
   const Stopwatch watch;
@@ -47,16 +47,16 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   EXPECT_GT(busy_of(client.try_acquire<Lease>(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
   EXPECT_GE(watch.elapsed_ms(), 270ms);  // it ends 20 ms and two round trips early
   EXPECT_LE(watch.elapsed_ms(), 300ms);
-  EXPECT_EQ(truth.get(key), "another");
+  EXPECT_EQ(raw.get(key), "another");
 }
 
 TEST_P(BlockingAcquire, KeyWithoutExpiryIsBusyWithoutTtlAndNeverStolen) {
-  truth.set(key, "for ever");
+  raw.set(key, "for ever");
   EXPECT_EQ(busy_of(client.try_acquire<Lease>(key)).remaining, std::nullopt);
   const auto result = client.try_acquire<Lease>(key, {.ttl = 1'200ms, .wait = 1'400ms});
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
-  EXPECT_EQ(truth.get(key), "for ever");
-  EXPECT_EQ(truth.pttl(key), -1);
+  EXPECT_EQ(raw.get(key), "for ever");
+  EXPECT_EQ(raw.pttl(key), -1);
   const LeaseInfo info = client.inspect(key).value();
   EXPECT_TRUE(info.held);
   EXPECT_EQ(info.remaining, std::nullopt);
@@ -92,18 +92,18 @@ TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
   expect_prompt_stop([&](const std::stop_token& stop) {
     const Error error = error_of(client.try_acquire<Lease>(key, long_wait(forever), stop));
     EXPECT_EQ(error.code, Errc::cancelled);
-    expect_for_people(error, key, place_of(url));
+    expect_helpful_error(error, key, host_or_path_of(url));
   });
 }
 
 TEST_P(BlockingAcquire, StopWithPendingRequestIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
-  Stopped stopped(server);
+  ServerPause stopped(server);
   expect_prompt_stop([&](const std::stop_token& stop) {
     (void)unknown_of(client.try_acquire<Lease>(key, long_wait(forever, 9s), stop));
   });
-  stopped.go_on();
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
+  stopped.resume();
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 1s));
 }
 
 TEST_P(BlockingAcquire, AStopWhileConnectingIsUnavailable) {
@@ -122,7 +122,7 @@ TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
   EXPECT_EQ(error_of(client.try_acquire<Lease>(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
   EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()), AcquireError);
   EXPECT_TRUE(monitor.lines().empty());
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(raw.exists(key));
 }
 
 TEST_P(BlockingAcquire, WaitContinuesAfterRefusedConnection) {
@@ -153,8 +153,8 @@ TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
   proxy.withhold_replies();
   std::optional<std::string> first_token;
   std::jthread healer([&] {
-    RawClient raw(server.url());
-    eventually([&] { return (first_token = raw.get(key)).has_value(); });
+    RawClient admin(server.url());
+    eventually([&] { return (first_token = admin.get(key)).has_value(); });
     std::this_thread::sleep_for(1'500ms);  // after one timeout; a second one would replace the connection
     proxy.heal();
   });
@@ -175,9 +175,9 @@ TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   const Stopwatch watch;
   (void)unknown_of(doubtful.try_acquire<Lease>(key, long_wait(1'500ms, 500ms)));
   EXPECT_LE(watch.elapsed_ms(), 2s);
-  EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
+  EXPECT_TRUE(raw.exists(meta_key_of(key))) << "it was never granted";
   proxy.heal();
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
 }
 
 TEST_P(BlockingAcquire, TheFirstTryAlwaysGetsItsOpTimeout) {

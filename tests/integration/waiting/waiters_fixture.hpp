@@ -27,12 +27,12 @@ inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> 
 
 inline Millis since(Deadline begun) { return std::chrono::duration_cast<Millis>(LeaseClock::now() - begun); }
 
-// Threads that take turns, each with its index, until the crew is gone or its time is over.
-class Crew {
+// Threads that take turns, each with its index, until this object is gone or its time is over.
+class WorkerThreads {
  public:
   using Turn = std::function<void(int index)>;
 
-  Crew(int count, const Turn& turn) : turns_(static_cast<std::size_t>(count)) {
+  WorkerThreads(int count, const Turn& turn) : turns_(static_cast<std::size_t>(count)) {
     for (int index = 0; index < count; ++index) {
       threads_.emplace_back([this, index, turn] {
         while (!over_) {
@@ -42,9 +42,9 @@ class Crew {
       });
     }
   }
-  ~Crew() { end(); }
-  Crew(const Crew&) = delete;
-  Crew& operator=(const Crew&) = delete;
+  ~WorkerThreads() { end(); }
+  WorkerThreads(const WorkerThreads&) = delete;
+  WorkerThreads& operator=(const WorkerThreads&) = delete;
 
   void end() {
     over_ = true;
@@ -59,7 +59,7 @@ class Crew {
   std::vector<std::jthread> threads_;
 };
 
-struct WaitEnd {
+struct WaitResult {
   AcquireOutcome outcome{};
   Deadline at{};
   bool cancelled{false};
@@ -69,7 +69,7 @@ struct WaitEnd {
 // A server of its own, waiters, and what must be left on it in the end.
 class QueueFaults : public ::testing::Test {
  protected:
-  using Waiters = std::vector<std::future<WaitEnd>>;
+  using Waiters = std::vector<std::future<WaitResult>>;
 
   explicit QueueFaults(std::vector<std::string> config = {}) : server(std::move(config)) {}
 
@@ -87,9 +87,9 @@ class QueueFaults : public ::testing::Test {
   }
 
   // Waits for the lease, works, and releases it.
-  WaitEnd take_turn(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+  WaitResult take_turn(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
     auto result = of.try_acquire<Lease>(key, options, std::move(stop));
-    WaitEnd end{result.outcome(), LeaseClock::now()};
+    WaitResult end{result.outcome(), LeaseClock::now()};
     if (const auto* unavailable = result.unavailable()) end.cancelled = unavailable->error.code == Errc::cancelled;
     if (const auto lease = std::move(result).lease()) {
       end.fence = fence_of(*lease);
@@ -97,12 +97,13 @@ class QueueFaults : public ::testing::Test {
     }
     return end;
   }
-  std::future<WaitEnd> start_waiter(const Client& of, const LeaseOptions& options = long_wait,
-                                    std::stop_token stop = {}) {
+  std::future<WaitResult> start_waiter(const Client& of, const LeaseOptions& options = long_wait,
+                                       std::stop_token stop = {}) {
     return std::async(std::launch::async, [=, this, &of] { return take_turn(of, options, stop); });
   }
   // Returns when the waiter is in the queue.
-  std::future<WaitEnd> enqueue(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+  std::future<WaitResult> enqueue(const Client& of, const LeaseOptions& options = long_wait,
+                                  std::stop_token stop = {}) {
     const long long before = queued();
     auto waiter = start_waiter(of, options, std::move(stop));
     EXPECT_TRUE(await_queued(before + 1));
@@ -115,8 +116,8 @@ class QueueFaults : public ::testing::Test {
   }
 
   // Returns its fence.
-  static std::uint64_t expect_served(std::future<WaitEnd>& waiter, Deadline by = deadline_in(at_once)) {
-    const WaitEnd end = waiter.get();
+  static std::uint64_t expect_served(std::future<WaitResult>& waiter, Deadline by = deadline_in(at_once)) {
+    const WaitResult end = waiter.get();
     EXPECT_EQ(end.outcome, AcquireOutcome::acquired);
     EXPECT_LE(end.at, by) << (end.at - by) / 1ms << " ms late";
     return end.fence;
@@ -134,15 +135,15 @@ class QueueFaults : public ::testing::Test {
   // No wait may fail, and in the end each thread has had `turns`. Calls `fault` again and again meanwhile.
   void take_turns(
       const Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
-    const Crew crew(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
-    while (crew.minimum() < turns && !HasFailure()) {
+    const WorkerThreads workers(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
+    while (workers.minimum() < turns && !HasFailure()) {
       std::this_thread::sleep_for(7ms);
       fault();
     }
   }
 
-  Lease hold() { return taken(holder, key, limited(10s, 10min)); }
-  long long queued() { return raw.command({"ZCARD", queue_of(key)}).integer; }
+  Lease hold() { return acquire_lease(holder, key, with_op_timeout(10s, 10min)); }
+  long long queued() { return raw.command({"ZCARD", queue_key_of(key)}).integer; }
   bool await_queued(long long count) {
     return eventually([&] { return queued() == count; }, 10s);
   }
@@ -153,7 +154,7 @@ class QueueFaults : public ::testing::Test {
   std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:notify:*"}).elements.size(); }
   // The entries of waiters that have no subscription.
   std::ptrdiff_t polling() {
-    return std::ranges::count_if(raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements,
+    return std::ranges::count_if(raw.command({"ZRANGE", queue_key_of(key), "0", "-1"}).elements,
                                  [](const RawReply& entry) { return contains(entry.text, " - "); });
   }
   // Of the user "limited".

@@ -17,8 +17,8 @@
 #include "framework/clients/event_loop.hpp"
 #include "framework/process/machine_delay.hpp"
 #include "framework/process/resources.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/client.hpp"
 #include "redlease/fenced.hpp"
 
@@ -34,8 +34,8 @@ constexpr Millis warm_up{30'000};  // for buffers, pools and the allocator to fi
 
 struct Size {
   std::int64_t memory{resident_kib()};
-  std::int64_t files{entries("/proc/self/fd")};
-  std::int64_t threads{entries("/proc/self/task")};
+  std::int64_t files{count_entries("/proc/self/fd")};
+  std::int64_t threads{count_entries("/proc/self/task")};
 };
 
 // What the threads of a process share.
@@ -103,7 +103,7 @@ class Player {
   void run() {
     const Stopwatch life;
     std::optional<Size> settled;
-    while (arena_.board.count(Board::over) == 0) {
+    while (arena_.board.count(Board::stop_requested) == 0) {
       step();
       if (!settled && life.elapsed() > warm_up) settled.emplace();
     }
@@ -273,7 +273,7 @@ class Player {
     const auto look = [&] {
       board.still_inside(id_, holding.deadline());
       if (!holding.held()) return false;
-      if (!met && board.meets(id_)) {
+      if (!met && board.overlaps_another(id_)) {
         met = true;
         board.add(Board::overlaps);
       }
@@ -403,14 +403,14 @@ void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {
 
 }  // namespace
 
-void play(const std::string& url, const std::string& server, Arena& arena, int id, unsigned seed) {
+void run_client(const std::string& url, const std::string& server, Arena& arena, int id, unsigned seed) {
   // What the parent has open: as long as it is open here, its other end does not learn that the parent has closed it.
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
   const Role role = arena.roles.at(static_cast<std::size_t>(id));
   if (role == Role::tool) return run_the_tool(url, arena, id, seed);
   if (role != Role::plain) return run_players(url, arena, id, seed);
   std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
-  while (arena.board.count(Board::over) == 0) {
+  while (arena.board.count(Board::stop_requested) == 0) {
     try {
       contend_in_plain_redis(server, arena.config, arena.board, id);
     } catch (const std::runtime_error&) {

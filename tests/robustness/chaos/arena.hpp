@@ -26,7 +26,7 @@ enum class Role : std::uint8_t {
 };
 
 /// What depends on the faults and on the servers.
-struct Promises {
+struct Guarantees {
   bool exclusion;
   bool no_revival;  ///< no lease is renewed after a newer one was granted
 };
@@ -66,7 +66,7 @@ struct Arena {
   /// How often the lease was held, whoever held it.
   std::int64_t sections();
   /// The rules that were broken in all this time.
-  std::vector<std::string> violations(const Promises&, Millis age);
+  std::vector<std::string> violations(const Guarantees&, Millis age);
 
   const ContestConfig config;
   const std::size_t processes;
@@ -77,7 +77,7 @@ struct Arena {
 };
 
 /// Contends for the lease until the board says that it is over. `server` is for plain clients.
-void play(const std::string& url, const std::string& server, Arena&, int id, unsigned seed);
+void run_client(const std::string& url, const std::string& server, Arena&, int id, unsigned seed);
 
 /// The same with the tool. The holder is the command that it runs.
 void run_the_tool(const std::string& url, Arena&, int id, unsigned seed);

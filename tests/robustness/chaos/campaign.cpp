@@ -15,6 +15,7 @@
 #include "framework/safety/aof_history.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "kinds.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
@@ -37,7 +38,7 @@ class Standstill {
     if (contest_ != nullptr) contest_->stop(id_);
   }
   ~Standstill() {
-    if (contest_ != nullptr) contest_->cont(id_);
+    if (contest_ != nullptr) contest_->resume(id_);
   }
   Standstill(const Standstill&) = delete;
   Standstill& operator=(const Standstill&) = delete;
@@ -85,8 +86,8 @@ class Round {
       }
       const auto client = [this, i](int id) {
         const RedisServer* const server = deployment_.plain_server();
-        play(deployment_.url(id), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], id,
-             static_cast<unsigned>(::getpid()));
+        run_client(deployment_.url(id), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], id,
+                   static_cast<unsigned>(::getpid()));
       };
       contests_.push_back(std::make_unique<Contest>(static_cast<int>(roles[i].size()), client, seed));
     }
@@ -95,7 +96,7 @@ class Round {
   void run(Millis length, std::vector<Fault> faults) {
     await_service();
     const Deadline end = deadline_in(length);
-    // A short round goes on until it has seen an overlap: judge() wants one. Then only what surely loses leases
+    // A short round goes on until it has seen an overlap: check_history() wants one. Then only what surely loses leases
     // strikes.
     const Deadline latest = detail::deadline_after(end, lossy_ ? Millis(60'000) : Millis(0));
     const std::size_t surely_lossy = faults_that_lose_data({}).size();  // the first of Deployment::lossy_faults()
@@ -131,7 +132,7 @@ class Round {
   }
 
   // The rules that are checked at the end.
-  void judge(const std::vector<RedisServer*>& servers) {
+  void check_history(const std::vector<RedisServer*>& servers) {
     const auto length = std::chrono::duration_cast<Millis>(LeaseClock::now() - begun_);
     for (std::size_t i = 0; i < arenas_.size(); ++i) {
       Arena& arena = *arenas_[i];
@@ -140,7 +141,7 @@ class Round {
       if (!ends.empty()) broken("client processes ended badly: " + ends, arena);
       // A primary that was replaced may renew leases until it learns that. A quorum may renew a lease if it has lost
       // the newer one.
-      const Promises promises{.exclusion = !lossy_, .no_revival = !lossy_ || servers.size() == 1};
+      const Guarantees promises{.exclusion = !lossy_, .no_revival = !lossy_ || servers.size() == 1};
       for (const std::string& violation : arena.violations(promises, length)) broken(violation, arena);
     }
     for (RedisServer* server : servers) {
@@ -159,7 +160,7 @@ class Round {
 
   void judge_writes(const std::vector<AofCommand>& commands) {
     for (const auto& arena : arenas_) {
-      for (const std::string& violation : redlease::judge(commands, "", arena->config.resource).violations) {
+      for (const std::string& violation : redlease::check_history(commands, "", arena->config.resource).violations) {
         broken("the witness: " + violation, *arena);
       }
     }
@@ -244,7 +245,7 @@ class Round {
       while (!eventually(served)) {
         describe(arena->config.key);
         if (LeaseClock::now() > latest) throw std::runtime_error(arena->config.key + ": nobody is served any more");
-        deployment_.fix();  // a primary may have been replaced after all was well
+        deployment_.restore();  // a primary may have been replaced after all was well
       }
     }
     return watch.elapsed_ms();
@@ -263,7 +264,7 @@ class Round {
       const Standstill standstill{stopped ? contests_[lease].get() : nullptr, id};
       fault.strike(own);
     }
-    deployment_.fix();
+    deployment_.restore();
     const Millis until_back = await_service();
     const Seen after = total();
     if (!lossy_ && after.overlaps + after.lost_early > before.overlaps + before.lost_early) {
@@ -294,7 +295,7 @@ class Round {
 std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& journal,
                                       bool overlap) {
   std::vector<std::string> violations;
-  RedisServer witness(keep_a_history());
+  RedisServer witness(aof_config());
   std::vector<std::unique_ptr<Round>> rounds;
   for (const bool lossy : {false, true}) {
     Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, journal));
@@ -318,7 +319,7 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
       if (!kinds) return;
       for (const std::string& violation : kinds->finish()) round.broken("other kinds: " + violation);
     });
-    attempt([&] { round.judge(deployment.servers()); });
+    attempt([&] { round.check_history(deployment.servers()); });
   }
   witness.shut_down();
   const std::vector<AofCommand> writes = read_history(witness.dir());

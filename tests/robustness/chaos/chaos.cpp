@@ -11,9 +11,9 @@
 #include <string>
 
 #include "campaign.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/safety/journal.hpp"
 #include "framework/servers/wall_clock.hpp"
+#include "framework/test_kit.hpp"
 
 using namespace redlease;  // NOLINT(google-build-using-namespace): a program, not a header
 

@@ -23,7 +23,7 @@ class Deployment {
   /// Exclusion is promised under each of these alone. Any safe fault can strike meanwhile.
   virtual std::vector<BackgroundFault> background_faults() = 0;
   /// Returns when all servers are in their places again, after a fault.
-  virtual void fix() {}
+  virtual void restore() {}
   /// For the contenders; `lossy`: while lossy faults are tried.
   virtual ContestConfig config(bool lossy) const = 0;
 

@@ -8,7 +8,7 @@
 
 #include "framework/servers/client_list.hpp"
 #include "framework/servers/wall_clock.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {

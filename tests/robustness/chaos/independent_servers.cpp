@@ -67,7 +67,7 @@ class OneServer final : public Deployment {
   std::vector<std::string> violations_in_history(const std::string& key) override {
     if (persistence_ == Persistence::off) return {};
     server_.shut_down();
-    return judge(read_history(server_.dir()), key).violations;
+    return check_history(read_history(server_.dir()), key).violations;
   }
 
  private:
@@ -88,7 +88,7 @@ class Quorum final : public Deployment {
     if (id % 2 == 0) return servers_.url();
     std::vector<std::string> urls;
     for (const FaultProxy& proxy : proxies_) urls.push_back(proxy.url());
-    return quorum_of(urls);
+    return quorum_url(urls);
   }
   std::vector<RedisServer*> servers() override { return {&servers_[0], &servers_[1], &servers_[2]}; }
   ContestConfig config(bool lossy) const override {
@@ -142,7 +142,7 @@ class Quorum final : public Deployment {
 
 std::vector<std::string> lines_for(Persistence persistence) {
   if (persistence == Persistence::off) return {};
-  std::vector<std::string> lines = keep_a_history();
+  std::vector<std::string> lines = aof_config();
   lines.emplace_back(persistence == Persistence::always ? "appendfsync always" : "appendfsync everysec");
   return lines;
 }

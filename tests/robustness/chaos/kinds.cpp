@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "framework/clients/any_guard.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
 
@@ -39,13 +39,13 @@ LeaseKey in_slot_of(const std::string& key) { return fmt::format("{{{}}}kinds", 
 KindsContest::KindsContest(Deployment& deployment)
     : config_(deployment.config(false)),
       keys_{in_slot_of(deployment.keys()[0]), in_slot_of(deployment.keys()[1])},
-      contest_(clients, [this, &deployment](int id) { play(deployment.url(id), id); }) {}
+      contest_(clients, [this, &deployment](int id) { run_client(deployment.url(id), id); }) {}
 
-void KindsContest::play(const std::string& url, int id) {
+void KindsContest::run_client(const std::string& url, int id) {
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);  // or the parent's connections would outlive its close()
   Client client(url, {.quarantine = config_.quarantine, .acks = config_.acks});
   Dice dice(static_cast<unsigned>(::getpid()));
-  while (board_.count(Board::over) == 0) {
+  while (board_.count(Board::stop_requested) == 0) {
     try {
       take_turn(client, dice, id, url.starts_with("quorum:"));
     } catch (const AcquireError&) {
@@ -120,7 +120,7 @@ Fault KindsContest::client_fault() {
     const auto id = static_cast<int>(dice.one_of(clients));
     contest_.stop(id);
     std::this_thread::sleep_for(dice.up_to(2 * config_.ttl));
-    dice.one_in(2) ? contest_.cont(id) : (void)contest_.kill(id, board_);
+    dice.one_in(2) ? contest_.resume(id) : (void)contest_.kill(id, board_);
   };
   return {"SIGSTOP or kill -9 of a client of the other kinds", strike, true};
 }

@@ -19,7 +19,7 @@ class KindsContest {
 
  private:
   static constexpr int clients = 4;
-  void play(const std::string& url, int id);
+  void run_client(const std::string& url, int id);
   void take_turn(Client&, Dice&, int id, bool is_quorum);
   void check_holders();
 

@@ -13,7 +13,6 @@
 #include "campaign.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/servers/test_cluster.hpp"
-#include "framework/stopwatch.hpp"
 #include "redlease/redlease.hpp"
 
 namespace redlease::inline v0 {
@@ -74,7 +73,7 @@ class Trial {
     const Client client(servers_.url, {.call_timeout = call_timeout});
     RawClient data(servers_.data_url);
     const LeaseOptions options{.ttl = harm_ == Harm::pause ? Millis(150) : Millis(30'000)};
-    while (board_.count(Board::over) == 0) {
+    while (board_.count(Board::stop_requested) == 0) {
       if (const auto result = client.try_acquire(lease_name, options); result && add_one(client, data, *result, id))
         board_.add_done(id);
       std::this_thread::sleep_for(std::chrono::microseconds(500));
@@ -128,7 +127,7 @@ class Trial {
     contest_.stop(holder);
     const bool has_hit = board_.inside(holder);
     if (has_hit) await_worker(holder);
-    contest_.cont(holder);
+    contest_.resume(holder);
     std::this_thread::sleep_for(10 * work_time);
     return has_hit;
   }

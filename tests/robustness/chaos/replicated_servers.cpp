@@ -9,7 +9,7 @@
 #include "framework/servers/raw_client.hpp"
 #include "framework/servers/sentinel_group.hpp"
 #include "framework/servers/test_cluster.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -90,7 +90,7 @@ class Sentinels final : public Deployment {
     return {slow_network({&group_.proxy(0), &group_.proxy(1)}, Millis(60))};
   }
 
-  void fix() override {
+  void restore() override {
     group_.settle();  // else one sentinel may still name the former primary
     await("there is a primary with a replica", [&] {
       const std::size_t primary = group_.primary();
@@ -159,12 +159,12 @@ class Cluster final : public Deployment {
             {"slot migration", [this](Dice& dice, const std::function<void()>& second) {
                for (const std::string& each : keys_) begin_move(each, dice);
                second();
-               fix();
+               restore();
                finish_moves();
              }}};
   }
 
-  void fix() override {
+  void restore() override {
     for (std::size_t i = 0; i < primaries; ++i) {
       await("each primary has a replica", [&] {
         const std::size_t replica = is_primary(i) ? partner(i) : i;

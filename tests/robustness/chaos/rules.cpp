@@ -12,7 +12,7 @@ std::int64_t Arena::sections() {
   return sum;
 }
 
-std::vector<std::string> Arena::violations(const Promises& promised, Millis age) {
+std::vector<std::string> Arena::violations(const Guarantees& promised, Millis age) {
   std::vector<std::string> found;
   const auto at_most = [&](std::int64_t maximum, std::int64_t count, const char* what) {
     if (count > maximum) found.push_back(std::string(what) + ": " + std::to_string(count));

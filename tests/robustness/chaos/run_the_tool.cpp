@@ -6,6 +6,7 @@
 
 #include "arena.hpp"
 #include "cli/input/exit_code.hpp"
+#include "framework/failure_text.hpp"
 #include "framework/process/machine_delay.hpp"
 #include "framework/tool/tool.hpp"
 
@@ -68,7 +69,7 @@ class ToolUser {
         seen_alone = now;
       }
       seen = now;
-      met = met || board.meets(id_);
+      met = met || board.overlaps_another(id_);
       if (!met) seen_alone = now;
       std::this_thread::sleep_for(Millis(1));
     }
@@ -108,7 +109,7 @@ class ToolUser {
 
 void run_the_tool(const std::string& url, Arena& arena, int id, unsigned seed) {
   ToolUser user(url, arena, id, seed);
-  while (arena.board.count(Board::over) == 0) user.take_a_turn();
+  while (arena.board.count(Board::stop_requested) == 0) user.take_a_turn();
 }
 
 }  // namespace redlease::inline v0

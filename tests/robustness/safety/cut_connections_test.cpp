@@ -8,7 +8,7 @@
 #include "framework/safety/aof_history.hpp"
 #include "framework/safety/contest.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
 
@@ -41,7 +41,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   const unsigned start = seed();
   SCOPED_TRACE("REDLEASE_TEST_SEED=" + std::to_string(start));
   std::minstd_rand random(start);
-  RedisServer server(keep_a_history());
+  RedisServer server(aof_config());
   Board board;
   ContestConfig config;
   config.ttl = Millis(120);
@@ -84,7 +84,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   EXPECT_EQ(raw.keys(), (std::vector<std::string>{"contest:{contest}lease:meta", "ledger"}));
   EXPECT_GT(raw.pttl("contest:{contest}lease:meta"), 0);
   server.shut_down();
-  const History history = judge(read_history(server.dir()), config.key, config.resource);
+  const History history = check_history(read_history(server.dir()), config.key, config.resource);
   EXPECT_TRUE(history.violations.empty())
       << history.violations.size() << " violations, the first: " << history.violations[0];
   EXPECT_EQ(history.ours, history.grants);

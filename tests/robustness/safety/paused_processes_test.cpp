@@ -6,7 +6,7 @@
 #include "framework/safety/aof_history.hpp"
 #include "framework/safety/contest.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/testing/redis_server.hpp"
 
 namespace redlease::inline v0 {
@@ -45,7 +45,7 @@ class SafetyAmongProcesses : public ::testing::Test {
     RawClient raw(server.unix_url());
     EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, Millis(10'000))) << "left behind";
     server.shut_down();
-    history = judge(read_history(server.dir()), config.key, config.resource);
+    history = check_history(read_history(server.dir()), config.key, config.resource);
     EXPECT_TRUE(history.violations.empty()) << history.violations.size() << " violations:\n"
                                             << joined(history.violations);
     EXPECT_GE(history.grants, total_done());
@@ -73,7 +73,7 @@ class SafetyAmongProcesses : public ::testing::Test {
     }
   }
 
-  RedisServer server{keep_a_history()};
+  RedisServer server{aof_config()};
   Board board;
   ContestConfig config;
   History history;

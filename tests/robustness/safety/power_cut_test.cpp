@@ -19,7 +19,7 @@
 
 #include "framework/servers/preload.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 

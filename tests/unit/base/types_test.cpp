@@ -85,9 +85,9 @@ TEST(OwnerToken, ClientIdIsOnePerProcessAndTheNonceAlwaysNew) {
   constexpr std::size_t each = 500;
   std::array<std::vector<std::string>, threads> made;
   {
-    std::vector<std::jthread> crew;
+    std::vector<std::jthread> workers;
     for (auto& mine : made) {
-      crew.emplace_back([&mine] {
+      workers.emplace_back([&mine] {
         for (std::size_t i = 0; i < each; ++i) mine.push_back(OwnerToken::generate().str());
       });
     }

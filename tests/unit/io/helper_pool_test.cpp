@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "framework/fixtures/fake_system.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "framework/servers/listener.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

@@ -16,7 +16,7 @@ inline constexpr Deadline start = Deadline{} + 1h;  // what the first deadline c
 inline RenewalConfig config(Millis ttl = 10s) {
   return {.ttl = ttl, .margin = Span(ttl) / 100 + 2ms, .op_timeout = std::clamp<Millis>(ttl / 3, 1ms, 1s)};
 }
-inline Deadline full(const RenewalConfig& t, Deadline from = start) { return from + t.ttl - t.margin; }
-inline RenewalPlan fresh(const RenewalConfig& t, std::uint64_t seed = 1) { return {t, full(t), seed}; }
+inline Deadline full_deadline(const RenewalConfig& t, Deadline from = start) { return from + t.ttl - t.margin; }
+inline RenewalPlan new_plan(const RenewalConfig& t, std::uint64_t seed = 1) { return {t, full_deadline(t), seed}; }
 
 }  // namespace redlease::testing_support

@@ -10,7 +10,7 @@ namespace {
 using namespace testing_support;
 
 TEST(RenewalPlan, AFailureOfARenewalThatIsNotInFlightChangesNothing) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
   const auto due = plan.next().at;
@@ -25,7 +25,7 @@ TEST(RenewalPlan, AFailureOfARenewalThatIsNotInFlightChangesNothing) {
 TEST(RenewalPlan, RetriesCrowdBeforeTheStopRequestAndAgainBeforeTheDeadline) {
   RenewalConfig t = config();
   t.stop_before = 3s;
-  RenewalPlan plan = fresh(t);
+  RenewalPlan plan = new_plan(t);
   for (const Step signal : {Step::ask_to_stop, Step::lose}) {
     Deadline last_retry = start;
     while (plan.next().step == Step::renew) {
@@ -40,7 +40,7 @@ TEST(RenewalPlan, RetriesCrowdBeforeTheStopRequestAndAgainBeforeTheDeadline) {
 
 TEST(RenewalPlan, RenewalCountsFromRequestTimeMinusMargin) {
   const RenewalConfig t = config();
-  RenewalPlan plan = fresh(t);
+  RenewalPlan plan = new_plan(t);
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 3s), start + 3s + 1ms, start + 3s + 900ms));
   EXPECT_EQ(plan.deadline(), start + 13s + 1ms - t.margin);
   EXPECT_EQ(plan.margin(), t.margin);
@@ -50,7 +50,7 @@ TEST(RenewalPlan, RenewalCountsFromRequestTimeMinusMargin) {
 
 TEST(RenewalPlan, ReplyAtOrAfterDeadlineIsIgnored) {
   for (const Span late : {Span(0), Span(1ns), Span(1h)}) {
-    RenewalPlan plan = fresh(config());
+    RenewalPlan plan = new_plan(config());
     const Deadline end = plan.deadline();
     const auto number = plan.sent(end - 1ms);
     EXPECT_FALSE(plan.on_renewed(number, end - 1ms, end + late));
@@ -58,21 +58,21 @@ TEST(RenewalPlan, ReplyAtOrAfterDeadlineIsIgnored) {
     EXPECT_EQ(plan.deadline(), end);
     EXPECT_EQ(plan.next().step, Step::lose);
   }
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   EXPECT_TRUE(plan.on_renewed(plan.sent(start + 9s), start + 9s, plan.deadline() - 1ns));
 }
 
 TEST(RenewalPlan, ReplyToTimedOutRenewalStillCounts) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   const auto number = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
   EXPECT_TRUE(plan.on_renewed(number, start + 3s, start + 4s + 1ms));
-  EXPECT_EQ(plan.deadline(), full(config(), start + 3s));
+  EXPECT_EQ(plan.deadline(), full_deadline(config(), start + 3s));
   EXPECT_GE(plan.next().at, start + 6s) << "no hurry any more";
 }
 
 TEST(RenewalPlan, ReplyIsIgnoredAfterReplyToLaterRenewal) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
   const auto second = plan.sent(start + 5s);
@@ -81,25 +81,25 @@ TEST(RenewalPlan, ReplyIsIgnoredAfterReplyToLaterRenewal) {
   EXPECT_FALSE(plan.on_renewed(first, start + 3s, start + 6s));
   EXPECT_FALSE(plan.on_renewed(second, start + 5s, start + 6s)) << "nor the same twice";
   EXPECT_FALSE(plan.on_not_ours(first, start + 6s));
-  EXPECT_EQ(plan.deadline(), full(config(), start + 5s));
+  EXPECT_EQ(plan.deadline(), full_deadline(config(), start + 5s));
   EXPECT_EQ(plan.next().at, next);
 }
 
 TEST(RenewalPlan, ReplyToEarlierRenewalLeavesLaterOnePending) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
   const auto second = plan.sent(start + 5s);
   ASSERT_TRUE(plan.on_renewed(first, start + 3s, start + 5s + 1ms));
-  EXPECT_EQ(plan.deadline(), full(config(), start + 3s));
+  EXPECT_EQ(plan.deadline(), full_deadline(config(), start + 3s));
   EXPECT_EQ(plan.next().step, Step::give_up);
   EXPECT_EQ(plan.next().at, start + 6s);
   ASSERT_TRUE(plan.on_renewed(second, start + 5s, start + 5s + 2ms));
-  EXPECT_EQ(plan.deadline(), full(config(), start + 5s));
+  EXPECT_EQ(plan.deadline(), full_deadline(config(), start + 5s));
 }
 
 TEST(RenewalPlan, NotHeldReplyLosesLeaseImmediately) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   const auto first = plan.sent(start + 3s);
   EXPECT_TRUE(plan.on_not_ours(first, start + 3s + 1ms));
   EXPECT_EQ(plan.next().step, Step::nothing);
@@ -107,15 +107,15 @@ TEST(RenewalPlan, NotHeldReplyLosesLeaseImmediately) {
 }
 
 TEST(RenewalPlan, ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   plan.sent(start + 9s + 500ms);
   EXPECT_EQ(plan.next().step, Step::lose) << "though a renewal is on its way";
-  EXPECT_EQ(plan.next().at, full(config()));
+  EXPECT_EQ(plan.next().at, full_deadline(config()));
 }
 
 TEST(RenewalPlan, NothingChangesALostOrReleasedLease) {
   for (const bool lost : {true, false}) {
-    RenewalPlan plan = fresh(config());
+    RenewalPlan plan = new_plan(config());
     const auto number = plan.sent(start + 3s);
     if (lost) {
       ASSERT_TRUE(plan.on_not_ours(number, start + 3s));
@@ -144,7 +144,7 @@ TEST(RenewalPlan, ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDe
   for (Deadline now = start; now < start + 11min; now = plan.next().at) {
     ASSERT_EQ(plan.next().step, Step::renew);
     ASSERT_TRUE(plan.on_renewed(plan.sent(now), now, now));
-    ASSERT_EQ(plan.deadline(), std::max(long_after, full(t, now)));
+    ASSERT_EQ(plan.deadline(), std::max(long_after, full_deadline(t, now)));
     ASSERT_LT(plan.next().at, now + t.ttl / 2);
   }
 }
@@ -166,7 +166,7 @@ TEST(RenewalPlan, ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl) {
 
 TEST(RenewalPlan, AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline) {
   const RenewalConfig t = config();
-  RenewalPlan plan(t, full(t, start), 1);
+  RenewalPlan plan(t, full_deadline(t, start), 1);
   while (plan.next().step == Step::renew) {
     const Deadline now = plan.next().at;
     plan.withheld(now);
@@ -174,12 +174,12 @@ TEST(RenewalPlan, AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline) {
     ASSERT_LE(plan.next().at, now + t.ttl / 20);
   }
   EXPECT_EQ(plan.next().step, Step::lose);
-  EXPECT_EQ(plan.next().at, full(t, start));
+  EXPECT_EQ(plan.next().at, full_deadline(t, start));
 }
 
 TEST(RenewalPlan, ALeaseWithItsOwnTtlNeedsNoRenewalWhenItIsTakenOver) {
   const RenewalConfig t = config();
-  RenewalPlan plan(t, full(t, start), 1);
+  RenewalPlan plan(t, full_deadline(t, start), 1);
   plan.take_over(start);
   EXPECT_GT(plan.next().at, start + t.ttl / 4);
 }

@@ -49,7 +49,7 @@ TEST(RenewalPlan, FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter) {
     double sum = 0;
     Span low = Span::max(), high{};
     for (std::uint64_t seed = 0; seed < 10'000; ++seed) {
-      const auto next = fresh(config(ttl), seed * 0x9E37'79B9'7F4A'7C15).next();
+      const auto next = new_plan(config(ttl), seed * 0x9E37'79B9'7F4A'7C15).next();
       ASSERT_EQ(next.step, Step::renew);
       const Span after = next.at - start;
       low = std::min(low, after);
@@ -65,7 +65,7 @@ TEST(RenewalPlan, FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter) {
 }
 
 TEST(RenewalPlan, EachRenewalHasItsOwnJitter) {
-  RenewalPlan plan = fresh(config(1s));
+  RenewalPlan plan = new_plan(config(1s));
   Deadline from = start;
   std::set<Span> seen;
   for (int i = 0; i < 1'000; ++i) {
@@ -76,14 +76,14 @@ TEST(RenewalPlan, EachRenewalHasItsOwnJitter) {
     seen.insert(next.at - from);
     from = next.at;
     ASSERT_TRUE(plan.on_renewed(plan.sent(from), from, from + 1ms));
-    ASSERT_EQ(plan.deadline(), full(config(1s), from));
+    ASSERT_EQ(plan.deadline(), full_deadline(config(1s), from));
   }
   EXPECT_GT(seen.size(), 500U);
 }
 
 TEST(RenewalPlan, TheSameSeedGivesTheSameTimes) {
-  EXPECT_EQ(fail_on(fresh(config(), 7)).renewals, fail_on(fresh(config(), 7)).renewals);
-  EXPECT_NE(fail_on(fresh(config(), 7)).renewals, fail_on(fresh(config(), 8)).renewals);
+  EXPECT_EQ(fail_on(new_plan(config(), 7)).renewals, fail_on(new_plan(config(), 7)).renewals);
+  EXPECT_NE(fail_on(new_plan(config(), 7)).renewals, fail_on(new_plan(config(), 8)).renewals);
 }
 
 TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
@@ -95,9 +95,9 @@ TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
         const Span left = ttl - t.margin - Span(ttl) / 9;
         if (left < Span(1ms)) continue;
         t.stop_before = std::min(ttl / 2, std::chrono::floor<Millis>(left));
-        EXPECT_EQ(fresh(t, seed).next().step, Step::renew) << ttl.count() << " ms, " << percent << " %";
+        EXPECT_EQ(new_plan(t, seed).next().step, Step::renew) << ttl.count() << " ms, " << percent << " %";
         t.stop_before = 0ms;
-        EXPECT_EQ(fresh(t, seed).next().step, Step::renew) << ttl.count() << " ms, " << percent << " %";
+        EXPECT_EQ(new_plan(t, seed).next().step, Step::renew) << ttl.count() << " ms, " << percent << " %";
       }
     }
   }
@@ -108,7 +108,7 @@ TEST(RenewalPlan, WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced) {
     RenewalConfig t = config(10ms);
     t.margin = margin;
     t.stop_before = 5ms;
-    RenewalPlan plan = fresh(t);
+    RenewalPlan plan = new_plan(t);
     EXPECT_EQ(plan.next().step, Step::ask_to_stop);
     EXPECT_LT(plan.next().at, start + 1ms);
     plan.asked();
@@ -126,12 +126,12 @@ TEST(RenewalPlan, WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced) {
 TEST(RenewalPlan, FailedRenewalIsRetriedWithBackoffBeforeDeadline) {
   for (const Millis ttl : {10ms, 30ms, 1'000ms, 86'400'000ms}) {
     RenewalConfig t = config(ttl);
-    RenewalPlan plan = fresh(t);
+    RenewalPlan plan = new_plan(t);
     std::vector<Span> pauses;
     Deadline now = plan.next().at;
     while (plan.next().step == Step::renew) {
       now = plan.next().at;
-      ASSERT_LT(now, full(t));
+      ASSERT_LT(now, full_deadline(t));
       plan.on_failed(plan.sent(now), now);  // refused at once
       if (plan.next().step == Step::renew) pauses.push_back(plan.next().at - now);
     }
@@ -150,7 +150,7 @@ TEST(RenewalPlan, FailedRenewalIsRetriedWithBackoffBeforeDeadline) {
 TEST(RenewalPlan, RenewalWithoutReplyIsRetriedAfterOpTimeout) {
   for (const Millis ttl : {10ms, 20ms, 30'000ms, 86'400'000ms}) {
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
-      RenewalPlan plan = fresh(config(ttl), seed);
+      RenewalPlan plan = new_plan(config(ttl), seed);
       const Deadline sent = plan.next().at;
       plan.sent(sent);
       ASSERT_EQ(plan.next().step, Step::give_up);
@@ -159,7 +159,7 @@ TEST(RenewalPlan, RenewalWithoutReplyIsRetriedAfterOpTimeout) {
       ASSERT_EQ(plan.next().step, Step::renew) << ttl.count();
       ASSERT_GT(plan.next().at, sent + plan.op_timeout());
       ASSERT_LT(plan.next().at, plan.deadline());
-      const Course course = fail_on(fresh(config(ttl), seed));
+      const Course course = fail_on(new_plan(config(ttl), seed));
       ASSERT_GE(course.renewals.size(), 2U);
       ASSERT_LT(course.renewals.back(), plan.deadline());
       ASSERT_EQ(course.lost, plan.deadline());
@@ -168,31 +168,31 @@ TEST(RenewalPlan, RenewalWithoutReplyIsRetriedAfterOpTimeout) {
 }
 
 TEST(RenewalPlan, AFailedRenewalDoesNotMoveTheDeadline) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   for (int i = 0; i < 10; ++i) {
     plan.on_failed(plan.sent(start + 3s), start + 4s);
-    EXPECT_EQ(plan.deadline(), full(config()));
+    EXPECT_EQ(plan.deadline(), full_deadline(config()));
     plan.sent(start + 4s);
     plan.gave_up(start + 5s);
-    EXPECT_EQ(plan.deadline(), full(config()));
+    EXPECT_EQ(plan.deadline(), full_deadline(config()));
   }
 }
 
 TEST(RenewalPlan, ARenewalThatFailsShortlyBeforeTheDeadlineIsNotTriedAgain) {
   for (const Span left : {Span(599us), Span(1ns), Span(0), Span(-1s)}) {
-    RenewalPlan plan = fresh(config());
+    RenewalPlan plan = new_plan(config());
     plan.on_failed(plan.sent(start + 9s), plan.deadline() - left);
     EXPECT_EQ(plan.next().step, Step::lose);
-    EXPECT_EQ(plan.next().at, full(config()));
+    EXPECT_EQ(plan.next().at, full_deadline(config()));
   }
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   plan.on_failed(plan.sent(start + 9s), plan.deadline() - 10ms);
   EXPECT_EQ(plan.next().step, Step::renew);
   EXPECT_EQ(plan.next().at, plan.deadline() - 5ms);
 }
 
 TEST(RenewalPlan, SuccessfulRenewalResetsBackoff) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   for (int i = 0; i < 3; ++i) plan.on_failed(plan.sent(start + 4s), start + 4s);
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
   plan.on_failed(plan.sent(start + 8s), start + 8s);
@@ -202,10 +202,10 @@ TEST(RenewalPlan, SuccessfulRenewalResetsBackoff) {
 TEST(RenewalPlan, NoRenewalMovesTheDeadlinePastTheEndOfMaxHold) {
   RenewalConfig t = config();
   t.cap = start + 15s;
-  RenewalPlan plan = fresh(t);
-  EXPECT_EQ(plan.deadline(), full(t));
+  RenewalPlan plan = new_plan(t);
+  EXPECT_EQ(plan.deadline(), full_deadline(t));
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 4s), start + 4s, start + 4s));
-  EXPECT_EQ(plan.deadline(), full(t, start + 4s));
+  EXPECT_EQ(plan.deadline(), full_deadline(t, start + 4s));
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 8s), start + 8s, start + 8s));
   EXPECT_EQ(plan.deadline(), t.cap);
   EXPECT_EQ(plan.next().step, Step::lose) << "nothing is renewed any more";
@@ -216,7 +216,7 @@ TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
   for (const Span cap : {Span(5s), Span(1ns), Span(0), Span(-1s)}) {
     RenewalConfig t = config();
     t.cap = start + cap;
-    for (RenewalPlan plan : {fresh(t), RenewalPlan(t, Deadline::max(), 1)}) {
+    for (RenewalPlan plan : {new_plan(t), RenewalPlan(t, Deadline::max(), 1)}) {
       EXPECT_EQ(plan.next().step, Step::lose);
       EXPECT_EQ(plan.next().at, t.cap);
     }
@@ -226,7 +226,7 @@ TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
 TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
   RenewalConfig t = config();
   t.cap = start + 12s;
-  RenewalPlan plan = fresh(t);
+  RenewalPlan plan = new_plan(t);
   const auto first = plan.sent(start + 4s);
   plan.gave_up(start + 5s);
   const auto second = plan.sent(start + 5s);
@@ -239,41 +239,41 @@ TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
 TEST(RenewalPlan, StopIsRequestedBeforeDeadlineAndRenewalsContinue) {
   RenewalConfig t = config();
   t.stop_before = 5s;  // half of the ttl, the most there may be
-  const Course course = fail_on(fresh(t));
-  EXPECT_EQ(course.asked, full(t) - 5s);
-  EXPECT_EQ(course.lost, full(t));
+  const Course course = fail_on(new_plan(t));
+  EXPECT_EQ(course.asked, full_deadline(t) - 5s);
+  EXPECT_EQ(course.lost, full_deadline(t));
   EXPECT_GT(course.renewals.back(), course.asked) << "it is still tried";
 
-  RenewalPlan plan = fresh(t);
+  RenewalPlan plan = new_plan(t);
   EXPECT_EQ(plan.signal().step, Step::ask_to_stop);
   plan.asked();
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
   EXPECT_EQ(plan.next().step, Step::renew);
   EXPECT_EQ(plan.signal().step, Step::lose) << "asked once";
-  EXPECT_EQ(plan.signal().at, full(t, start + 5s));
+  EXPECT_EQ(plan.signal().at, full_deadline(t, start + 5s));
 }
 
 TEST(RenewalPlan, RenewalPostponesStopRequest) {
   RenewalConfig t = config();
   t.stop_before = 2s;
-  RenewalPlan plan = fresh(t);
+  RenewalPlan plan = new_plan(t);
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 3s), start + 3s, start + 4s));
   EXPECT_EQ(plan.signal().step, Step::ask_to_stop);
-  EXPECT_EQ(plan.signal().at, full(t, start + 3s) - 2s);
+  EXPECT_EQ(plan.signal().at, full_deadline(t, start + 3s) - 2s);
 }
 
 TEST(RenewalPlan, ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline) {
   RenewalConfig t = config();
   t.renew = false;
   t.stop_before = 1s;
-  const Course course = fail_on(fresh(t));
+  const Course course = fail_on(new_plan(t));
   EXPECT_TRUE(course.renewals.empty());
-  EXPECT_EQ(course.asked, full(t) - 1s);
-  EXPECT_EQ(course.lost, full(t));
+  EXPECT_EQ(course.asked, full_deadline(t) - 1s);
+  EXPECT_EQ(course.lost, full_deadline(t));
 }
 
 TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {
-  RenewalPlan plan = fresh(config());
+  RenewalPlan plan = new_plan(config());
   Deadline now = start;
   for (int i = 0; i < 40; ++i) {
     const Deadline usual = plan.next().at;

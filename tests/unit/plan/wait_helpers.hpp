@@ -28,7 +28,7 @@ inline QueuePosition position_at(LeaseClock::duration after, std::optional<Milli
 }
 
 // What the plan wants at a time, in words.
-inline std::string wants(const WaitPlan& plan, Deadline now) {
+inline std::string next_step_of(const WaitPlan& plan, Deadline now) {
   const WaitPlan::Next next = plan.next(now);
   switch (next.step) {
     case WaitPlan::Step::subscribe: return "a subscription";
@@ -46,13 +46,13 @@ inline std::string wants(const WaitPlan& plan, Deadline now) {
 }
 
 // How long it listens from there.
-inline LeaseClock::duration pause_of(const WaitPlan& plan, Deadline now) {
+inline LeaseClock::duration listen_time(const WaitPlan& plan, Deadline now) {
   const WaitPlan::Next next = plan.next(now);
   return next.step == WaitPlan::Step::listen ? next.until - now : LeaseClock::duration::zero();
 }
 
 // Has been told "another holds it", has got a subscription, and a place in the queue.
-inline WaitPlan in_line(const WaitPlan::Config& config, const QueuePosition& position = position_at({})) {
+inline WaitPlan queued_plan(const WaitPlan::Config& config, const QueuePosition& position = position_at({})) {
   WaitPlan plan(config);
   plan.on_busy(config.start, 1h);
   plan.on_subscribed(config.start);

@@ -19,16 +19,16 @@ std::optional<Deadline> granted(WaitPlan& plan, LeaseClock::duration received_af
 }
 
 TEST(WaitPlan, GrantCountsFromEarliestPossibleTime) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   EXPECT_EQ(granted(plan, 1'001ms, 1s), start + 990ms);
   WaitPlan::Config config = long_wait();
   config.drift = 0;
-  WaitPlan exact = in_line(config);
+  WaitPlan exact = queued_plan(config);
   EXPECT_EQ(granted(exact, 1'001ms, 1s), start + 1s);
 }
 
 TEST(WaitPlan, GrantTimeCountsFromLatestRequestNotItsReply) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_round_trip(500ms);
   plan.on_queued(start + 1'500ms, position_at(1s));  // sent at 1 s, answered at once, received half a second later
   EXPECT_EQ(granted(plan, 2s, 1s), start + 1s);
@@ -38,50 +38,50 @@ TEST(WaitPlan, GrantTimeCountsFromLatestRequestNotItsReply) {
 TEST(WaitPlan, AGrantCountsFromNoLaterThanTheArrivalOfItsMessage) {
   WaitPlan::Config config = long_wait();
   config.drift = 0;
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   const auto from = granted(plan, 1s, 1s);
   ASSERT_TRUE(from);
   EXPECT_LE(*from, start + 1s);
 }
 
 TEST(WaitPlan, GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_queued(start + 1s, position_at(1s));
-  EXPECT_EQ(wants(plan, start + 1s), "to listen");
+  EXPECT_EQ(next_step_of(plan, start + 1s), "to listen");
   EXPECT_EQ(granted(plan, 1'001ms, 1s - 1us), std::nullopt);
-  EXPECT_EQ(wants(plan, start + 1'001ms), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 1'001ms), "to ask for a place");
 }
 
 TEST(WaitPlan, GrantMessageIsDistrustedAfterServerClockJumpsForward) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   EXPECT_TRUE(granted(plan, 1s, 1'009ms)) << "so far the clocks may differ";
-  WaitPlan other = in_line(long_wait());
+  WaitPlan other = queued_plan(long_wait());
   EXPECT_EQ(granted(other, 1s, 1'011ms), std::nullopt);
-  EXPECT_EQ(wants(other, start + 1s), "to ask for a place");
+  EXPECT_EQ(next_step_of(other, start + 1s), "to ask for a place");
 }
 
 TEST(WaitPlan, GrantMessageIsDistrustedBelowTwoThirdsOfTtl) {
   // It counts from 990 ms; of 12 s, 8 are left 4 s less the margin later.
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_round_trip(2s);  // so it is not late
   EXPECT_EQ(granted(plan, 990ms + 4s - 122ms, 1s), start + 990ms);
-  WaitPlan late = in_line(long_wait());
+  WaitPlan late = queued_plan(long_wait());
   late.on_round_trip(2s);
   EXPECT_EQ(granted(late, 990ms + 4s - 122ms + 1ns, 1s), std::nullopt);
-  EXPECT_EQ(wants(late, start + 5s), "to ask for a place");
+  EXPECT_EQ(next_step_of(late, start + 5s), "to ask for a place");
 }
 
 // The server's clock may have been set forward by as much as the message is late: then its time shows neither.
 TEST(WaitPlan, LateGrantMessageIsDistrusted) {
   for (const LeaseClock::duration trip : {0ms, 60ms}) {
     const LeaseClock::duration room = 20ms + 2 * trip;
-    WaitPlan plan = in_line(long_wait());
+    WaitPlan plan = queued_plan(long_wait());
     plan.on_round_trip(trip);
     EXPECT_EQ(granted(plan, 1s + room, 1s), start + 990ms);
-    WaitPlan late = in_line(long_wait());
+    WaitPlan late = queued_plan(long_wait());
     late.on_round_trip(trip);
     EXPECT_EQ(granted(late, 1s + room + 1ns, 1s), std::nullopt);
-    EXPECT_EQ(wants(late, start + 1s + room + 1ns), "to ask for a place");
+    EXPECT_EQ(next_step_of(late, start + 1s + room + 1ns), "to ask for a place");
   }
 }
 
@@ -92,14 +92,14 @@ TEST(WaitPlan, GrantMessageIsDistrustedBeforeWaiterIsQueued) {
   EXPECT_EQ(granted(plan, 1s, 1s), std::nullopt);
   plan.on_subscribed(start);
   EXPECT_EQ(granted(plan, 1s, 1s), std::nullopt);
-  EXPECT_EQ(wants(plan, start + 1s), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 1s), "to ask for a place");
 }
 
 TEST(WaitPlan, GrantMessageIsDistrustedAfterFailedRequest) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_failure(start + 500ms, {});
   EXPECT_EQ(granted(plan, 501ms, 501ms), std::nullopt);
-  EXPECT_EQ(wants(plan, start + 501ms), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 501ms), "to ask for a place");
   plan.on_queued(start + 502ms, position_at(502ms));
   EXPECT_TRUE(granted(plan, 600ms, 590ms)) << "the server has told again";
 }
@@ -123,7 +123,7 @@ TEST(WaitPlan, GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced) {
     plan.on_queued(start, position);
   };
   const auto check = [](auto how) {
-    WaitPlan plan = in_line(long_wait());
+    WaitPlan plan = queued_plan(long_wait());
     how(plan);
     EXPECT_EQ(granted(plan, 1s, 990ms), std::nullopt);
     EXPECT_EQ(plan.next(start + 1s).step == WaitPlan::Step::listen, false);
@@ -142,19 +142,19 @@ TEST(WaitPlan, ExtremeTimesSaturate) {
     config.start = Deadline::max();
     WaitPlan late(config);
     late.on_busy(Deadline::max(), Millis::max());
-    EXPECT_EQ(wants(late, Deadline::max()), "to give up");
+    EXPECT_EQ(next_step_of(late, Deadline::max()), "to give up");
     config.start = Deadline::min();
     WaitPlan early(config);
     early.on_busy(Deadline::min(), Millis::max());
     early.on_unsubscribed(Deadline::min());
     early.on_queued(Deadline::min(), position_at({}));
-    EXPECT_EQ(wants(early, Deadline::min()), "to listen");
+    EXPECT_EQ(next_step_of(early, Deadline::min()), "to listen");
     early.on_unsubscribed(Deadline::max());
-    EXPECT_EQ(wants(early, Deadline::max()), "to ask for the last time");
+    EXPECT_EQ(next_step_of(early, Deadline::max()), "to ask for the last time");
     config.give_up = Deadline::min();
     WaitPlan never(config);
     never.on_failure(Deadline::min(), {});
-    EXPECT_EQ(wants(never, Deadline::min()), "to give up");
+    EXPECT_EQ(next_step_of(never, Deadline::min()), "to give up");
   }
 }
 
@@ -170,11 +170,11 @@ TEST(WaitPlan, WaiterSleepsAfterAnyReplyForAtMostAHeartbeat) {
           config.ttl = ttl;
           QueuePosition position = position_at({}, remaining, ahead);
           position.foreign = foreign;
-          const WaitPlan plan = in_line(config, position);
+          const WaitPlan plan = queued_plan(config, position);
           const Millis heartbeat = plan.lifetime() / 3;
-          EXPECT_LE(pause_of(plan, start), heartbeat);
+          EXPECT_LE(listen_time(plan, start), heartbeat);
           const bool only_shows_life = remaining > 1h && !foreign;
-          EXPECT_GE(pause_of(plan, start), only_shows_life ? heartbeat * 9 / 10 : Millis(2));
+          EXPECT_GE(listen_time(plan, start), only_shows_life ? heartbeat * 9 / 10 : Millis(2));
         }
       }
     }
@@ -191,7 +191,7 @@ TEST(WaitPlan, AGrantMessageWithAnExtremeTimeNeverCountsFromTheFuture) {
           QueuePosition position = position_at({});
           position.sent = sent;
           position.server_time = reported;
-          WaitPlan plan = in_line(long_wait(), position);
+          WaitPlan plan = queued_plan(long_wait(), position);
           const auto from = plan.on_grant(subscribed, made);
           EXPECT_LE(from.value_or(subscribed), subscribed);
           // Only what was made when the request left; where times saturate, anything.
@@ -208,9 +208,9 @@ TEST(WaitPlan, TimelyGrantMessageWithShortTtlIsTrusted) {
   WaitPlan::Config config = long_wait();
   config.ttl = 10ms;
   config.margin = 2'100us;
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   EXPECT_EQ(granted(plan, 10ms, 10ms), start + 9'900us);
-  WaitPlan stale = in_line(config);
+  WaitPlan stale = queued_plan(config);
   EXPECT_EQ(granted(stale, 12ms, 10ms), std::nullopt);
 }
 

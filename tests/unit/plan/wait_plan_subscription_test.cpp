@@ -13,7 +13,7 @@ constexpr Deadline start = wait_start;
 
 // In line, and then told twice that its channel has no subscriber.
 WaitPlan reserving(const WaitPlan::Config& config) {
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
   plan.on_queued(start, unsubscribed);
@@ -28,10 +28,10 @@ TEST(WaitPlan, WaiterSubscribesOnlyIfLeaseIsBusyAndBackendHasQueue) {
     config.queue = queue;
     WaitPlan plan(config);
     plan.on_failure(start, {});
-    EXPECT_EQ(wants(plan, start), "to listen") << "nobody knows yet whether it is held";
+    EXPECT_EQ(next_step_of(plan, start), "to listen") << "nobody knows yet whether it is held";
     EXPECT_FALSE(plan.in_queue());
     plan.on_busy(start, 1h);
-    EXPECT_EQ(wants(plan, start), queue ? "a subscription" : "to listen");
+    EXPECT_EQ(next_step_of(plan, start), queue ? "a subscription" : "to listen");
     EXPECT_FALSE(plan.in_queue());
   }
 }
@@ -40,9 +40,9 @@ TEST(WaitPlan, WaiterEnqueuesImmediatelyAfterSubscribing) {
   WaitPlan plan(long_wait());
   plan.on_busy(start, 1h);
   plan.on_subscribed(start + 1ms);
-  EXPECT_EQ(wants(plan, start + 1ms), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 1ms), "to ask for a place");
   plan.on_queued(start + 2ms, position_at(1ms));
-  EXPECT_EQ(wants(plan, start + 2ms), "to listen");
+  EXPECT_EQ(next_step_of(plan, start + 2ms), "to listen");
   EXPECT_TRUE(plan.in_queue());
 }
 
@@ -50,7 +50,7 @@ TEST(WaitPlan, FirstRequestEnqueuesIfAlreadySubscribed) {
   WaitPlan::Config config = long_wait();
   config.subscribed = true;
   WaitPlan plan(config);
-  EXPECT_EQ(wants(plan, start), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for a place");
   plan.on_failure(start, {});
   EXPECT_TRUE(plan.in_queue()) << "it may have got one";
 }
@@ -61,49 +61,49 @@ TEST(WaitPlan, WaiterKeepsRequestingItsPositionAfterSubscriptionLoss) {
   WaitPlan plan(config);
   plan.on_failure(start, {});
   plan.on_unsubscribed(start);
-  EXPECT_EQ(wants(plan, start), "a subscription");
+  EXPECT_EQ(next_step_of(plan, start), "a subscription");
   plan.on_unsubscribed(start);
-  EXPECT_EQ(wants(plan, start), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for a place");
 }
 
 TEST(WaitPlan, WaiterTriesToSubscribeForAtMostAHeartbeatThenPolls) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_unsubscribed(start);
-  ASSERT_EQ(wants(plan, start), "a subscription");
+  ASSERT_EQ(next_step_of(plan, start), "a subscription");
   EXPECT_EQ(plan.next(start).until, start + 2s);
   plan.on_unsubscribed(start + 2s);
-  EXPECT_EQ(wants(plan, start + 2s), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 2s), "to ask for a place");
 }
 
 TEST(WaitPlan, WaiterResubscribesBeforeNextRequest) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   const Deadline due = start + 2s;
   plan.on_unsubscribed(due);
-  EXPECT_EQ(wants(plan, due), "a subscription");
+  EXPECT_EQ(next_step_of(plan, due), "a subscription");
   plan.on_subscribed(due + 1ms);
-  EXPECT_EQ(wants(plan, due + 1ms), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, due + 1ms), "to ask for a place");
   EXPECT_TRUE(plan.in_queue());
 }
 
 TEST(WaitPlan, WaiterPollsAfterFailedSubscribeAndRetriesLater) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_unsubscribed(start);
   plan.on_unsubscribed(start);
-  EXPECT_EQ(wants(plan, start), "to ask for a place") << "what was announced meanwhile was not received";
+  EXPECT_EQ(next_step_of(plan, start), "to ask for a place") << "what was announced meanwhile was not received";
   plan.on_queued(start, position_at({}));
-  EXPECT_EQ(wants(plan, start), "to listen");
-  const LeaseClock::duration pause = pause_of(plan, start);
+  EXPECT_EQ(next_step_of(plan, start), "to listen");
+  const LeaseClock::duration pause = listen_time(plan, start);
   EXPECT_GE(pause, 7ms);
   EXPECT_LE(pause, 13ms);
-  EXPECT_EQ(wants(plan, start + pause), "a subscription");
+  EXPECT_EQ(next_step_of(plan, start + pause), "a subscription");
 }
 
 TEST(WaitPlan, SubscribeBackoffGrowsThoughServerReplies) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_unsubscribed(start);
   int asked = 0;
-  for (Deadline now = start; now < start + 2s; now += pause_of(plan, now)) {
-    if (wants(plan, now) == "a subscription") plan.on_unsubscribed(now);
+  for (Deadline now = start; now < start + 2s; now += listen_time(plan, now)) {
+    if (next_step_of(plan, now) == "a subscription") plan.on_unsubscribed(now);
     if (plan.next(now).step != WaitPlan::Step::ask) continue;
     ++asked;
     plan.on_queued(now, position_at(now - start));
@@ -113,95 +113,95 @@ TEST(WaitPlan, SubscribeBackoffGrowsThoughServerReplies) {
 }
 
 TEST(WaitPlan, WaiterContinuesUnsubscribedAfterAHeartbeat) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   plan.on_unsubscribed(start);
   plan.on_unsubscribed(start + 1s);
   plan.on_unsubscribed(start + 2'999ms);
-  EXPECT_EQ(wants(plan, start + 3s), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 3s), "to ask for a place");
   plan.on_unsubscribed(start + 3s);
-  EXPECT_EQ(wants(plan, start + 3s), "to ask for its turn to be kept");
+  EXPECT_EQ(next_step_of(plan, start + 3s), "to ask for its turn to be kept");
 }
 
 TEST(WaitPlan, UnsubscribedTimeCountsFromLastSubscription) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   for (int i = 0; i < 10; ++i) {
     const Deadline now = start + i * 1s;
     plan.on_unsubscribed(now);
     plan.on_unsubscribed(now);
-    EXPECT_EQ(wants(plan, now), "to ask for a place");
+    EXPECT_EQ(next_step_of(plan, now), "to ask for a place");
     plan.on_subscribed(now);
     plan.on_queued(now, position_at(now - start));
   }
 }
 
 TEST(WaitPlan, UnsubscribedWaiterRetriesAfterSixHeartbeats) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   for (const auto after : {0s, 0s, 2s}) plan.on_unsubscribed(start + after);
   for (const auto after : {14s, 26s}) {
     plan.on_queued(start + after - 1ms, position_at({}));
-    EXPECT_EQ(pause_of(plan, start + after - 1ms), 1ms);
-    EXPECT_EQ(wants(plan, start + after), "a subscription");
+    EXPECT_EQ(listen_time(plan, start + after - 1ms), 1ms);
+    EXPECT_EQ(next_step_of(plan, start + after), "a subscription");
     plan.on_unsubscribed(start + after);
   }
   plan.on_subscribed(start + 38s);
-  EXPECT_EQ(wants(plan, start + 38s), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 38s), "to ask for a place");
 }
 
 TEST(WaitPlan, WaiterDeniedSubscriptionRequestsReservation) {
   WaitPlan plan(long_wait());
   plan.on_busy(start, 1h);
   plan.on_subscription_refused(start);
-  EXPECT_EQ(wants(plan, start), "to ask for its turn to be kept");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for its turn to be kept");
   plan.on_queued(start, position_at({}, 1h, 5));
-  for (Deadline now = start; now < start + 12s; now += pause_of(plan, now)) {
-    ASSERT_NE(wants(plan, now), "a subscription");
+  for (Deadline now = start; now < start + 12s; now += listen_time(plan, now)) {
+    ASSERT_NE(next_step_of(plan, now), "a subscription");
     plan.on_queued(now, position_at(now - start, 1h, 5));
   }
 }
 
 TEST(WaitPlan, PollingWaiterSubscribesAgainAfterSixHeartbeats) {
-  WaitPlan refused = in_line(long_wait());
+  WaitPlan refused = queued_plan(long_wait());
   refused.on_subscription_refused(start);
   for (const WaitPlan& plan : {refused, reserving(long_wait())}) {
-    EXPECT_EQ(wants(plan, start + 11s), "to ask for its turn to be kept");
-    EXPECT_EQ(wants(plan, start + 12s), "a subscription");
+    EXPECT_EQ(next_step_of(plan, start + 11s), "to ask for its turn to be kept");
+    EXPECT_EQ(next_step_of(plan, start + 12s), "a subscription");
   }
 }
 
 TEST(WaitPlan, UnreachableSubscriptionIsReplacedOnlyOnce) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
   plan.on_queued(start, unsubscribed);
-  EXPECT_EQ(wants(plan, start), "a subscription");
+  EXPECT_EQ(next_step_of(plan, start), "a subscription");
   EXPECT_TRUE(plan.in_queue());
   plan.on_subscribed(start);
-  EXPECT_EQ(wants(plan, start), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for a place");
   plan.on_queued(start, unsubscribed);
-  EXPECT_EQ(wants(plan, start), "to ask for its turn to be kept");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for its turn to be kept");
   plan.on_queued(start, unsubscribed);
-  EXPECT_EQ(wants(plan, start), "to listen") << "it was to be without";
+  EXPECT_EQ(next_step_of(plan, start), "to listen") << "it was to be without";
 }
 
 TEST(WaitPlan, SubscriptionIsReplacedAgainIfReachableInBetween) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
   for (int i = 0; i < 5; ++i) {
     plan.on_queued(start, unsubscribed);
-    EXPECT_EQ(wants(plan, start), "a subscription");
+    EXPECT_EQ(next_step_of(plan, start), "a subscription");
     plan.on_subscribed(start);
     plan.on_queued(start, position_at({}));
-    EXPECT_EQ(wants(plan, start), "to listen");
+    EXPECT_EQ(next_step_of(plan, start), "to listen");
   }
 }
 
 TEST(WaitPlan, PollingWaiterIgnoresSubscriptionLoss) {
   WaitPlan plan = reserving(long_wait());
   plan.on_unsubscribed(start);
-  EXPECT_EQ(wants(plan, start), "to ask for its turn to be kept");
+  EXPECT_EQ(next_step_of(plan, start), "to ask for its turn to be kept");
   plan.on_queued(start, position_at({}, 1h, 1));
-  EXPECT_EQ(wants(plan, start), "to listen");
+  EXPECT_EQ(next_step_of(plan, start), "to listen");
 }
 
 TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
@@ -209,9 +209,9 @@ TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
   LeaseClock::duration shortest = 1h, longest{}, last{};
   Deadline now = start;
   for (int i = 0; i < 50; ++i, now += last) {
-    ASSERT_EQ(wants(plan, now), "to ask for its turn to be kept");
+    ASSERT_EQ(next_step_of(plan, now), "to ask for its turn to be kept");
     plan.on_queued(now, position_at(now - start));
-    last = pause_of(plan, now);
+    last = listen_time(plan, now);
     shortest = std::min(shortest, last);
     longest = std::max(longest, last);
   }
@@ -223,12 +223,12 @@ TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
 
 TEST(WaitPlan, WaiterThatCannotBeWokenPollsMoreOftenNearTheFront) {
   for (const bool subscribed : {false, true}) {
-    WaitPlan plan = subscribed ? in_line(long_wait()) : reserving(long_wait());
+    WaitPlan plan = subscribed ? queued_plan(long_wait()) : reserving(long_wait());
     const auto pause_behind = [&](std::size_t ahead) {
       QueuePosition position = position_at({}, 1h, ahead);
       position.must_poll = subscribed;
       plan.on_queued(start, position);
-      return pause_of(plan, start);
+      return listen_time(plan, start);
     };
     EXPECT_GE(pause_behind(1'000), 1'800ms);
     EXPECT_EQ(pause_behind(40), 1s);
@@ -237,20 +237,20 @@ TEST(WaitPlan, WaiterThatCannotBeWokenPollsMoreOftenNearTheFront) {
 }
 
 TEST(WaitPlan, WaiterSubscribesAtTheFirstReplyAfterAnOutage) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   for (const auto after : {0s, 0s, 2s}) plan.on_unsubscribed(start + after);
   plan.on_failure(start + 2s, {});
   plan.on_queued(start + 3s, position_at(3s));
-  EXPECT_EQ(wants(plan, start + 3s), "a subscription");
+  EXPECT_EQ(next_step_of(plan, start + 3s), "a subscription");
   plan.on_unsubscribed(start + 3s);
-  EXPECT_EQ(wants(plan, start + 3'250ms), "a subscription") << "one failure is retried with backoff";
+  EXPECT_EQ(next_step_of(plan, start + 3'250ms), "a subscription") << "one failure is retried with backoff";
 }
 
 TEST(WaitPlan, HintTriggersImmediateRequest) {
-  WaitPlan plan = in_line(long_wait());
-  EXPECT_EQ(wants(plan, start + 1ms), "to listen");
+  WaitPlan plan = queued_plan(long_wait());
+  EXPECT_EQ(next_step_of(plan, start + 1ms), "to listen");
   plan.on_hint(start + 1ms);
-  EXPECT_EQ(wants(plan, start + 1ms), "to ask for a place");
+  EXPECT_EQ(next_step_of(plan, start + 1ms), "to ask for a place");
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ std::vector<Pause> pauses(WaitPlan plan, std::size_t count, auto on_reply) {
   for (Deadline now = start; out.size() < count;) {
     on_reply(plan, now);
     if (plan.next(now).step != WaitPlan::Step::listen) break;
-    out.push_back(pause_of(plan, now));
+    out.push_back(listen_time(plan, now));
     now += out.back();
   }
   return out;
@@ -45,11 +45,11 @@ constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.on_busy(n
 constexpr auto timeout = [](WaitPlan& plan, Deadline now) { plan.on_failure(now, {.timed_out = true}); };
 
 TEST(WaitPlan, QueuedWaiterAsksAfterATimeoutOnlyWithItsHeartbeat) {
-  for (const Pause pause : pauses(in_line(long_wait()), 5, timeout)) {
+  for (const Pause pause : pauses(queued_plan(long_wait()), 5, timeout)) {
     EXPECT_GE(pause, 1'800ms);
     EXPECT_LE(pause, 2s);
   }
-  const Pause before_expiry = pauses(in_line(long_wait(), position_at({}, 500ms)), 1, timeout).at(0);
+  const Pause before_expiry = pauses(queued_plan(long_wait(), position_at({}, 500ms)), 1, timeout).at(0);
   EXPECT_GE(before_expiry, 500ms);
   EXPECT_LE(before_expiry, 750ms);
 }
@@ -75,7 +75,7 @@ TEST(WaitPlan, WaiterSendsFirstRequestEvenPastDeadline) {
     for (const Deadline give_up : {Deadline::max(), start, Deadline::min()}) {
       WaitPlan::Config config = no_queue(1, give_up);
       config.queue = queue;
-      EXPECT_EQ(wants(WaitPlan(config), start), "to ask once");
+      EXPECT_EQ(next_step_of(WaitPlan(config), start), "to ask once");
     }
   }
 }
@@ -85,20 +85,20 @@ TEST(WaitPlan, OnlyAWaitOfZeroTakesNoPlaceInTheQueue) {
   config.give_up = start;
   config.subscribed = true;
   WaitPlan plan(config);
-  EXPECT_EQ(wants(plan, start), "to ask once");
+  EXPECT_EQ(next_step_of(plan, start), "to ask once");
   plan.on_busy(start, 5ms);
-  EXPECT_EQ(wants(plan, start), "to give up");
+  EXPECT_EQ(next_step_of(plan, start), "to give up");
   EXPECT_FALSE(plan.in_queue());
   config.give_up = start + 1ms;
-  EXPECT_EQ(wants(WaitPlan(config), start), "to ask for a place");
+  EXPECT_EQ(next_step_of(WaitPlan(config), start), "to ask for a place");
 }
 
 TEST(WaitPlan, WaiterWithoutQueuePollsAndDoesNotSubscribe) {
   WaitPlan plan(no_queue(1));
-  for (Deadline now = start; now < start + 1min; now += pause_of(plan, now)) {
-    ASSERT_EQ(wants(plan, now), "to ask once");
+  for (Deadline now = start; now < start + 1min; now += listen_time(plan, now)) {
+    ASSERT_EQ(next_step_of(plan, now), "to ask once");
     plan.on_busy(now, 1h);
-    ASSERT_EQ(wants(plan, now), "to listen");
+    ASSERT_EQ(next_step_of(plan, now), "to listen");
   }
   EXPECT_FALSE(plan.in_queue());
 }
@@ -137,7 +137,7 @@ TEST(WaitPlan, WaiterWithoutQueuePollsJustAfterHolderExpires) {
     WaitPlan plan(no_queue(seed));
     for (int i = 0; i < 20; ++i) plan.on_failure(start, {});
     plan.on_busy(start, 30ms);
-    seen.insert(pause_of(plan, start));
+    seen.insert(listen_time(plan, start));
   }
   EXPECT_GE(*seen.begin(), 32ms);
   EXPECT_LT(*seen.begin(), 33ms);
@@ -148,7 +148,7 @@ TEST(WaitPlan, WaiterWithoutQueuePollsJustAfterHolderExpires) {
 TEST(WaitPlan, LongHolderTtlDoesNotLengthenBackoff) {
   WaitPlan plan(no_queue(3));
   plan.on_busy(start, 1h);
-  EXPECT_LE(pause_of(plan, start), 13ms);
+  EXPECT_LE(listen_time(plan, start), 13ms);
 }
 
 TEST(WaitPlan, WaiterPollsAfter2To12MsIfHolderTtlIsZero) {
@@ -156,11 +156,11 @@ TEST(WaitPlan, WaiterPollsAfter2To12MsIfHolderTtlIsZero) {
     WaitPlan polls(no_queue(3));
     for (int i = 0; i < 100; ++i) {
       polls.on_busy(start, remaining);
-      EXPECT_GE(pause_of(polls, start), 2ms);
-      EXPECT_LT(pause_of(polls, start), 12ms);
-      const WaitPlan waits = in_line(long_wait(static_cast<std::uint64_t>(i)), position_at({}, remaining));
-      EXPECT_GE(pause_of(waits, start), 2ms);
-      EXPECT_LT(pause_of(waits, start), 12ms);
+      EXPECT_GE(listen_time(polls, start), 2ms);
+      EXPECT_LT(listen_time(polls, start), 12ms);
+      const WaitPlan waits = queued_plan(long_wait(static_cast<std::uint64_t>(i)), position_at({}, remaining));
+      EXPECT_GE(listen_time(waits, start), 2ms);
+      EXPECT_LT(listen_time(waits, start), 12ms);
     }
   }
 }
@@ -180,18 +180,18 @@ TEST(WaitPlan, QueueEntryLastsThreeHeartbeatsOfASixthOfTtl) {
 
 TEST(WaitPlan, QueuedWaiterPollsAfter90To100PercentOfHeartbeat) {
   std::set<Pause> seen;
-  for (std::uint64_t seed = 0; seed < 500; ++seed) seen.insert(pause_of(in_line(long_wait(seed)), start));
+  for (std::uint64_t seed = 0; seed < 500; ++seed) seen.insert(listen_time(queued_plan(long_wait(seed)), start));
   EXPECT_GE(*seen.begin(), 1'800ms);
   EXPECT_LT(*seen.begin(), 1'802ms);
   EXPECT_GT(*seen.rbegin(), 1'998ms);
   EXPECT_LT(*seen.rbegin(), 2s);
-  const WaitPlan plan = in_line(long_wait());
-  EXPECT_EQ(wants(plan, start + 2s), "to ask for a place");
+  const WaitPlan plan = queued_plan(long_wait());
+  EXPECT_EQ(next_step_of(plan, start + 2s), "to ask for a place");
 }
 
 TEST(WaitPlan, TheHeartbeatDoesNotDependOnTheNumberOfWaitersAhead) {
   for (const std::size_t ahead : {std::size_t{1}, std::size_t{500}, std::numeric_limits<std::size_t>::max()}) {
-    const Pause pause = pause_of(in_line(long_wait(), position_at({}, std::nullopt, ahead)), start);
+    const Pause pause = listen_time(queued_plan(long_wait(), position_at({}, std::nullopt, ahead)), start);
     EXPECT_GE(pause, 1'800ms);
     EXPECT_LT(pause, 2s);
   }
@@ -201,7 +201,7 @@ TEST(WaitPlan, WaitersStaggerRequestsWhenHolderExpires) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{1}, std::size_t{16}, std::size_t{20}}) {
     std::set<Pause> seen;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
-      seen.insert(pause_of(in_line(long_wait(seed), position_at({}, 300ms, ahead)), start));
+      seen.insert(listen_time(queued_plan(long_wait(seed), position_at({}, 300ms, ahead)), start));
     }
     const Pause first = 302ms + std::min<std::size_t>(ahead, 16) * 5ms + (ahead > 16 ? ahead - 16 : 0) * 20ms;
     EXPECT_GE(*seen.begin(), first);
@@ -219,7 +219,7 @@ TEST(WaitPlan, WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree) {
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
       QueuePosition position = position_at({}, 0ms, ahead);
       position.foreign = true;  // there is no holder, thus none of ours
-      EXPECT_LE(pause_of(in_line(long_wait(seed), position), start), 12ms);
+      EXPECT_LE(listen_time(queued_plan(long_wait(seed), position), start), 12ms);
     }
   }
 }
@@ -230,7 +230,7 @@ TEST(WaitPlan, WaitersPollForeignHolderFasterAndTheFirstFastest) {
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
       QueuePosition position = position_at({}, std::nullopt, ahead);
       position.foreign = true;
-      seen.insert(pause_of(in_line(long_wait(seed), position), start));
+      seen.insert(listen_time(queued_plan(long_wait(seed), position), start));
     }
     const auto times = static_cast<Pause::rep>(ahead + 1);
     EXPECT_GE(*seen.begin(), times * 20ms);
@@ -240,41 +240,42 @@ TEST(WaitPlan, WaitersPollForeignHolderFasterAndTheFirstFastest) {
   }
   QueuePosition far = position_at({}, 1h, 100'000);
   far.foreign = true;
-  EXPECT_GE(pause_of(in_line(long_wait(), far), start), 1'800ms) << "those far behind show no more than that they live";
+  EXPECT_GE(listen_time(queued_plan(long_wait(), far), start), 1'800ms)
+      << "those far behind show no more than that they live";
 }
 
 TEST(WaitPlan, BackoffGrowsAfterFailuresUntilServerReplies) {
-  WaitPlan plan = in_line(long_wait());
+  WaitPlan plan = queued_plan(long_wait());
   for (int i = 0; i < 20; ++i) plan.on_failure(start, {});
-  EXPECT_GE(pause_of(plan, start), 150ms);
-  EXPECT_LE(pause_of(plan, start), 250ms);
+  EXPECT_GE(listen_time(plan, start), 150ms);
+  EXPECT_LE(listen_time(plan, start), 250ms);
   EXPECT_TRUE(plan.in_queue());
   plan.on_queued(start, position_at({}));
   plan.on_failure(start, {});
-  EXPECT_LE(pause_of(plan, start), 13ms);
+  EXPECT_LE(listen_time(plan, start), 13ms);
 }
 
 TEST(WaitPlan, TheLastRequestIsSentAtTheEndAndLeavesTheQueue) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     WaitPlan::Config config = long_wait(seed);
     config.give_up = start + 1'500ms;
-    WaitPlan plan = in_line(config);
-    EXPECT_EQ(pause_of(plan, start), 1'500ms);
-    EXPECT_EQ(wants(plan, start + 1'500ms), "to ask for the last time");
+    WaitPlan plan = queued_plan(config);
+    EXPECT_EQ(listen_time(plan, start), 1'500ms);
+    EXPECT_EQ(next_step_of(plan, start + 1'500ms), "to ask for the last time");
     EXPECT_TRUE(plan.in_queue()) << "until that is answered";
     plan.on_busy(start + 1'501ms, 1h);
     EXPECT_FALSE(plan.in_queue());
-    EXPECT_EQ(wants(plan, start + 1'501ms), "to give up");
+    EXPECT_EQ(next_step_of(plan, start + 1'501ms), "to give up");
   }
 }
 
 TEST(WaitPlan, DistanceDoesNotShortenTheWait) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   for (const Pause trip : {Pause(0), Pause(60ms), Pause::max()}) {
     plan.on_round_trip(trip);
-    EXPECT_EQ(pause_of(plan, start), 1'500ms);
+    EXPECT_EQ(listen_time(plan, start), 1'500ms);
   }
 }
 
@@ -284,27 +285,27 @@ TEST(WaitPlan, WaiterStopsSubscribingWhenLastRequestIsDue) {
   WaitPlan plan(config);
   plan.on_round_trip(60ms);
   plan.on_busy(start, 1h);
-  ASSERT_EQ(wants(plan, start), "a subscription");
+  ASSERT_EQ(next_step_of(plan, start), "a subscription");
   EXPECT_EQ(plan.next(start).until, start + 1'500ms);
 }
 
 TEST(WaitPlan, AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   plan.on_failure(start + 1'502ms, {});
-  EXPECT_EQ(wants(plan, start + 1'502ms), "to give up");
+  EXPECT_EQ(next_step_of(plan, start + 1'502ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
 
 TEST(WaitPlan, OnlyOneRequestIsSentAfterTheEnd) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
-  WaitPlan plan = in_line(config);
+  WaitPlan plan = queued_plan(config);
   plan.on_queued(start + 1'510ms, position_at(1'490ms));
-  EXPECT_EQ(wants(plan, start + 1'510ms), "to ask for the last time");
+  EXPECT_EQ(next_step_of(plan, start + 1'510ms), "to ask for the last time");
   plan.on_queued(start + 1'530ms, position_at(1'510ms));
-  EXPECT_EQ(wants(plan, start + 1'530ms), "to give up");
+  EXPECT_EQ(next_step_of(plan, start + 1'530ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
 
@@ -313,7 +314,7 @@ TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSentAtTheEnd) {
     const Deadline end = start + 700ms;
     WaitPlan plan(no_queue(seed, end));
     Deadline now = start, last = start;
-    for (; plan.next(now).step != WaitPlan::Step::give_up; now += pause_of(plan, now)) {
+    for (; plan.next(now).step != WaitPlan::Step::give_up; now += listen_time(plan, now)) {
       last = now;
       ASSERT_LE(last, end);
       plan.on_busy(last, std::nullopt);
@@ -326,7 +327,7 @@ TEST(WaitPlan, OnlyAFailureBeforeTheEndIsRetried) {
   for (const Pause left : {Pause(22ms), Pause(21ms), Pause(5ms), Pause(0), Pause(-1h)}) {
     WaitPlan plan(no_queue(9, start + 1h));
     plan.on_failure(start + 1h - left, {});
-    EXPECT_EQ(wants(plan, start + 2h), left > 0ms ? "to ask for the last time" : "to give up") << left.count();
+    EXPECT_EQ(next_step_of(plan, start + 2h), left > 0ms ? "to ask for the last time" : "to give up") << left.count();
   }
 }
 

@@ -7,7 +7,9 @@
 #include <thread>
 
 #include "framework/clients/blocking_connect.hpp"
+#include "framework/contains.hpp"
 #include "framework/servers/listener.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -22,8 +24,6 @@ Error connect_error(const std::string& url, const Cancellation& cancellation = w
   ADD_FAILURE() << "connected: " << url;
   return {};
 }
-
-bool says(const Error& error, const std::string& part) { return error.detail.find(part) != error.detail.npos; }
 
 void expect_talks(const std::string& url, const Listener& listener) {
   Loop loop("test-loop");
@@ -78,8 +78,8 @@ TEST(Connect, MissingUnixSocketIsReported) {
   const TempDir dir;
   const Error error = connect_error("unix://u:secret@" + dir.path() + "/none.sock");
   EXPECT_EQ(error.code, Errc::connect_failed);
-  EXPECT_TRUE(says(error, "No such file or directory; nothing was sent")) << error.detail;
-  EXPECT_FALSE(says(error, "secret")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "No such file or directory; nothing was sent")) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "secret")) << error.detail;
 }
 
 TEST(Connect, ABlackHoleTimesOutAtTheDeadline) {
@@ -87,7 +87,8 @@ TEST(Connect, ABlackHoleTimesOutAtTheDeadline) {
   expect_times_out(2s, [&] {
     const Error error = connect_error(hole.listener().url(), within(2s));
     EXPECT_EQ(error.code, Errc::timed_out);
-    EXPECT_TRUE(says(error, "no answer to the connection attempt in time; nothing was sent")) << error.detail;
+    EXPECT_TRUE(contains(error.detail, "no answer to the connection attempt in time; nothing was sent"))
+        << error.detail;
   });
 }
 
@@ -120,7 +121,7 @@ TEST(Connect, StopCancelsConnectBeforeOrDuringAttempt) {
   const Error error = connect_error(hole.listener().url(), within(60s, source.get_token()));
   EXPECT_LT(watch.elapsed(), 10s);
   EXPECT_EQ(error.code, Errc::cancelled);
-  EXPECT_TRUE(says(error, "nothing was sent")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "nothing was sent")) << error.detail;
 }
 
 TEST(Connect, FrequentSignalsDoNotAlterConnectTimeout) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "framework/contains.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/base/server_config.hpp"
 #include "redlease/url.hpp"
@@ -24,8 +25,6 @@ std::string refusal(const std::string& url, auto parse) {
   ADD_FAILURE() << "accepted: " << url;
   return {};
 }
-
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
 TEST(Endpoint, OmittedUrlPartsGetDefaults) {
   const ServerConfig e = parse_server("redis://localhost");

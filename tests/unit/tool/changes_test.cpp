@@ -64,20 +64,20 @@ TEST(Changes, NewGrantIsHandOverUnlessPreviousExpired) {
 }
 
 TEST(Changes, ForeignHolderCountsAsOneWhilePresent) {
-  LeaseInfo foreign = held_by_another(Millis(30'000));
+  LeaseInfo foreign = held_by_other_library(Millis(30'000));
   EXPECT_EQ(summarize(&foreign, foreign), "");
   const auto a = held("a:1", 7, Millis(30'000));
   EXPECT_EQ(summarize(&a, foreign), "handed_over  from a:1; ");
-  foreign = held_by_another(std::nullopt);
+  foreign = held_by_other_library(std::nullopt);
   EXPECT_EQ(summarize(&foreign, free_key, Millis(100'000'000)), "released ; ");
 }
 
 TEST(Changes, EachShareBeginsAndEndsOnItsOwn) {
   const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(10)), c = held("c:3", 9, Millis(30'000));
-  const auto both = read_by({a, b});
+  const auto both = held_by_readers({a, b});
   EXPECT_EQ(summarize(nullptr, both), "held a:1; held b:2; ");
   EXPECT_EQ(summarize(&both, both), "");
-  EXPECT_EQ(summarize(&both, read_by({a, c})), "expired b:2; acquired c:3; ");
+  EXPECT_EQ(summarize(&both, held_by_readers({a, c})), "expired b:2; acquired c:3; ");
   EXPECT_EQ(summarize(&both, c, Millis(1)), "released a:1; released b:2; acquired c:3; ");
 }
 

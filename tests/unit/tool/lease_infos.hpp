@@ -17,12 +17,12 @@ inline LeaseInfo held_by(const std::string& holder, std::uint64_t fence, Millis 
           .holders = {{.holder = holder, .fence = FencingToken{fence}, .remaining = remaining, .held_for = held_for}}};
 }
 
-inline LeaseInfo held_by_another(std::optional<Millis> remaining) {
+inline LeaseInfo held_by_other_library(std::optional<Millis> remaining) {
   return {.held = true, .remaining = remaining, .holders = {{.remaining = remaining}}};
 }
 
 // These holders together, as readers. Oldest first.
-inline LeaseInfo read_by(const std::vector<LeaseInfo>& readers) {
+inline LeaseInfo held_by_readers(const std::vector<LeaseInfo>& readers) {
   LeaseInfo info = readers.front();
   info.fence = readers.back().fence;
   info.holders.clear();

@@ -110,8 +110,8 @@ TEST_F(TimelineSpans, ExpiryIsInferredAfterNextGrant) {
 }
 
 TEST_F(TimelineSpans, ReadersOverlapEachOtherButNotTheWriter) {
-  see(100, read_by({held("a:1", 7, 90), held("b:2", 8, 80, 70)}));
-  see(200, queued(read_by({held("a:1", 7, 190), held("c:3", 9, 60)}), {{"w:4", 20}}));
+  see(100, held_by_readers({held("a:1", 7, 90), held("b:2", 8, 80, 70)}));
+  see(200, queued(held_by_readers({held("a:1", 7, 190), held("c:3", 9, 60)}), {{"w:4", 20}}));
   see(300, held("w:4", 10, 50));
   EXPECT_EQ(ends(400),
             "a:1[held 10-250 f7] b:2[held 20-170 f8 x] c:3[held 140-250 f9] w:4[waited 180-250, held 250-400~ f10]");
@@ -164,7 +164,7 @@ TEST_F(TimelineSpans, AServerThatIsSilentLeavesAGapAndTheSameFenceBridgesIt) {
 }
 
 TEST_F(TimelineSpans, AForeignHolderHasNoFence) {
-  const LeaseInfo foreign = held_by_another(Millis(500));
+  const LeaseInfo foreign = held_by_other_library(Millis(500));
   see(0, LeaseInfo{});
   see(100, foreign);
   see(200, foreign);

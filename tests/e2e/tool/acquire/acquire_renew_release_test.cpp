@@ -78,14 +78,14 @@ TEST_F(ToolAcquire, AHeldKeyIsBusyAndSaysWhoHasIt) {
 TEST_F(ToolAcquire, AcquireWaitsUntilKeyIsFree) {
   raw_.command({"SET", "nightly", "someone", "PX", "400"});
   EXPECT_EQ(run({"acquire", "nightly", "--wait", "20s"}).exit, 0);
-  EXPECT_EQ(exit_without_doubt([&] { return run({"acquire", "nightly", "--wait", "300ms"}); }), 75);
+  EXPECT_EQ(exit_code_retrying_unknown([&] { return run({"acquire", "nightly", "--wait", "300ms"}); }), 75);
 }
 
 TEST_F(ToolAcquire, AnInterruptedWaitEndsAtOnceAndLeavesNothing) {
   raw_.set("nightly", "someone");
   for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, -SIGTERM}}) {
     Tool tool({"acquire", "nightly", "--wait", "forever"}, {.url = server_.unix_url()});
-    ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
+    ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
     tool.signal(signal);
     EXPECT_EQ(tool.wait(Millis(2'000)).exit, exit);
     EXPECT_FALSE(raw_.exists("nightly:{nightly}lease:queue"));
@@ -105,7 +105,7 @@ TEST_F(ToolAcquire, LongWaitReportsUnreachableServerEarly) {
   const ToolSetup nowhere{.url = "unix:///nowhere/redis.sock"};
   Tool tool({"acquire", "nightly", "--wait", "forever"}, nowhere);
   Tool in_cron({"acquire", "nightly", "--wait", "forever", "--busy-exit", "0"}, nowhere);
-  EXPECT_TRUE(becomes([&] { return !tool.err().empty(); }));
+  EXPECT_TRUE(eventually([&] { return !tool.err().empty(); }, 10s));
   std::this_thread::sleep_for(Millis(500));
   EXPECT_EQ(in_cron.err(), "") << "cron would mail it";
   tool.signal(SIGTERM);
@@ -140,18 +140,18 @@ TEST_F(ToolAcquire, HelpFailsIfOutputCannotBeWritten) {
 }
 
 TEST_F(ToolAcquire, AcquireWithBlockedOutputObeysSignalsAndReleases) {
-  Tool tool({"acquire", "nightly", "--ttl", "10m"}, {.url = server_.unix_url(), .stuck_output = true});
-  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly"); }));
+  Tool tool({"acquire", "nightly", "--ttl", "10m"}, {.url = server_.unix_url(), .blocked_output = true});
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly"); }, 10s));
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait(Millis(10'000)).exit, -SIGTERM);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolAcquire, TokenPrintedAfterLossIsAnError) {
-  Tool tool({"acquire", "nightly", "--ttl", "3s"}, {.url = server_.unix_url(), .stuck_output = true});
-  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly"); }));
-  ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
-  tool.unstick();
+  Tool tool({"acquire", "nightly", "--ttl", "3s"}, {.url = server_.unix_url(), .blocked_output = true});
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly"); }, 10s));
+  ASSERT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
+  tool.drain_output();
   const auto result = tool.wait();
   EXPECT_EQ(result.exit, 79);
   EXPECT_NE(result.err.find("was lost before its token was printed"), std::string::npos) << result.err;
@@ -274,7 +274,7 @@ TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
     EXPECT_EQ(Json::parse(result.out).at("error").at("code"), "unknown_outcome");
   }
   EXPECT_FALSE(raw_.exists("held")) << "it was released all the same";
-  EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); })) << "what the acquire got is withdrawn";
+  EXPECT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s)) << "what the acquire got is withdrawn";
 }
 
 TEST_F(ToolAcquire, ReleaseIsRepeatedUntilTheServerIsBack) {

@@ -83,7 +83,7 @@ TEST_F(ToolBench, BenchMeasuresAndCleansUp) {
   const auto result = run_tool({"bench", "--for", "2s", "--json"}, {.url = server_.unix_url()});
   ASSERT_EQ(result.exit, 0) << result.err;
   check(Json::parse(result.out));
-  EXPECT_TRUE(becomes([&] { return raw_.keys().empty(); }));
+  EXPECT_TRUE(eventually([&] { return raw_.keys().empty(); }, 10s));
   const auto text = run_tool({"bench", "--for", "2s"}, {.url = server_.unix_url()});
   EXPECT_NE(text.out.find("█"), std::string::npos) << text.out;
   EXPECT_NE(text.out.find("cycles/s"), std::string::npos) << text.out;
@@ -97,10 +97,10 @@ TEST_F(ToolBench, BenchWorksInMemory) {
 
 TEST_F(ToolBench, InterruptEndsBenchCleanly) {
   Tool tool({"bench", "--for", "10s"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return !raw_.keys("redlease-bench:*").empty(); }, Millis(30'000)));
+  ASSERT_TRUE(eventually([&] { return !raw_.keys("redlease-bench:*").empty(); }, Millis(30'000)));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait(Millis(10'000)).exit, 130);
-  EXPECT_TRUE(becomes([&] { return raw_.keys().empty(); }));
+  EXPECT_TRUE(eventually([&] { return raw_.keys().empty(); }, 10s));
 }
 
 TEST_F(ToolBench, BenchReportsUnusableSetup) {

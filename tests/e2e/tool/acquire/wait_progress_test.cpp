@@ -51,11 +51,13 @@ TEST_F(ToolProgress, ProgressIsRedrawnAndClearedAfterResize) {
            REDLEASE_TOOL + " wait nightly; echo behind; sleep 600\"");
   ASSERT_EQ(started, "");
   const auto is_whole = [&](std::size_t width) {
-    return becomes([&] {
-      const auto lines = screen();
-      return lines.size() == 2 && lines[0] == "before" && lines[1].starts_with("waiting for") &&
-             cli::columns_of(lines[1]) + 3 >= width;
-    });
+    return eventually(
+        [&] {
+          const auto lines = screen();
+          return lines.size() == 2 && lines[0] == "before" && lines[1].starts_with("waiting for") &&
+                 cli::columns_of(lines[1]) + 3 >= width;
+        },
+        10s);
   };
   ASSERT_TRUE(is_whole(100)) << ::testing::PrintToString(screen());
   for (const std::size_t width : {50U, 20U, 90U}) {
@@ -65,20 +67,22 @@ TEST_F(ToolProgress, ProgressIsRedrawnAndClearedAfterResize) {
   ASSERT_EQ(tmux("resize-window -x 15"), "");
   lease->release();
   const std::vector<std::string> expected{"before", "behind"};
-  EXPECT_TRUE(becomes([&] { return screen() == expected; })) << ::testing::PrintToString(screen());
+  EXPECT_TRUE(eventually([&] { return screen() == expected; }, 10s)) << ::testing::PrintToString(screen());
 }
 
 TEST_F(ToolProgress, ProgressShowsQueuePositionOnNarrowTerminal) {
   const LeaseGuard lease(client_, "nightly report of all", {.ttl = Millis(600'000), .label = "backup"});
   Terminal terminal({"acquire", "nightly report of all", "--wait", "forever"}, server_.unix_url(), 24, 40);
-  EXPECT_TRUE(becomes([&] { return terminal.seen().find("place 1 of 1") != std::string::npos; })) << terminal.seen();
+  EXPECT_TRUE(eventually([&] { return terminal.output().find("place 1 of 1") != std::string::npos; }, 10s))
+      << terminal.output();
 }
 
 TEST_F(ToolProgress, ProgressShowsFreeButNotGranted) {
   RawClient(server_.unix_url()).config_set("maxmemory", "1");
   Terminal terminal({"acquire", "nightly", "--wait", "forever"}, server_.unix_url());
-  EXPECT_TRUE(becomes([&] { return terminal.seen().find("nightly: free, but not granted yet") != std::string::npos; }))
-      << terminal.seen();
+  EXPECT_TRUE(eventually(
+      [&] { return terminal.output().find("nightly: free, but not granted yet") != std::string::npos; }, 10s))
+      << terminal.output();
   terminal.signal(SIGTERM);
   EXPECT_EQ(terminal.wait(), -SIGTERM);
 }
@@ -86,7 +90,7 @@ TEST_F(ToolProgress, ProgressShowsFreeButNotGranted) {
 TEST_F(ToolProgress, ProgressNamesHolderLikeOtherCommands) {
   const LeaseGuard lease(client_, "nightly", {.ttl = Millis(600'000), .label = "backup"});
   Tool waiter({"acquire", "nightly", "--wait", "forever", "--label", "patient"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return client_.inspect("nightly").value().waiters == 1; }));
+  ASSERT_TRUE(eventually([&] { return client_.inspect("nightly").value().waiters == 1; }, 10s));
   const auto run = [&](const std::vector<std::string>& arguments) {
     const auto result = run_tool(arguments, {.url = server_.unix_url()});
     return result.out + result.err;

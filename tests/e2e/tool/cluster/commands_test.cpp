@@ -5,7 +5,7 @@
 #include <set>
 
 #include "framework/servers/test_cluster.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "framework/tool/doctor.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -63,14 +63,14 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
     return all;
   };
   const Words before = keys();
-  const Examined examined = examine(cluster().url(), {"--op-timeout", "10s"});
-  for (const Json& check : examined.json.at("checks")) {
+  const DoctorReport report = run_doctor(cluster().url(), {"--op-timeout", "10s"});
+  for (const Json& check : report.json.at("checks")) {
     EXPECT_EQ(check.at("status"), check.at("id") == "cluster.hosts" ? "warn" : "ok") << check;
   }
-  expect_found(examined, "cluster.nodes", "ok", "6 of 6");
-  expect_found(examined, "cluster.hosts", "warn", "3 of 3 primaries are on this host");
-  ASSERT_EQ(examined.json.at("servers").size(), 3U);
-  for (const Json& server : examined.json.at("servers")) {
+  expect_finding(report, "cluster.nodes", "ok", "6 of 6");
+  expect_finding(report, "cluster.hosts", "warn", "3 of 3 primaries are on this host");
+  ASSERT_EQ(report.json.at("servers").size(), 3U);
+  for (const Json& server : report.json.at("servers")) {
     std::map<std::string, std::string> status;
     for (const Json& check : server.at("checks")) status[check.at("id")] = check.at("status");
     for (const auto* id : {"topology.mode", "acl.lease", "acl.cluster", "lease.cycle", "lease.handover",
@@ -102,31 +102,31 @@ TEST(DoctorCluster, FindingCommonToAllNodesIsReportedOnce) {
 TEST(DoctorCluster, SeedNodeOutsideClusterIsNamed) {
   const RedisServer plain;
   const std::string url = cluster().url() + ",127.0.0.1:" + std::to_string(plain.port());
-  expect_found(examine(url), "cluster.nodes", "warn", "use a redis:// URL");
+  expect_finding(run_doctor(url), "cluster.nodes", "warn", "use a redis:// URL");
   const ToolResult alone = run_tool({"doctor"}, {.url = "redis+cluster://127.0.0.1:" + std::to_string(plain.port())});
   EXPECT_EQ(alone.exit, 65) << alone.err;
   TestCluster other(1);
-  const Examined two = examine(cluster().url() + other.url().substr(other.url().find("//")).replace(0, 2, ","));
-  expect_found(two, "cluster.nodes", "fail", "not in the same cluster");
+  const DoctorReport two = run_doctor(cluster().url() + other.url().substr(other.url().find("//")).replace(0, 2, ","));
+  expect_finding(two, "cluster.nodes", "fail", "not in the same cluster");
 }
 
 TEST(DoctorCluster, DoctorReportsSkippedChecks) {
-  const Examined one = examine(cluster().url(), {"--prefix", "{" + cluster().key_at(2) + "}:"});
+  const DoctorReport one = run_doctor(cluster().url(), {"--prefix", "{" + cluster().key_at(2) + "}:"});
   EXPECT_EQ(one.json.at("servers").size(), 1U);
-  expect_found(one, "cluster.primaries", "ok", "only on redis://" + name_of(2) + "/0");
+  expect_finding(one, "cluster.primaries", "ok", "only on redis://" + name_of(2) + "/0");
   const ToolResult refused = run_tool({"doctor", "--scratch-key", "{a}b"}, {.url = cluster().url()});
   EXPECT_EQ(refused.exit, 64) << refused.err;
 }
 
 TEST(DoctorCluster, DefaultTtlIsTooShortForTheDefaultNodeTimeout) {
   const TestCluster slow(1, false, nullptr, {"cluster-node-timeout 15000"});
-  expect_found(examine(slow.url()), "cluster.failover", "warn", "can take 25");
-  expect_found(examine(slow.url(), {"--ttl", "45s"}), "cluster.failover", "ok", "can take 25");
+  expect_finding(run_doctor(slow.url()), "cluster.failover", "warn", "can take 25");
+  expect_finding(run_doctor(slow.url(), {"--ttl", "45s"}), "cluster.failover", "ok", "can take 25");
 }
 
 TEST(DoctorCluster, ShortNodeTimeoutLeavesTimeForTheElection) {
   const TestCluster quick(1, false, nullptr, {"cluster-node-timeout 2000"});
-  expect_found(examine(quick.url(), {"--ttl", "10s"}), "cluster.failover", "warn", "can take 6");
+  expect_finding(run_doctor(quick.url(), {"--ttl", "10s"}), "cluster.failover", "warn", "can take 6");
 }
 
 TEST(DoctorCluster, PrimaryWithoutAddressIsNamed) {
@@ -136,21 +136,21 @@ TEST(DoctorCluster, PrimaryWithoutAddressIsNamed) {
   RawClient other(two.node(1).unix_url());
   const auto no_address = [&] { return other.command({"CLUSTER", "NODES"}).text.find("noaddr") != std::string::npos; };
   ASSERT_TRUE(eventually(no_address, Millis(30'000)));
-  expect_found(examine(two.url()), "cluster.primaries", "fail", id);
+  expect_finding(run_doctor(two.url()), "cluster.primaries", "fail", id);
 }
 
 TEST(DoctorCluster, SettingsThatMakeAFailoverCostlyAreFound) {
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient(cluster().node(i).unix_url()).config_set("cluster-require-full-coverage", "yes");
   }
-  const Examined examined = examine(cluster().url(), {"--ttl", "2s"});
-  expect_found(examined, "cluster.coverage", "warn", name_of(2));
-  expect_found(examined, "cluster.failover", "warn", "the ttl is 2.0 s");
+  const DoctorReport report = run_doctor(cluster().url(), {"--ttl", "2s"});
+  expect_finding(report, "cluster.coverage", "warn", name_of(2));
+  expect_finding(report, "cluster.failover", "warn", "the ttl is 2.0 s");
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient node(cluster().node(i).unix_url());
-    EXPECT_EQ(apply_advice(examined, "cluster.coverage", node, cluster().url()), 1);
+    EXPECT_EQ(apply_advice(report, "cluster.coverage", node, cluster().url()), 1);
   }
-  EXPECT_EQ(examine(cluster().url()).status("cluster.coverage"), "ok");
+  EXPECT_EQ(run_doctor(cluster().url()).status("cluster.coverage"), "ok");
 }
 
 TEST(DoctorCluster, DoctorReportsChecksDeniedByLeaseOnlyAcl) {
@@ -162,11 +162,11 @@ TEST(DoctorCluster, DoctorReportsChecksDeniedByLeaseOnlyAcl) {
   }
   std::string url = cluster().url();
   url.insert(url.find("//") + 2, "limited:word@");
-  const Examined examined = examine(url, {"--accept", "cluster.hosts"});
-  EXPECT_EQ(examined.exit, 3) << examined.json;
-  expect_found(examined, "cluster.replicas", "unknown", "+cluster|nodes");
-  EXPECT_EQ(examined.status("cluster.slots"), "ok");
-  EXPECT_EQ(examined.status("cluster.primaries"), "ok");
+  const DoctorReport report = run_doctor(url, {"--accept", "cluster.hosts"});
+  EXPECT_EQ(report.exit, 3) << report.json;
+  expect_finding(report, "cluster.replicas", "unknown", "+cluster|nodes");
+  EXPECT_EQ(report.status("cluster.slots"), "ok");
+  EXPECT_EQ(report.status("cluster.primaries"), "ok");
 }
 
 TEST(ToolOnACluster, ReleaseWorksDuringSlotMigration) {
@@ -183,38 +183,38 @@ TEST(ToolOnACluster, ReleaseWorksDuringSlotMigration) {
 TEST(DoctorCluster, MigratingAndUnassignedSlotsAreFound) {
   const std::string key = cluster().key_at(0), slot = std::to_string(detail::slot_of(key));
   cluster().begin_move(key, 1);
-  expect_found(examine(cluster().url()), "cluster.moves", "warn", slot + " at ");
+  expect_finding(run_doctor(cluster().url()), "cluster.moves", "warn", slot + " at ");
   cluster().end_move(key, 1);
-  Examined examined;
+  DoctorReport report;
   // More than once: a node may still tell others that it has the slot.
-  EXPECT_TRUE(becomes(
+  EXPECT_TRUE(eventually(
       [&] {
         for (std::size_t i = 0; i < cluster().size(); ++i) {
           RawClient(cluster().node(i).unix_url()).command({"CLUSTER", "DELSLOTS", slot});
         }
-        examined = examine(cluster().url());
-        return examined.status("cluster.slots") == "fail";
+        report = run_doctor(cluster().url());
+        return report.status("cluster.slots") == "fail";
       },
       Millis(60'000)));
-  expect_found(examined, "cluster.slots", "fail", "1 of 16384 are unassigned: " + slot);
+  expect_finding(report, "cluster.slots", "fail", "1 of 16384 are unassigned: " + slot);
 }
 
 TEST(DoctorCluster, AReplicaAndThenItsPrimaryThatAreDownAreNamed) {
   cluster().node(3).kill();
-  Examined examined;
-  EXPECT_TRUE(becomes(
+  DoctorReport report;
+  EXPECT_TRUE(eventually(
       [&] {
-        examined = examine(cluster().url());
-        return examined.finding("cluster.replicas").at("found").get<std::string>().find("; not ") != std::string::npos;
+        report = run_doctor(cluster().url());
+        return report.finding("cluster.replicas").at("found").get<std::string>().find("; not ") != std::string::npos;
       },
       Millis(60'000)));
-  expect_found(examined, "cluster.replicas", "warn", "not " + name_of(3));
-  expect_found(examined, "cluster.nodes", "warn", name_of(3));
-  EXPECT_EQ(examined.status("cluster.primaries"), "ok");
+  expect_finding(report, "cluster.replicas", "warn", "not " + name_of(3));
+  expect_finding(report, "cluster.nodes", "warn", name_of(3));
+  EXPECT_EQ(report.status("cluster.primaries"), "ok");
   cluster().node(0).kill();
-  examined = examine(cluster().url());
-  expect_found(examined, "cluster.primaries", "fail", name_of(0));
-  EXPECT_EQ(examined.json.at("servers").at(0).at("error").at("code"), "connect_failed") << examined.json;
+  report = run_doctor(cluster().url());
+  expect_finding(report, "cluster.primaries", "fail", name_of(0));
+  EXPECT_EQ(report.json.at("servers").at(0).at("error").at("code"), "connect_failed") << report.json;
 }
 
 }  // namespace

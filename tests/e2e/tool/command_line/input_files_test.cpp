@@ -87,11 +87,11 @@ TEST_F(ToolInput, PasswordIsReadOnceFromAnyReadableFile) {
 TEST_F(ToolInput, RegularPasswordFileIsReadAgainAfterARotation) {
   std::ofstream(file("password")) << password_ << "\n";
   Tool tool({"run", "nightly", "--wait", "1m", "--password-file", file("password"), "--", "true"}, {.url = url()});
-  ASSERT_TRUE(becomes([&] { return !client_.inspect("nightly").value().waiting.empty(); }));
+  ASSERT_TRUE(eventually([&] { return !client_.inspect("nightly").value().waiting.empty(); }, 10s));
   std::ofstream rewritten(file("password"));  // empty for a while
   raw_.command({"ACL", "SETUSER", "strong", "resetpass", ">next"});
   raw_.command({"CLIENT", "KILL", "USER", "strong"});
-  ASSERT_TRUE(becomes([&] { return !raw_.command({"ACL", "LOG"}).elements.empty(); }));
+  ASSERT_TRUE(eventually([&] { return !raw_.command({"ACL", "LOG"}).elements.empty(); }, 10s));
   rewritten << "next" << std::endl;
   lease_.reset();
   EXPECT_EQ(tool.wait().exit, 0) << tool.err();
@@ -101,7 +101,7 @@ TEST_F(ToolInput, RegularPasswordFileIsReadAgainAfterARotation) {
 TEST_F(ToolInput, APasswordMayComeLateIntoANamedPipe) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
   Tool tool({"ls", "--password-file", file("fifo")}, {.url = url()});
-  ASSERT_TRUE(becomes([&] { return has_open(tool.pid(), file("fifo")); }));
+  ASSERT_TRUE(eventually([&] { return has_open(tool.pid(), file("fifo")); }, 10s));
   std::ofstream(file("fifo")) << password_ << "\n";
   EXPECT_EQ(tool.wait().exit, 0) << tool.err();
 }
@@ -138,7 +138,7 @@ TEST_F(ToolInput, ASignalEndsTheWaitForAPassword) {
   for (Words arguments : {Words{"ls"}, Words{"show", "nightly"}}) {
     arguments.insert(arguments.end(), {"--password-file", file("fifo")});
     Tool tool(arguments, {.url = url()});
-    ASSERT_TRUE(becomes([&] { return has_open(tool.pid(), file("fifo")); }));
+    ASSERT_TRUE(eventually([&] { return has_open(tool.pid(), file("fifo")); }, 10s));
     tool.signal(SIGTERM);
     EXPECT_EQ(tool.wait().exit, -SIGTERM) << tool.err();
   }
@@ -180,7 +180,7 @@ TEST_F(ToolInput, BlockedTraceOutputDoesNotBlockSignals) {
   ::fcntl(reader, F_SETPIPE_SZ, 4096);  // a drawing is larger
   Tool tool({"trace", "nightly", "--for", "100ms", "--output", file("fifo")}, {.url = server_.unix_url()});
   int waiting = 0;
-  ASSERT_TRUE(becomes([&] { return ::ioctl(reader, FIONREAD, &waiting) == 0 && waiting > 0; }));
+  ASSERT_TRUE(eventually([&] { return ::ioctl(reader, FIONREAD, &waiting) == 0 && waiting > 0; }, 10s));
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait(Millis(10'000)).exit, -SIGTERM);
   ::close(reader);

@@ -86,7 +86,7 @@ TEST_F(Suggestion, SuggestedBreakReachesExaminedServer) {
 TEST_F(Suggestion, EverySuggestedBreakSparesTheSuccessor) {
   const ToolSetup setup{.url = server_.unix_url()};
   Tool hung({"run", "nightly", "--ttl", "10m", "--period-id", "1", "--", "sh", "-c", "echo; exec sleep 60"}, setup);
-  ASSERT_TRUE(becomes([&] { return !hung.out().empty(); })) << hung.err();
+  ASSERT_TRUE(eventually([&] { return !hung.out().empty(); }, 10s)) << hung.err();
   const std::string fence = std::to_string(to_integer(Client(setup.url).inspect("nightly").value().fence));
   here_.command({"PERSIST", "nightly"});  // makes doctor suggest a break
   const std::vector<std::string> lines{
@@ -133,11 +133,11 @@ TEST_F(Suggestion, SuggestionPromptsForTypedPasswordWithoutEcho) {
   ASSERT_NE(line, "") << refused.err;
   const std::string pasted = "redlease() { '" REDLEASE_TOOL "' \"$@\"; }; " + line;
   JobShell shell({{"/bin/bash", "-c", pasted}}, JobShell::Start::foreground);
-  EXPECT_TRUE(becomes([&] { return shell.shown().find("assword") != std::string::npos; })) << shell.shown();
+  EXPECT_TRUE(eventually([&] { return shell.output().find("assword") != std::string::npos; }, 10s)) << shell.output();
   shell.type(secret + "\n");
-  EXPECT_TRUE(becomes([&] { return shell.reports() == "exited 0 "; })) << shell.shown() << shell.reports();
-  EXPECT_NE(shell.shown().find("free"), std::string::npos) << shell.shown();
-  EXPECT_EQ(shell.shown().find("s3cret"), std::string::npos) << shell.shown();
+  EXPECT_TRUE(eventually([&] { return shell.reports() == "exited 0 "; }, 10s)) << shell.output() << shell.reports();
+  EXPECT_NE(shell.output().find("free"), std::string::npos) << shell.output();
+  EXPECT_EQ(shell.output().find("s3cret"), std::string::npos) << shell.output();
 }
 
 TEST_F(Suggestion, SuggestionRepeatsOptionsThatOverrideVariables) {
@@ -186,7 +186,7 @@ TEST(SuggestedServerShell, SuggestedShellReachesServerRequiringCertificate) {
 
 TEST_F(Suggestion, SuggestedAcceptKeepsOtherDoctorOptions) {
   make_user(here_, "~*", lease_rules());
-  const std::string url = url_as_limited(server_);
+  const std::string url = limited_user_url(server_);
   // The warnings that a young server and a busy machine give, and a part of what this user may not ask.
   const std::string accepted = "durability.restart,lease.latency,lease.handover,clock,topology";
   const auto reported = run_tool({"doctor", "--server-only", "--ttl", "20s", "--accept", accepted}, {.url = url});

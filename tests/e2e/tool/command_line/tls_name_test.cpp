@@ -118,7 +118,7 @@ TEST_F(UnnamedServer, RunPassesAnyNameOnToItsCommand) {
 }
 
 TEST_F(UnnamedServer, DoctorConnectsWithAnyName) {
-  expect_found(examine(url_, {"--tls-ca", ca_.cert_file, "--tls-any-name"}), "lease.cycle", "ok", "acquired");
+  expect_finding(run_doctor(url_, {"--tls-ca", ca_.cert_file, "--tls-any-name"}), "lease.cycle", "ok", "acquired");
 }
 
 TEST_F(UnnamedServer, FalseAndInvalidValuesDoNotTurnTheNameCheckOff) {

@@ -47,9 +47,9 @@ TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
   Words rules = everything();
   std::erase(rules, missing.rule);
   make_user(raw, "~billing:*", rules);
-  const std::string url = url_as_limited(server);
-  const Examined before = examine(url, {"--prefix", "billing:"});
-  expect_found(before, missing.check, missing.status, missing.rule);
+  const std::string url = limited_user_url(server);
+  const DoctorReport before = run_doctor(url, {"--prefix", "billing:"});
+  expect_finding(before, missing.check, missing.status, missing.rule);
   EXPECT_GT(before.json.at("summary").at("refused_commands"), 0);
   // No other rule is made responsible.
   for (const std::string& rule : words("acl.lease acl.queue acl.wake")) {
@@ -60,7 +60,7 @@ TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
     }
   }
   EXPECT_EQ(apply_advice(before, missing.check, raw, url), 1) << before.finding(missing.check);
-  const Examined after = examine(url, {"--prefix", "billing:"});
+  const DoctorReport after = run_doctor(url, {"--prefix", "billing:"});
   EXPECT_EQ(after.status(missing.check), "ok") << after.finding(missing.check);
   EXPECT_EQ(after.json.at("summary").at("refused_commands"), 0) << after.json;
   EXPECT_EQ(raw.keys(), Words{});
@@ -75,18 +75,18 @@ class DoctorUsers : public ::testing::Test {
  protected:
   RedisServer server_{{"appendonly yes"}};
   RawClient raw_{server_.unix_url()};
-  const std::string url_{url_as_limited(server_)};
+  const std::string url_{limited_user_url(server_)};
 };
 
 TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
   make_user(raw_, "~other:*", everything());
-  const Examined before = examine(url_, {"--prefix", "a*[b]:"});
-  expect_found(before, "acl.lease", "fail", R"(~a\*\[b\]:*)");
+  const DoctorReport before = run_doctor(url_, {"--prefix", "a*[b]:"});
+  expect_finding(before, "acl.lease", "fail", R"(~a\*\[b\]:*)");
   EXPECT_EQ(before.status("acl.queue"), "unknown");
   EXPECT_EQ(before.status("acl.fenced_set"), "unknown");
   EXPECT_EQ(before.status("lease.cycle"), "unknown");
   EXPECT_EQ(apply_advice(before, "acl.lease", raw_, url_), 1);
-  const Examined after = examine(url_, {"--prefix", "a*[b]:"});
+  const DoctorReport after = run_doctor(url_, {"--prefix", "a*[b]:"});
   for (const auto* check : {"acl.lease", "acl.queue", "acl.fenced_set", "lease.cycle", "lease.handover"}) {
     EXPECT_EQ(after.status(check), "ok") << after.finding(check);
   }
@@ -95,17 +95,17 @@ TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
 
 TEST_F(DoctorUsers, ReadOnlyKeyAccessIsReported) {
   make_user(raw_, "%R~billing:*", everything());
-  const Examined before = examine(url_, {"--prefix", "billing:"});
-  expect_found(before, "acl.lease", "fail", "~billing:*");
+  const DoctorReport before = run_doctor(url_, {"--prefix", "billing:"});
+  expect_finding(before, "acl.lease", "fail", "~billing:*");
 }
 
 TEST_F(DoctorUsers, UserWithoutPermissionsFailsAndNoCheckPasses) {
   make_user(raw_, "~*", {});
-  const Examined examined = examine(url_);
-  EXPECT_EQ(examined.exit, 2);
-  EXPECT_EQ(examined.status("acl.lease"), "fail");
-  expect_found(examined, "acl.wake", "warn", "leave out &redlease:notify:* if this user may use all channels");
-  for (const Json& check : examined.json.at("checks")) {
+  const DoctorReport report = run_doctor(url_);
+  EXPECT_EQ(report.exit, 2);
+  EXPECT_EQ(report.status("acl.lease"), "fail");
+  expect_finding(report, "acl.wake", "warn", "leave out &redlease:notify:* if this user may use all channels");
+  for (const Json& check : report.json.at("checks")) {
     const bool harmless =
         check.at("id") == "acl.name" || check.at("id") == "acl.fenced_set" || check.at("id") == "acl.shares";
     if (!harmless) {
@@ -120,24 +120,24 @@ TEST_F(DoctorUsers, DoctorFallsBackToConfigWithoutInfo) {
   make_user(raw_, "~*", rules);
   raw_.config_set("maxmemory", "100mb");
   raw_.config_set("maxmemory-policy", "volatile-lru");
-  const Examined examined = examine(url_);
-  expect_found(examined, "memory.policy", "fail", "volatile-lru");
-  EXPECT_EQ(examined.status("durability.persistence"), "ok");
-  EXPECT_EQ(examined.status("memory.evictions"), "unknown");
+  const DoctorReport report = run_doctor(url_);
+  expect_finding(report, "memory.policy", "fail", "volatile-lru");
+  EXPECT_EQ(report.status("durability.persistence"), "ok");
+  EXPECT_EQ(report.status("memory.evictions"), "unknown");
 }
 
 TEST_F(DoctorUsers, RenamedCommandIsNotReportedAllowed) {
   RedisServer renamed({"rename-command EVAL \"\"", "rename-command CONFIG \"\"", "rename-command INFO \"\"",
                        "rename-command ZADD \"\""});
-  const Examined examined = examine(renamed.unix_url());
-  expect_found(examined, "acl.lease", "fail", "not on this server: +eval");
-  expect_found(examined, "acl.queue", "warn", "not on this server: +zadd");
+  const DoctorReport report = run_doctor(renamed.unix_url());
+  expect_finding(report, "acl.lease", "fail", "not on this server: +eval");
+  expect_finding(report, "acl.queue", "warn", "not on this server: +zadd");
   for (const auto* check : {"memory.policy", "durability.persistence", "topology.product"}) {
-    EXPECT_NE(examined.status(check), "ok") << examined.finding(check);
+    EXPECT_NE(report.status(check), "ok") << report.finding(check);
   }
   // What it says: the same without those lines.
   RedisServer fixed;
-  EXPECT_EQ(examine(fixed.unix_url()).status("acl.lease"), "ok");
+  EXPECT_EQ(run_doctor(fixed.unix_url()).status("acl.lease"), "ok");
 }
 
 TEST(RefusedScripts, DoctorAndAcquireNameTheAclRule) {
@@ -147,8 +147,8 @@ TEST(RefusedScripts, DoctorAndAcquireNameTheAclRule) {
   std::erase(rules, "+eval");
   std::erase(rules, "+evalsha");
   make_user(raw, "~*", rules);
-  expect_found(examine(url_as_limited(server)), "acl.lease", "fail", "+eval +evalsha");
-  const auto acquired = run_tool({"acquire", "k"}, {.url = url_as_limited(server)});
+  expect_finding(run_doctor(limited_user_url(server)), "acl.lease", "fail", "+eval +evalsha");
+  const auto acquired = run_tool({"acquire", "k"}, {.url = limited_user_url(server)});
   EXPECT_NE(acquired.err.find("ACL SETUSER <user> +eval +evalsha"), std::string::npos) << acquired.err;
 }
 

@@ -18,9 +18,9 @@ std::string list(const Words& items) {
 
 // The only primary of a cluster, and what it says about the state and its replicas. Its
 // user may not follow a slot that moves.
-class PlayedPrimary {
+class FakePrimary {
  public:
-  PlayedPrimary(std::string state, std::string replicas) : state_(std::move(state)), replicas_(std::move(replicas)) {}
+  FakePrimary(std::string state, std::string replicas) : state_(std::move(state)), replicas_(std::move(replicas)) {}
   std::string host() const { return "127.0.0.1:" + std::to_string(server_.port()); }
   std::string url() const { return "redis+cluster://" + host(); }
 
@@ -28,10 +28,11 @@ class PlayedPrimary {
   std::string response(const Command& command) const {
     if (command[0] == "ASKING") return "-NOPERM this user has no permissions\r\n";
     if (command[0] != "CLUSTER") return "-ERR no such thing here\r\n";
-    if (command[1] == "INFO") return text("cluster_state:" + state_ + "\r\n");
-    if (command[1] == "NODES") return text("id " + host() + "@1 myself,master - 0 0 1 connected 0-16383\n" + replicas_);
+    if (command[1] == "INFO") return bulk_string("cluster_state:" + state_ + "\r\n");
+    if (command[1] == "NODES")
+      return bulk_string("id " + host() + "@1 myself,master - 0 0 1 connected 0-16383\n" + replicas_);
     const std::string port = ":" + std::to_string(server_.port()) + "\r\n";
-    return list({list({":0\r\n", ":16383\r\n", list({text("127.0.0.1"), port})})});
+    return list({list({":0\r\n", ":16383\r\n", list({bulk_string("127.0.0.1"), port})})});
   }
 
   const std::string state_, replicas_;
@@ -43,24 +44,24 @@ const std::string elsewhere = "a 10.0.0.1:7001@1 slave id 0 0 1 connected\n",
                   here = "c 127.0.0.1:7003@1 slave id 0 0 1 connected\n";
 
 TEST(DoctorScriptedCluster, AReplicaThatIsMissingBesideAnotherIsNamed) {
-  const PlayedPrimary primary("ok", elsewhere + failed);
-  const Examined examined = examine(primary.url());
-  expect_found(examined, "cluster.replicas", "warn",
-               "some are missing: redis://" + primary.host() + "/0 (1 of 2 connected; not 10.0.0.2:7002)");
-  expect_found(examined, "cluster.hosts", "ok", "no host has");
-  expect_found(examined, "cluster.primaries", "warn", "run three primaries or more");
+  const FakePrimary primary("ok", elsewhere + failed);
+  const DoctorReport report = run_doctor(primary.url());
+  expect_finding(report, "cluster.replicas", "warn",
+                 "some are missing: redis://" + primary.host() + "/0 (1 of 2 connected; not 10.0.0.2:7002)");
+  expect_finding(report, "cluster.hosts", "ok", "no host has");
+  expect_finding(report, "cluster.primaries", "warn", "run three primaries or more");
 }
 
 TEST(DoctorScriptedCluster, APrimaryOnOneHostWithAllItsReplicasIsWarnedOf) {
-  const PlayedPrimary primary("fail", here);
-  const Examined examined = examine(primary.url());
-  expect_found(examined, "cluster.hosts", "warn", "on one host with all their replicas: redis://" + primary.host());
-  expect_found(examined, "cluster.replicas", "ok", "has a connected replica");
-  expect_found(examined, "cluster.state", "fail", "not ok at redis://" + primary.host());
+  const FakePrimary primary("fail", here);
+  const DoctorReport report = run_doctor(primary.url());
+  expect_finding(report, "cluster.hosts", "warn", "on one host with all their replicas: redis://" + primary.host());
+  expect_finding(report, "cluster.replicas", "ok", "has a connected replica");
+  expect_finding(report, "cluster.state", "fail", "not ok at redis://" + primary.host());
 }
 
 TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
-  const Json server = examine(PlayedPrimary("ok", elsewhere).url()).json.at("servers").at(0);
+  const Json server = run_doctor(FakePrimary("ok", elsewhere).url()).json.at("servers").at(0);
   const auto check =
       std::ranges::find(server.at("checks"), "acl.cluster", [](const Json& each) { return each.at("id"); });
   ASSERT_NE(check, server.at("checks").end()) << server;
@@ -70,10 +71,11 @@ TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
 }
 
 TEST(DoctorScriptedCluster, ANodeOfTheUrlThatKnowsNoSlotsIsNamed) {
-  const PlayedPrimary primary("ok", elsewhere);
+  const FakePrimary primary("ok", elsewhere);
   const ScriptedServer fresh([](const Command&) { return "*0\r\n"; });
   const std::string host = "127.0.0.1:" + std::to_string(fresh.port());
-  expect_found(examine(primary.url() + "," + host), "cluster.nodes", "warn", host + "/0 reports no assigned slots");
+  expect_finding(run_doctor(primary.url() + "," + host), "cluster.nodes", "warn",
+                 host + "/0 reports no assigned slots");
 }
 
 TEST(DoctorScriptedCluster, FailedSlotQueryIsAnErrorWithReason) {
@@ -93,20 +95,20 @@ TEST(DoctorScriptedCluster, FailedSlotQueryIsAnErrorWithReason) {
 }
 
 // A sentinel that knows this primary, three other sentinels and no replica.
-class PlayedSentinel {
+class FakeSentinel {
  public:
-  PlayedSentinel(const RedisServer& primary, std::string quorum)
+  FakeSentinel(const RedisServer& primary, std::string quorum)
       : primary_(std::to_string(primary.port())), quorum_(std::move(quorum)) {}
   std::string host() const { return "127.0.0.1:" + std::to_string(server_.port()); }
 
  private:
   std::string response(const Command& command) const {
     if (command[0] != "SENTINEL") return "+OK\r\n";
-    if (command[1] == "GET-MASTER-ADDR-BY-NAME") return list({text("127.0.0.1"), text(primary_)});
+    if (command[1] == "GET-MASTER-ADDR-BY-NAME") return list({bulk_string("127.0.0.1"), bulk_string(primary_)});
     if (command[1] == "CKQUORUM") return quorum_;
     Words others;
     for (const auto* ip : {"10.0.0.1", "10.0.0.2", "10.0.0.3"}) {
-      others.push_back(list({text("ip"), text(ip), text("port"), text("26379")}));
+      others.push_back(list({bulk_string("ip"), bulk_string(ip), bulk_string("port"), bulk_string("26379")}));
     }
     return list(command[1] == "SENTINELS" ? others : Words{});
   }
@@ -117,12 +119,12 @@ class PlayedSentinel {
 
 TEST(DoctorScriptedSentinels, DoctorWarnsOfEvenSentinelCountAndMissingMajority) {
   const RedisServer primary;
-  const PlayedSentinel well(primary, "+OK 4 usable Sentinels.\r\n"),
+  const FakeSentinel healthy(primary, "+OK 4 usable Sentinels.\r\n"),
       cut_off(primary, "-NOQUORUM 1 usable Sentinels.\r\n");
-  const Examined examined = examine("redis+sentinel://" + well.host() + "," + cut_off.host() + "/mymaster");
-  expect_found(examined, "sentinel.count", "warn", "run 3 or 5");
-  expect_found(examined, "sentinel.hosts", "ok", "its own address");
-  expect_found(examined, "sentinel.majority", "warn", cut_off.host() + ": 1 usable");
+  const DoctorReport report = run_doctor("redis+sentinel://" + healthy.host() + "," + cut_off.host() + "/mymaster");
+  expect_finding(report, "sentinel.count", "warn", "run 3 or 5");
+  expect_finding(report, "sentinel.hosts", "ok", "its own address");
+  expect_finding(report, "sentinel.majority", "warn", cut_off.host() + ": 1 usable");
 }
 
 }  // namespace

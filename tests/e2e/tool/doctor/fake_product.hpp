@@ -10,19 +10,15 @@
 
 namespace redlease::inline v0 {
 
-inline std::string text(const std::string& value) {
-  return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-}
-
 inline std::int64_t wall_micros() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
 
 /// Knows INFO, TIME and CONFIG GET active-replica, and nothing else; but scripts if it has a reply to them.
-class Played {
+class FakeProduct {
  public:
-  explicit Played(std::string info, std::string scripts = "-ERR no such thing here\r\n")
+  explicit FakeProduct(std::string info, std::string scripts = "-ERR no such thing here\r\n")
       : info_(std::move(info)), scripts_(std::move(scripts)) {}
   std::string url() const { return server_.url(); }
 
@@ -31,15 +27,15 @@ class Played {
 
  private:
   std::string reply(const ScriptedServer::Command& command) const {
-    if (command[0] == "INFO") return text(info_);
+    if (command[0] == "INFO") return bulk_string(info_);
     if (command[0] == "EVAL") return scripts_;
     if (command[0] == "TIME") {
       const auto since = static_cast<double>(wall_micros() - begun_);
       const auto now = begun_ + static_cast<std::int64_t>(since * rate) + offset;
-      return "*2\r\n" + text(std::to_string(now / 1'000'000)) + text(std::to_string(now % 1'000'000));
+      return "*2\r\n" + bulk_string(std::to_string(now / 1'000'000)) + bulk_string(std::to_string(now % 1'000'000));
     }
     if (command[0] == "CONFIG" && command[2] == "active-replica")
-      return "*2\r\n" + text("active-replica") + text("yes");
+      return "*2\r\n" + bulk_string("active-replica") + bulk_string("yes");
     return "-ERR no such thing here\r\n";
   }
 
@@ -48,6 +44,6 @@ class Played {
   ScriptedServer server_{[this](const ScriptedServer::Command& command) { return reply(command); }};
 };
 
-inline const std::string well = "redis_mode:standalone\r\nrole:master\r\nmaxmemory:0\r\n";
+inline const std::string healthy_info = "redis_mode:standalone\r\nrole:master\r\nmaxmemory:0\r\n";
 
 }  // namespace redlease::inline v0

@@ -17,14 +17,14 @@ TEST_P(DoctorWithoutConfig, FindingsComeFromInfoAndAdviceNamesTheProvider) {
   RawClient raw(server.unix_url());
   const std::string value(100'000, 'x');
   for (int i = 0; i < 60; ++i) raw.command({"SET", "cached:" + std::to_string(i), value, "EX", "600"});
-  const Examined examined = examine(server.unix_url());
-  expect_found(examined, "memory.policy", "fail", "volatile-lru with a maxmemory of 4.0 MiB");
-  expect_found(examined, "memory.policy", "fail", "set \"maxmemory-policy noeviction\" in your provider's settings");
-  expect_found(examined, "memory.evictions", "warn", "--accept memory.evictions");
-  expect_found(examined, "durability.persistence", "warn", "automatic failover, and use --acks 1");
-  expect_found(examined, "durability.persistence", "warn", "On your own server, set \"appendonly yes\"");
-  expect_found(examined, "memory.free", "warn", "on a managed service, choose a larger node or plan");
-  const std::string all = examined.json.dump();
+  const DoctorReport report = run_doctor(server.unix_url());
+  expect_finding(report, "memory.policy", "fail", "volatile-lru with a maxmemory of 4.0 MiB");
+  expect_finding(report, "memory.policy", "fail", "set \"maxmemory-policy noeviction\" in your provider's settings");
+  expect_finding(report, "memory.evictions", "warn", "--accept memory.evictions");
+  expect_finding(report, "durability.persistence", "warn", "automatic failover, and use --acks 1");
+  expect_finding(report, "durability.persistence", "warn", "On your own server, set \"appendonly yes\"");
+  expect_finding(report, "memory.free", "warn", "on a managed service, choose a larger node or plan");
+  const std::string all = report.json.dump();
   for (const char* command : {"CONFIG SET", "CONFIG REWRITE", "CONFIG RESETSTAT"}) {
     EXPECT_EQ(all.find(command), all.npos) << all;
   }
@@ -32,25 +32,26 @@ TEST_P(DoctorWithoutConfig, FindingsComeFromInfoAndAdviceNamesTheProvider) {
 
 TEST_P(DoctorWithoutConfig, QuorumAdviceIsOnlyTheQuarantine) {
   const RedisServer with_config, one(settings_), other(settings_);
-  const Examined examined =
-      examine("quorum:" + with_config.url() + "," + one.url() + "," + other.url(), {"--quarantine", "0"});
-  expect_found(examined, "quorum.persistence", "fail", "use a --quarantine");
-  const std::string fix = examined.finding("quorum.persistence").at("fix");
+  const DoctorReport report =
+      run_doctor("quorum:" + with_config.url() + "," + one.url() + "," + other.url(), {"--quarantine", "0"});
+  expect_finding(report, "quorum.persistence", "fail", "use a --quarantine");
+  const std::string fix = report.finding("quorum.persistence").at("fix");
   EXPECT_EQ(fix.find("appendonly"), fix.npos) << fix;
 }
 
 TEST_P(DoctorWithoutConfig, AdviceAtAReplicaNamesThePrimaryEndpoint) {
   const RedisServer replica({"replicaof 127.0.0.1 1", GetParam()});
-  expect_found(examine(replica.unix_url()), "topology.role", "fail", "on a managed service, use the primary endpoint");
+  expect_finding(run_doctor(replica.unix_url()), "topology.role", "fail",
+                 "on a managed service, use the primary endpoint");
 }
 
 TEST_P(DoctorWithoutConfig, ClusterAdviceNamesTheProvider) {
   const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1", GetParam()});
   RawClient(node.unix_url()).command({"CLUSTER", "ADDSLOTS", "0"});
-  const Examined examined = examine("redis+cluster://127.0.0.1:" + std::to_string(node.port()));
-  expect_found(examined, "cluster.slots", "fail", "report it to your provider");
-  expect_found(examined, "cluster.primaries", "warn", "--accept cluster.primaries");
-  expect_found(examined, "cluster.replicas", "warn", "give each shard a replica");
+  const DoctorReport report = run_doctor("redis+cluster://127.0.0.1:" + std::to_string(node.port()));
+  expect_finding(report, "cluster.slots", "fail", "report it to your provider");
+  expect_finding(report, "cluster.primaries", "warn", "--accept cluster.primaries");
+  expect_finding(report, "cluster.replicas", "warn", "give each shard a replica");
 }
 
 TEST_P(DoctorWithoutConfig, AclAdviceNamesTheProvider) {

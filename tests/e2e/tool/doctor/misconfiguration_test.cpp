@@ -44,7 +44,7 @@ Prepare failed_snapshot() {
     raw.config_set("dir", dir);
     std::filesystem::remove(dir);
     raw.command({"BGSAVE"});
-    ASSERT_TRUE(becomes([&] { return raw.info("rdb_last_bgsave_status").find("err") != std::string::npos; }));
+    ASSERT_TRUE(eventually([&] { return raw.info("rdb_last_bgsave_status").find("err") != std::string::npos; }, 10s));
   };
 }
 
@@ -194,8 +194,8 @@ TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   }
   RawClient raw(server.unix_url());
   const std::string url = server.unix_url();
-  const Examined before = examine(url, bad.options);
-  expect_found(before, bad.check, bad.status, bad.found);
+  const DoctorReport before = run_doctor(url, bad.options);
+  expect_finding(before, bad.check, bad.status, bad.found);
   if (HasFatalFailure()) return;
   // A server that refuses to write the scratch keys is not accused of keeping them.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
@@ -216,30 +216,31 @@ TEST(DoctorDeployments, LoadingServerIsReportedAndPassesOnceLoaded) {
     for (int i = 0; i < 2'000; ++i) raw.set("filler:" + std::to_string(i), std::string(100, 'v'));
   }
   server.restart_with_data(RedisServer::Await::answer);
-  const Examined loading = examine(server.unix_url());
-  expect_found(loading, "topology.loading", "fail", "loading its data");
+  const DoctorReport loading = run_doctor(server.unix_url());
+  expect_finding(loading, "topology.loading", "fail", "loading its data");
   expect_fixed(server.unix_url(), "topology.loading");
 }
 
 TEST(DoctorDeployments, ServerWithIoThreadsIsNotDurable) {
   const RedisServer server({"appendonly yes", "appendfsync everysec", "io-threads 2"});
   const std::string advice = "set \"io-threads 1\" in the configuration file";
-  const Examined every_second = examine(server.unix_url());
-  expect_found(every_second, "durability.persistence", "ok", advice);
+  const DoctorReport every_second = run_doctor(server.unix_url());
+  expect_finding(every_second, "durability.persistence", "ok", advice);
   RawClient raw(server.unix_url());
   EXPECT_EQ(apply_advice(every_second, "durability.persistence", raw, server.unix_url()), 1);
-  const Examined always = examine(server.unix_url());
-  expect_found(always, "durability.persistence", "warn", "appendfsync always, but io-threads 2");
-  expect_found(always, "durability.persistence", "warn", advice);
+  const DoctorReport always = run_doctor(server.unix_url());
+  expect_finding(always, "durability.persistence", "warn", "appendfsync always, but io-threads 2");
+  expect_finding(always, "durability.persistence", "warn", advice);
 }
 
 TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
   RedisServer server({"appendonly yes", "appendfsync always", "key-load-delay 50"});
   RawClient(server.unix_url()).command({"EVAL", "for i = 1, 20000 do redis.call('SET', i, i) end", "0"});
   server.restart_with_data(RedisServer::Await::answer);
-  const Examined loading = examine(server.unix_url(), {"--op-timeout", "8s"});  // it replies between batches of keys
+  const DoctorReport loading =
+      run_doctor(server.unix_url(), {"--op-timeout", "8s"});  // it replies between batches of keys
   if (loading.status("topology.loading") == "ok") GTEST_SKIP() << "the server has loaded already";
-  expect_found(loading, "durability.persistence", "ok", "appendfsync always");
+  expect_finding(loading, "durability.persistence", "ok", "appendfsync always");
 }
 
 TEST(DoctorDeployments, DoctorKeepsTimeLimitOnSlowLink) {
@@ -249,9 +250,9 @@ TEST(DoctorDeployments, DoctorKeepsTimeLimitOnSlowLink) {
   slow.up.delay = slow.down.delay = Millis(150);
   proxy.on_new(slow);
   const Deadline begun = LeaseClock::now();
-  const Examined examined = examine(proxy.url(), {"--limit", "2s"});
+  const DoctorReport report = run_doctor(proxy.url(), {"--limit", "2s"});
   EXPECT_LE(LeaseClock::now() - begun, Millis(15'000));
-  expect_found(examined, "clock.rate", "unknown", "the --limit of 2.0 s was reached");
+  expect_finding(report, "clock.rate", "unknown", "the --limit of 2.0 s was reached");
   EXPECT_EQ(RawClient(server.unix_url()).keys(), Words{});
 }
 
@@ -261,19 +262,19 @@ TEST(DoctorDeployments, SlowLinkIsReportedAndLongerTtlFixesIt) {
   Faults slow;
   slow.up.delay = slow.down.delay = Millis(50);
   proxy.on_new(slow);
-  const Examined examined = examine(proxy.url(), {"--ttl", "300ms"});
+  const DoctorReport report = run_doctor(proxy.url(), {"--ttl", "300ms"});
   // Two round trips are as much as the op_timeout allows, so a loaded machine may go past it.
-  const std::string status = examined.status("lease.latency");
-  EXPECT_TRUE(status == "warn" || status == "fail") << examined.json;
-  expect_found(examined, "lease.latency", status, "op_timeout 100 ms");
-  expect_found(examined, "lease.latency", status, "a ttl of at least");
+  const std::string status = report.status("lease.latency");
+  EXPECT_TRUE(status == "warn" || status == "fail") << report.json;
+  expect_finding(report, "lease.latency", status, "op_timeout 100 ms");
+  expect_finding(report, "lease.latency", status, "a ttl of at least");
   expect_fixed(proxy.url(), "lease.latency", {"--ttl", "1m"});
 }
 
 TEST(DoctorDeployments, LatencyIsJudgedByTheOpTimeoutThatLeasesHave) {
   RedisServer server;
   const auto found = [&](const Words& options) {
-    return examine(server.unix_url(), options).finding("lease.latency").at("found").get<std::string>();
+    return run_doctor(server.unix_url(), options).finding("lease.latency").at("found").get<std::string>();
   };
   EXPECT_NE(found({}).find("op_timeout 1.0 s"), std::string::npos) << found({});
 }

@@ -19,7 +19,7 @@ class DoctorHealthyServer : public ::testing::TestWithParam<const char*> {
  protected:
   // What is less than the ttl after a start is rightly warned of.
   void grow_old() {
-    ASSERT_TRUE(becomes([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 12; }, Millis(60'000)));
+    ASSERT_TRUE(eventually([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 12; }, Millis(60'000)));
   }
   const Words options_{"--prefix", "billing:", "--ttl", "12s", "--op-timeout", "4s"};
   RedisServer server_{
@@ -35,15 +35,16 @@ TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
   const auto before = raw_.keys();
   grow_old();
   raw_.command({"ACL", "LOG", "RESET"});
-  const Examined examined = examine(url_as_limited(server_), options_);
-  EXPECT_TRUE(examined.exit == 0 || examined.status("clock.rate") == "unknown") << examined.json;
-  for (const Json& check : examined.json.at("checks")) {
+  const DoctorReport report = run_doctor(limited_user_url(server_), options_);
+  EXPECT_TRUE(report.exit == 0 || report.status("clock.rate") == "unknown") << report.json;
+  for (const Json& check : report.json.at("checks")) {
     // On a machine that is busy enough the rate of a clock can not be measured.
-    const bool well = check.at("status") == "ok" || (check.at("id") == "clock.rate" && check.at("status") == "unknown");
-    EXPECT_TRUE(well) << check;
+    const bool succeeded =
+        check.at("status") == "ok" || (check.at("id") == "clock.rate" && check.at("status") == "unknown");
+    EXPECT_TRUE(succeeded) << check;
     EXPECT_NE(check.at("found"), "");
   }
-  EXPECT_GE(examined.json.at("checks").size(), 24U);
+  EXPECT_GE(report.json.at("checks").size(), 24U);
   EXPECT_EQ(raw_.keys(), before);
   const RawReply log = raw_.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
@@ -64,10 +65,10 @@ class Doctor : public ::testing::Test {
 
 TEST_F(Doctor, NearlyFullServerIsAWarning) {
   raw_.config_set("maxclients", "50");
-  EXPECT_EQ(examine(server_.unix_url()).status("topology.connections"), "ok");
+  EXPECT_EQ(run_doctor(server_.unix_url()).status("topology.connections"), "ok");
   std::deque<RawClient> others;
   for (int i = 0; i < 44; ++i) others.emplace_back(server_.unix_url()).command({"PING"});
-  EXPECT_EQ(examine(server_.unix_url()).status("topology.connections"), "warn");
+  EXPECT_EQ(run_doctor(server_.unix_url()).status("topology.connections"), "warn");
 }
 
 TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
@@ -152,7 +153,7 @@ TEST_F(Doctor, DoctorEscapesUntrustedText) {
 TEST_F(Doctor, InterruptedDoctorExitsPromptlyAndCleansUp) {
   for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, -SIGTERM}}) {
     Tool tool({"doctor", "--scratch-key", "tried"}, {.url = server_.unix_url()});
-    ASSERT_TRUE(becomes([&] { return raw_.exists("tried:{tried}lease:meta"); }));
+    ASSERT_TRUE(eventually([&] { return raw_.exists("tried:{tried}lease:meta"); }, 10s));
     tool.signal(signal);
     EXPECT_EQ(tool.wait(Millis(10'000)).exit, exit);
     EXPECT_EQ(raw_.keys(), Words{});
@@ -161,10 +162,12 @@ TEST_F(Doctor, InterruptedDoctorExitsPromptlyAndCleansUp) {
 
 TEST_F(Doctor, KilledDoctorsKeysExpireWithinAMinute) {
   Tool tool({"doctor", "--scratch-key", "tried"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] {
-    const auto left = raw_.pttl("tried:{tried}lease:meta");
-    return left > 0 && left <= 60'000;
-  }));
+  ASSERT_TRUE(eventually(
+      [&] {
+        const auto left = raw_.pttl("tried:{tried}lease:meta");
+        return left > 0 && left <= 60'000;
+      },
+      10s));
   tool.signal(SIGSTOP);
   const bool held = raw_.exists("tried");
   tool.signal(SIGKILL);
@@ -186,8 +189,8 @@ TEST_F(Doctor, UnresponsiveServerDoesNotCostTimeoutPerRequest) {
   ScriptedServer mute([&](const ScriptedServer::Command& command) -> std::string {
     return ++answered > 2 ? "" : command[0] == "TIME" ? "*2\r\n$1\r\n1\r\n$1\r\n1\r\n" : "+OK\r\n";
   });
-  const Examined examined = examine(mute.url());
-  EXPECT_EQ(examined.exit, 3) << examined.json;
+  const DoctorReport report = run_doctor(mute.url());
+  EXPECT_EQ(report.exit, 3) << report.json;
   EXPECT_LE(LeaseClock::now() - begun, Millis(30'000));
 }
 

@@ -14,16 +14,16 @@ namespace {
 Words replica_of(const RedisServer& primary) { return {"replicaof 127.0.0.1 " + std::to_string(primary.port())}; }
 
 bool linked(const RedisServer& replica) {
-  return becomes(
+  return eventually(
       [&] { return RawClient(replica.unix_url()).info("master_link_status").find("up") != std::string::npos; },
       Millis(60'000));
 }
 
 // Advice about this server would be of no use: it is not the one to be used.
-void expect_nothing_else(const Examined& examined, const std::string& wrong) {
-  EXPECT_EQ(examined.exit, 2);
-  EXPECT_EQ(examined.json.at("wrong_server"), wrong);
-  for (const Json& check : examined.json.at("checks")) {
+void expect_nothing_else(const DoctorReport& report, const std::string& wrong) {
+  EXPECT_EQ(report.exit, 2);
+  EXPECT_EQ(report.json.at("wrong_server"), wrong);
+  for (const Json& check : report.json.at("checks")) {
     EXPECT_TRUE(check.at("id").get<std::string>().starts_with("topology.")) << check;
     EXPECT_EQ(check.at("status"), check.at("id") == wrong ? "fail" : "ok") << check;
   }
@@ -38,10 +38,10 @@ class DoctorReplication : public ::testing::Test {
 TEST_F(DoctorReplication, AReplicaAtTheUrlIsAFailureThatNamesItsPrimary) {
   ASSERT_TRUE(linked(replica_));
   RawClient raw(replica_.unix_url());
-  const Examined before = examine(replica_.unix_url());
-  expect_found(before, "topology.role", "fail", "127.0.0.1:" + std::to_string(primary_.port()));
+  const DoctorReport before = run_doctor(replica_.unix_url());
+  expect_finding(before, "topology.role", "fail", "127.0.0.1:" + std::to_string(primary_.port()));
   expect_nothing_else(before, "topology.role");
-  EXPECT_EQ(examine(primary_.unix_url()).status("topology.role"), "ok");
+  EXPECT_EQ(run_doctor(primary_.unix_url()).status("topology.role"), "ok");
   EXPECT_EQ(apply_advice(before, "topology.role", raw, replica_.unix_url()), 1);
   expect_fixed(replica_.unix_url(), "topology.role");
 }
@@ -51,14 +51,14 @@ TEST_F(DoctorReplication, MinReplicasCheckIsUnknownWithoutReply) {
   RawClient raw(primary_.unix_url());
   raw.config_set("min-replicas-to-write", "1");
   raw.command({"CLIENT", "PAUSE", "100000", "WRITE"});
-  EXPECT_EQ(examine(primary_.unix_url()).status("replication.replicas"), "unknown");
+  EXPECT_EQ(run_doctor(primary_.unix_url()).status("replication.replicas"), "unknown");
 }
 
 TEST_F(DoctorReplication, APrimaryThatNeedsNoneOfItsReplicasIsWarnedOf) {
   ASSERT_TRUE(linked(replica_));
   RawClient raw(primary_.unix_url());
-  const Examined before = examine(primary_.unix_url());
-  expect_found(before, "replication.replicas", "warn", "min-replicas-to-write is 0");
+  const DoctorReport before = run_doctor(primary_.unix_url());
+  expect_finding(before, "replication.replicas", "warn", "min-replicas-to-write is 0");
   EXPECT_EQ(apply_advice(before, "replication.replicas", raw, primary_.unix_url()), 2);
   expect_fixed(primary_.unix_url(), "replication.replicas");
 }
@@ -67,20 +67,20 @@ TEST_F(DoctorReplication, VotesThatAreNotIndependentAreNamed) {
   ASSERT_TRUE(linked(replica_));
   RedisServer other;
   const std::string url = primary_.unix_url();
-  expect_found(examine(url, {"--node", primary_.url()}), "quorum.independence", "fail", "are one server");
-  expect_found(examine(url, {"--node", replica_.url()}), "quorum.independence", "fail", "is a replica");
-  expect_found(examine(url, {"--node", "redis://127.0.0.1:1"}), "quorum.independence", "unknown", "127.0.0.1:1");
-  expect_found(examine(url, {"--node", other.url()}), "quorum.independence", "ok", "2 servers");
-  EXPECT_EQ(examine(url).finding("quorum.independence"), Json());
+  expect_finding(run_doctor(url, {"--node", primary_.url()}), "quorum.independence", "fail", "are one server");
+  expect_finding(run_doctor(url, {"--node", replica_.url()}), "quorum.independence", "fail", "is a replica");
+  expect_finding(run_doctor(url, {"--node", "redis://127.0.0.1:1"}), "quorum.independence", "unknown", "127.0.0.1:1");
+  expect_finding(run_doctor(url, {"--node", other.url()}), "quorum.independence", "ok", "2 servers");
+  EXPECT_EQ(run_doctor(url).finding("quorum.independence"), Json());
 }
 
 TEST(DoctorTopology, AClusterNodeAtAPlainUrlIsAFailureAndAPlainServerIsNot) {
   RedisServer node({"cluster-enabled yes"});
-  const Examined examined = examine(node.unix_url());
-  expect_found(examined, "topology.mode", "fail", "redis+cluster://");
-  expect_nothing_else(examined, "topology.mode");
+  const DoctorReport report = run_doctor(node.unix_url());
+  expect_finding(report, "topology.mode", "fail", "redis+cluster://");
+  expect_nothing_else(report, "topology.mode");
   RedisServer plain;
-  EXPECT_EQ(examine(plain.unix_url()).status("topology.mode"), "ok");
+  EXPECT_EQ(run_doctor(plain.unix_url()).status("topology.mode"), "ok");
 }
 
 TEST(DoctorTopology, ASentinelIsAFailure) {
@@ -93,14 +93,14 @@ TEST(DoctorTopology, ASentinelIsAFailure) {
   ::setenv("REDLEASE_TEST_SERVER", wrapper.c_str(), 1);
   RedisServer sentinel;
   ::setenv("REDLEASE_TEST_SERVER", usual.c_str(), 1);
-  const Examined examined = examine(sentinel.unix_url());
-  expect_found(examined, "topology.mode", "fail", "redis+sentinel://host,host,host/name");
-  expect_nothing_else(examined, "topology.mode");
+  const DoctorReport report = run_doctor(sentinel.unix_url());
+  expect_finding(report, "topology.mode", "fail", "redis+sentinel://host,host,host/name");
+  expect_nothing_else(report, "topology.mode");
   RedisServer primary;
   const std::string port = std::to_string(primary.port());
   ASSERT_EQ(RawClient(sentinel.unix_url()).command({"SENTINEL", "MONITOR", "main", "127.0.0.1", port, "1"}).text, "OK");
-  expect_found(examine(sentinel.unix_url()), "topology.mode", "fail",
-               "redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/main");
+  expect_finding(run_doctor(sentinel.unix_url()), "topology.mode", "fail",
+                 "redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/main");
 }
 
 TEST(DoctorTopology, UnreachableServerReportsOnlyLibraryError) {
@@ -134,7 +134,7 @@ TEST(DoctorProducts, MultiMasterAndStrangeProductsAreNamed) {
       {"role:master\r\n", "unknown", "redis_version"},
   };
   for (const auto& [info, status, found] : products) {
-    expect_found(examine(Played(info).url()), "topology.product", status, found);
+    expect_finding(run_doctor(FakeProduct(info).url()), "topology.product", status, found);
   }
 }
 
@@ -159,23 +159,24 @@ TEST(DoctorProducts, FindingsClaimNoMoreThanInfoFieldsShow) {
       {"server_mode:standalone\r\n", "topology.mode", "ok"},
   };
   for (const auto& [info, check, status] : fields) {
-    const Examined examined = examine(Played(info).url());
-    EXPECT_EQ(examined.status(check), status) << info << examined.finding(check);
+    const DoctorReport report = run_doctor(FakeProduct(info).url());
+    EXPECT_EQ(report.status(check), status) << info << report.finding(check);
   }
 }
 
 // Before Redis 7.0 scripts write however many replicas are missing, and leases are taken by scripts.
 TEST(DoctorProducts, ServerIgnoringMinReplicasInScriptsIsNotReportedSafe) {
   const std::string some = "role:master\r\nconnected_slaves:2\r\nmin_slaves_good_slaves:2\r\n";
-  expect_found(examine(Played(some, ":0\r\n").url()), "replication.replicas", "warn", "upgrade to Redis 7.0");
-  expect_found(examine(Played(some, ":1\r\n").url()), "replication.replicas", "ok", "writes need some of them");
+  expect_finding(run_doctor(FakeProduct(some, ":0\r\n").url()), "replication.replicas", "warn", "upgrade to Redis 7.0");
+  expect_finding(run_doctor(FakeProduct(some, ":1\r\n").url()), "replication.replicas", "ok",
+                 "writes need some of them");
 }
 
 TEST(DoctorProducts, PrimariesOfOneHistoryAreNotIndependent) {
-  const Played one("role:master\r\nrun_id:a\r\nmaster_replid:x\r\n"),
+  const FakeProduct one("role:master\r\nrun_id:a\r\nmaster_replid:x\r\n"),
       other("role:master\r\nrun_id:b\r\nmaster_replid:x\r\n"), silent("role:master\r\n");
-  const auto expect = [](const Played& first, const Played& second, const char* status, const char* found) {
-    expect_found(examine(first.url(), {"--node", second.url()}), "quorum.independence", status, found);
+  const auto expect = [](const FakeProduct& first, const FakeProduct& second, const char* status, const char* found) {
+    expect_finding(run_doctor(first.url(), {"--node", second.url()}), "quorum.independence", status, found);
   };
   expect(one, other, "fail", "replicate each other");
   expect(silent, one, "unknown", "the first server does not report its run id");
@@ -184,36 +185,36 @@ TEST(DoctorProducts, PrimariesOfOneHistoryAreNotIndependent) {
 
 TEST(DoctorProducts, AdviceAtSentinelNamesSentinelPasswordVariable) {
   const ScriptedServer sentinel([](const ScriptedServer::Command& command) {
-    return command[0] == "INFO" ? text("redis_mode:sentinel\r\n") : "+OK\r\n";
+    return command[0] == "INFO" ? bulk_string("redis_mode:sentinel\r\n") : "+OK\r\n";
   });
   const std::string url = "redis://:word@127.0.0.1:" + std::to_string(sentinel.port());
-  expect_found(examine(url), "topology.mode", "fail", "put it in REDLEASE_SENTINEL_PASSWORD");
+  expect_finding(run_doctor(url), "topology.mode", "fail", "put it in REDLEASE_SENTINEL_PASSWORD");
 }
 
 TEST(DoctorProducts, ReportFormatsSingularsAndZeroUptime) {
-  const Examined examined = examine(Played("role:master\r\nconnected_slaves:1\r\nmin_slaves_good_slaves:1\r\n"
-                                           "uptime_in_seconds:0\r\nevicted_keys:1\r\n")
-                                        .url());
-  expect_found(examined, "replication.replicas", "ok", "1 replica,");
-  expect_found(examined, "durability.restart", "warn", "up for less than 1 s");
-  expect_found(examined, "memory.evictions", "warn", "1 key since");
+  const DoctorReport report = run_doctor(FakeProduct("role:master\r\nconnected_slaves:1\r\nmin_slaves_good_slaves:1\r\n"
+                                                     "uptime_in_seconds:0\r\nevicted_keys:1\r\n")
+                                             .url());
+  expect_finding(report, "replication.replicas", "ok", "1 replica,");
+  expect_finding(report, "durability.restart", "warn", "up for less than 1 s");
+  expect_finding(report, "memory.evictions", "warn", "1 key since");
 }
 
 TEST(DoctorProducts, ClockOffsetIsReportedUntilCorrected) {
-  Played server(well);
+  FakeProduct server(healthy_info);
   for (const std::int64_t hours : {-1, 1}) {
     server.offset = hours * 3'600'000'000;
-    expect_found(examine(server.url()), "clock.offset", "warn", hours < 0 ? "1 h behind" : "1 h ahead");
+    expect_finding(run_doctor(server.url()), "clock.offset", "warn", hours < 0 ? "1 h behind" : "1 h ahead");
   }
   server.offset = 0;
   expect_fixed(server.url(), "clock.offset");
 }
 
 TEST(DoctorProducts, ClockDriftIsReportedUntilCorrected) {
-  Played server(well);
+  FakeProduct server(healthy_info);
   for (const double rate : {1.055, 0.945}) {
     server.rate = rate;
-    expect_found(examine(server.url()), "clock.rate", "fail", rate > 1 ? "+5." : "-5.");
+    expect_finding(run_doctor(server.url()), "clock.rate", "fail", rate > 1 ? "+5." : "-5.");
   }
   server.rate = 1;
   expect_fixed(server.url(), "clock.rate");
@@ -222,9 +223,9 @@ TEST(DoctorProducts, ClockDriftIsReportedUntilCorrected) {
 TEST(DoctorProducts, InvalidRepliesAreUnknownAndExit3) {
   for (const auto* reply : {":7\r\n", "*1\r\n+x\r\n", "$-1\r\n"}) {
     ScriptedServer server([reply](const ScriptedServer::Command&) { return reply; });
-    const Examined examined = examine(server.url());
-    EXPECT_EQ(examined.exit, 3) << reply << examined.json;
-    for (const Json& check : examined.json.at("checks")) {
+    const DoctorReport report = run_doctor(server.url());
+    EXPECT_EQ(report.exit, 3) << reply << report.json;
+    for (const Json& check : report.json.at("checks")) {
       EXPECT_EQ(check.at("status"), "unknown") << reply << check;
     }
   }

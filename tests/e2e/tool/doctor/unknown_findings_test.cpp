@@ -13,11 +13,11 @@ const std::string young = "durability.restart,lease.latency,lease.handover,clock
 
 class DoctorUnknownFindings : public ::testing::Test {
  protected:
-  void expect_unknown(const Examined& examined, const std::vector<std::string>& ids) {
-    EXPECT_EQ(examined.exit, 3) << examined.json;
-    EXPECT_GE(examined.json.at("summary").at("essential_unknown"), ids.size());
+  void expect_unknown(const DoctorReport& report, const std::vector<std::string>& ids) {
+    EXPECT_EQ(report.exit, 3) << report.json;
+    EXPECT_GE(report.json.at("summary").at("essential_unknown"), ids.size());
     for (const std::string& id : ids) {
-      const Json finding = examined.finding(id);
+      const Json finding = report.finding(id);
       EXPECT_EQ(finding.at("status"), "unknown") << finding;
       EXPECT_TRUE(finding.at("essential")) << finding;
       EXPECT_NE(finding.at("risk"), "") << finding;
@@ -26,41 +26,42 @@ class DoctorUnknownFindings : public ::testing::Test {
 
   RedisServer server_{{"appendonly yes"}};
   RawClient raw_{server_.unix_url()};
-  const std::string url_{url_as_limited(server_)};
+  const std::string url_{limited_user_url(server_)};
 };
 
 TEST_F(DoctorUnknownFindings, LeaseOnlyUserDoesNotPassAllChecks) {
   make_user(raw_, "~*", lease_rules());
-  const Examined examined = examine(url_);
-  expect_unknown(examined,
+  const DoctorReport report = run_doctor(url_);
+  expect_unknown(report,
                  {"topology.product", "topology.mode", "topology.role", "memory.policy", "durability.persistence"});
-  EXPECT_EQ(examined.status("lease.cycle"), "ok");
+  EXPECT_EQ(report.status("lease.cycle"), "ok");
   // In one go, what it says to be granted.
   const auto reported = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
   EXPECT_NE(reported.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << reported;
   raw_.command({"ACL", "SETUSER", "limited", "+config|get", "+info", "+scan"});
-  const Examined granted = examine(url_, {"--accept", young});
+  const DoctorReport granted = run_doctor(url_, {"--accept", young});
   EXPECT_EQ(granted.exit, 0) << granted.json;
 }
 
 TEST_F(DoctorUnknownFindings, ServerHidingSettingsDoesNotPassAllChecks) {
   RedisServer mute({"appendonly yes", "rename-command INFO \"\"", "rename-command CONFIG \"\""});
-  expect_unknown(examine(mute.unix_url()), {"memory.policy", "durability.persistence"});
+  expect_unknown(run_doctor(mute.unix_url()), {"memory.policy", "durability.persistence"});
 }
 
 TEST_F(DoctorUnknownFindings, ServerWithPausedWritesDoesNotPassAllChecks) {
   raw_.command({"CLIENT", "PAUSE", "100000", "WRITE"});
-  const Examined paused = examine(server_.unix_url(), {"--accept", young});
+  const DoctorReport paused = run_doctor(server_.unix_url(), {"--accept", young});
   expect_unknown(paused, {"lease.cycle"});
-  expect_found(paused, "lease.cycle", "unknown", "CLIENT PAUSE");
+  expect_finding(paused, "lease.cycle", "unknown", "CLIENT PAUSE");
   EXPECT_EQ(apply_advice(paused, "lease.cycle", raw_, server_.unix_url()), 1);
-  EXPECT_EQ(examine(server_.unix_url(), {"--accept", young}).exit, 0);
+  EXPECT_EQ(run_doctor(server_.unix_url(), {"--accept", young}).exit, 0);
 }
 
 TEST_F(DoctorUnknownFindings, UnknownFindingCanBeAccepted) {
   make_user(raw_, "~*", lease_rules());
-  EXPECT_EQ(examine(url_, {"--accept", "topology,memory"}).exit, 3);
-  const Examined accepted = examine(url_, {"--accept", "topology,memory.policy", "--accept", "durability," + young});
+  EXPECT_EQ(run_doctor(url_, {"--accept", "topology,memory"}).exit, 3);
+  const DoctorReport accepted =
+      run_doctor(url_, {"--accept", "topology,memory.policy", "--accept", "durability," + young});
   EXPECT_EQ(accepted.exit, 0) << accepted.json;
   EXPECT_TRUE(accepted.finding("memory.policy").at("accepted"));
   EXPECT_FALSE(accepted.finding("keys.expiry").at("accepted"));
@@ -73,7 +74,8 @@ TEST_F(DoctorUnknownFindings, UnknownFindingCanBeAccepted) {
 TEST_F(DoctorUnknownFindings, AFailureCanNotBeAccepted) {
   raw_.config_set("maxmemory", "100mb");
   raw_.config_set("maxmemory-policy", "allkeys-lru");
-  expect_found(examine(server_.unix_url(), {"--accept", "memory," + young}), "memory.policy", "fail", "allkeys-lru");
+  expect_finding(run_doctor(server_.unix_url(), {"--accept", "memory," + young}), "memory.policy", "fail",
+                 "allkeys-lru");
 }
 
 TEST_F(DoctorUnknownFindings, AcceptingACheckThatDoesNotExistIsAUsageError) {
@@ -87,7 +89,7 @@ TEST(DoctorOnATerminal, FailuresAreOnTheLastScreen) {
   const RedisServer server({"maxmemory 100mb", "maxmemory-policy volatile-lru"});
   Terminal terminal({"doctor"}, server.url());
   EXPECT_EQ(terminal.wait(), 2);
-  const std::string seen = std::regex_replace(terminal.seen(), std::regex("\x1b\\[[0-9]*m"), "");
+  const std::string seen = std::regex_replace(terminal.output(), std::regex("\x1b\\[[0-9]*m"), "");
   const auto first_failure = seen.find("\nfail     memory.policy");
   ASSERT_NE(first_failure, seen.npos) << seen;
   std::istringstream rest(seen.substr(first_failure + 1));
@@ -101,14 +103,14 @@ TEST(DoctorOnATerminal, DoctorShowsProgressWithoutAlteringReport) {
   RedisServer server;
   Terminal terminal({"doctor", "--server-only"}, server.unix_url());
   EXPECT_EQ(terminal.wait(), 2);
-  const std::string seen = terminal.seen();
+  const std::string seen = terminal.output();
   EXPECT_NE(seen.find("checking lease.cycle ("), std::string::npos) << seen;
   const std::string report = seen.substr(seen.rfind("\r\x1b[K"));
   EXPECT_EQ(report.find("checking"), std::string::npos) << report;
   EXPECT_NE(report.find(", ttl 30 s"), std::string::npos) << report;
   Terminal quiet({"doctor", "--server-only", "--quiet"}, server.unix_url());
   quiet.wait();
-  EXPECT_EQ(quiet.seen().find("checking"), std::string::npos) << quiet.seen();
+  EXPECT_EQ(quiet.output().find("checking"), std::string::npos) << quiet.output();
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ TEST_F(ToolEscaping, EveryCommandEscapesLabelsAndKeys) {
   const std::string key = std::string("key") + hidden;
   const LeaseGuard lease(client_, key, {.ttl = Millis(600'000), .label = hidden});
   Tool waiter({"acquire", key, "--wait", "forever", "--label", hidden}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return client_.inspect(key).value().waiters == 1; }));
+  ASSERT_TRUE(eventually([&] { return client_.inspect(key).value().waiters == 1; }, 10s));
   for (const Words& command :
        {Words{"show", key}, {"ls"}, {"watch", "--for", "100ms"}, {"trace", key, "--for", "100ms"}}) {
     expect_shown(run(command).out);
@@ -72,8 +72,8 @@ TEST_F(ToolEscaping, EveryCommandEscapesLabelsAndKeys) {
 TEST_F(ToolEscaping, WaitProgressEscapesLabel) {
   const LeaseGuard lease(client_, "nightly", {.ttl = Millis(600'000), .label = hidden});
   Terminal terminal({"wait", "nightly"}, server_.unix_url(), 24, 250);
-  ASSERT_TRUE(becomes([&] { return terminal.seen().find("waiting for nightly") != std::string::npos; }));
-  expect_shown(terminal.seen());
+  ASSERT_TRUE(eventually([&] { return terminal.output().find("waiting for nightly") != std::string::npos; }, 10s));
+  expect_shown(terminal.output());
 }
 
 TEST_F(ToolEscaping, ErrorsEscapeServerAddress) {
@@ -81,9 +81,9 @@ TEST_F(ToolEscaping, ErrorsEscapeServerAddress) {
   ASSERT_EQ(::symlink(server_.socket_path().c_str(), path.c_str()), 0);
   Tool watch({"watch", "--interval", "20ms"}, {.url = "unix://" + path});
   const LeaseGuard lease(client_, "nightly", {.ttl = Millis(600'000)});
-  ASSERT_TRUE(becomes([&] { return watch.out().find("nightly") != std::string::npos; })) << watch.err();
+  ASSERT_TRUE(eventually([&] { return watch.out().find("nightly") != std::string::npos; }, 10s)) << watch.err();
   server_.kill();
-  ASSERT_TRUE(becomes([&] { return watch.out().find("retrying") != std::string::npos; })) << watch.out();
+  ASSERT_TRUE(eventually([&] { return watch.out().find("retrying") != std::string::npos; }, 10s)) << watch.out();
   expect_shown(watch.out());
   expect_shown(run_tool({"show", "nightly"}, {.url = "unix://" + path}).err);
 }

@@ -34,7 +34,7 @@ class ToolLs : public ::testing::Test {
     held_.push_back(client_.try_acquire<Lease>(name, {.ttl = Millis(600'000)}).lease().value());
   }
   bool gets_a_waiter(const std::string& name) {
-    return becomes([&] { return client_.inspect(name).value().waiters == 1; });
+    return eventually([&] { return client_.inspect(name).value().waiters == 1; }, 10s);
   }
   // Moves the grant back to this many seconds after 1970.
   void backdate(const std::string& name, int seconds) {
@@ -96,7 +96,7 @@ TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   raw_.command({"PEXPIRE", "hash", "100000"});
   raw_.set("lasting", "someone");
   Tool waiter({"acquire", "lasting", "--wait", "forever"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return raw_.command({"KEYS", "lasting:*lease:queue"}).elements.size() == 1; }));
+  ASSERT_TRUE(eventually([&] { return raw_.command({"KEYS", "lasting:*lease:queue"}).elements.size() == 1; }, 10s));
   EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "hash", "lasting", "nightly", "released"}));
   EXPECT_EQ(names({"--all", "l*"}), std::vector<std::string>{"lasting"});
   const auto text = run({"ls", "--all"}).out;
@@ -162,7 +162,7 @@ TEST_F(ToolLs, LsNeedsOneRoundTripPerPage) {
 TEST_F(ToolLs, LsOmitsFreeNameAfterFenceRetention) {
   ASSERT_EQ(run({"run", "kept", "--", "true"}).exit, 0);
   ASSERT_EQ(run({"run", "order:1", "--fence-retention", "1s", "--", "true"}).exit, 0);
-  EXPECT_TRUE(becomes([&] { return raw_.keys("order:*").empty(); }));
+  EXPECT_TRUE(eventually([&] { return raw_.keys("order:*").empty(); }, 10s));
   EXPECT_EQ(names({"--all"}), std::vector<std::string>{"kept"});
   const auto refused = run({"ls", "--fence-retention", "10ms"});
   EXPECT_EQ(refused.exit, 64);
@@ -221,8 +221,8 @@ TEST_F(ToolLs, LsOutputFitsTerminal) {
   for (const unsigned short columns : std::initializer_list<unsigned short>{20, 40, 60, 80, 132}) {
     Terminal terminal({"ls", "--quiet"}, server_.unix_url(), 24, columns);
     ASSERT_EQ(terminal.wait(), 0);
-    ASSERT_TRUE(becomes([&] { return terminal.seen().ends_with("\n"); }));
-    std::string text = terminal.seen();
+    ASSERT_TRUE(eventually([&] { return terminal.output().ends_with("\n"); }, 10s));
+    std::string text = terminal.output();
     for (auto at = text.find("\x1b["); at != text.npos; at = text.find("\x1b[")) {
       text.erase(at, text.find('m', at) - at + 1);
     }
@@ -252,7 +252,7 @@ TEST_F(ToolLs, NamesWithAUuidAreWholeAt80Columns) {
   for (const std::string& name : names) hold(name);
   Terminal terminal({"ls"}, server_.unix_url());
   ASSERT_EQ(terminal.wait(), 0);
-  const std::string seen = terminal.seen();
+  const std::string seen = terminal.output();
   for (const std::string& name : names) EXPECT_NE(seen.find(name + "  "), std::string::npos) << seen;
   EXPECT_NE(seen.find("HELD FOR"), std::string::npos) << seen;
   EXPECT_EQ(seen.find("EXPIRES IN"), std::string::npos) << seen;
@@ -266,7 +266,7 @@ TEST_F(ToolLs, ColumnsAreDroppedToKeepTheNamesOfLeasesAndJobsWhole) {
   Terminal terminal({"ls"}, server_.unix_url());
   ASSERT_EQ(terminal.wait(), 0);
   for (const std::string& name : {lease, job})
-    EXPECT_PRED_FORMAT2(::testing::IsSubstring, name + "  ", terminal.seen());
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, name + "  ", terminal.output());
 }
 
 TEST_F(ToolLs, InterruptEndsLongScan) {
@@ -277,7 +277,7 @@ TEST_F(ToolLs, InterruptEndsLongScan) {
     return "*2\r\n$1\r\n7\r\n*0\r\n";
   });
   Tool tool({"ls"}, {.url = endless.url()});
-  ASSERT_TRUE(becomes([&] { return endless.commands().size() > 10; }));
+  ASSERT_TRUE(eventually([&] { return endless.commands().size() > 10; }, 10s));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait(Millis(5'000)).exit, 130);
 }
@@ -306,7 +306,7 @@ TEST_F(ToolLs, AListThatScrollsEndsWithASummary) {
   ASSERT_EQ(terminal.wait(), 0);
   for (const char* line : {"100 held, 1 waiting", "most waiters: order:42 (1)", "held longest: order:17 (",
                            "1 job overdue or failed: invoices"}) {
-    EXPECT_PRED_FORMAT2(::testing::IsSubstring, line, terminal.seen());
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, line, terminal.output());
   }
   EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "most waiters", run({"ls"}).out) << "a pipe gets only the tables";
 }

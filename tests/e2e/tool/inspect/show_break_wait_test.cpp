@@ -66,7 +66,7 @@ TEST_F(ToolShow, ShowPrintsHolder) {
 TEST_F(ToolShow, ShowPrintsWaitersAndWaitTimes) {
   const LeaseGuard lease(client_, "nightly", long_);
   Tool waiter({"acquire", "nightly", "--wait", "forever", "--label", "patient"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return json_of({"show", "nightly", "--json"}).at("waiters") == 1; }));
+  ASSERT_TRUE(eventually([&] { return json_of({"show", "nightly", "--json"}).at("waiters") == 1; }, 10s));
   const Json queue = json_of({"show", "nightly", "--json"}).at("queue");
   EXPECT_TRUE(queue.at(0).at("waiter").get<std::string>().ends_with(":" + std::to_string(waiter.pid()) + " patient"));
   EXPECT_GE(queue.at(0).at("waited_ms"), 0);
@@ -152,7 +152,11 @@ TEST_F(ToolShow, ALongQueueLeavesTheHolderOnTheScreen) {
     waiter = std::jthread(
         [&](const std::stop_token& stop) { (void)client_.try_acquire("nightly", {.wait = forever}, stop); });
   }
-  ASSERT_TRUE(becomes([&] { return json_of({"show", "nightly", "--json"}).at("queue").size() == waiters.size(); }));
+  ASSERT_TRUE(eventually(
+      [&] {
+        return json_of({"show", "nightly", "--json"}).at("queue").size() == waiters.size();
+      },
+      10s));
   const std::string shown = run({"show", "nightly"}).out;
   EXPECT_LT(std::ranges::count(shown, '\n'), 24) << shown;
   EXPECT_PRED_FORMAT2(IsSubstring, "and 24 more", shown);
@@ -208,7 +212,7 @@ TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
   EXPECT_EQ(result.exit, 75);
   EXPECT_NE(result.err.find("held by another"), std::string::npos) << result.err;
   Tool tool({"wait", "nightly"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait().exit, 130);
 }
@@ -216,7 +220,7 @@ TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
 TEST_F(ToolShow, WaitSurvivesRestartButFailsFastIfDenied) {
   raw_.set("nightly", "someone");
   Tool tool({"wait", "nightly", "--wait", "20s"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   server_.restart();
   EXPECT_EQ(tool.wait().exit, 0);
   RawClient(server_.unix_url()).command({"ACL", "SETUSER", "weak", "on", ">word", "~other:*", "+@all"});
@@ -247,9 +251,9 @@ TEST_F(ToolShow, WaitInterruptedDuringPollReportsInterruptEvenIfFree) {
   FaultProxy proxy(server_.unix_url());
   proxy.stall();
   Tool tool({"wait", "nightly"}, {.url = proxy.url()});
-  ASSERT_TRUE(becomes([&] { return proxy.connections() > 0; }));
+  ASSERT_TRUE(eventually([&] { return proxy.connections() > 0; }, 10s));
   tool.signal(SIGINT);
-  ASSERT_TRUE(becomes([&] { return is_at_rest(tool.pid()); }));
+  ASSERT_TRUE(eventually([&] { return is_at_rest(tool.pid()); }, 10s));
   proxy.stall(false);
   EXPECT_EQ(tool.wait().exit, 128 + SIGINT);
 }

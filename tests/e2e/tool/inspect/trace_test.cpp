@@ -13,6 +13,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "framework/process/resources.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
@@ -35,7 +36,7 @@ class ToolTrace : public ::testing::Test {
     return run_tool(arguments, setup);
   }
   std::string file(const std::string& name) const { return directory_.path() + "/" + name; }
-  std::ptrdiff_t files() const { return entries(directory_.path().c_str()); }
+  std::ptrdiff_t files() const { return count_entries(directory_.path().c_str()); }
 
   RedisServer server_;
   TempDir directory_;
@@ -48,9 +49,9 @@ TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
   const std::string svg = file("out.svg");
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "10ms", "--output", svg, "--json"},
              {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   Tool second({"acquire", "nightly", "--wait", "forever", "--label", "second"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return client_.inspect("nightly").value().waiters == 1; }));
+  ASSERT_TRUE(eventually([&] { return client_.inspect("nightly").value().waiters == 1; }, 10s));
   ::usleep(900'000);  // so long it waits
   mine.release();
   ASSERT_EQ(second.wait().exit, 0);
@@ -82,7 +83,7 @@ TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
 TEST_F(ToolTrace, TraceFindsKeysByPattern) {
   const Lease mine = client_.try_acquire<Lease>("stock:7", {.ttl = Millis(600'000)}).lease().value();
   Tool trace({"trace", "--pattern", "stock:*", "--for", "4s", "--interval", "10ms"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   const Lease late = client_.try_acquire<Lease>("stock:8", {.ttl = Millis(600'000)}).lease().value();
   const Lease other = client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000)}).lease().value();
   const auto result = trace.wait();
@@ -105,12 +106,13 @@ TEST_F(ToolTrace, NamesAreTakenAsTheyAreGiven) {
 
 TEST_F(ToolTrace, AServerThatIsSilentForAWhileIsAGap) {
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "20ms", "--json"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   ::usleep(900'000);  // for the first look
   server_.kill();
-  ASSERT_TRUE(becomes([&] { return trace.err().find("retrying") != std::string::npos; })) << trace.err();
+  ASSERT_TRUE(eventually([&] { return trace.err().find("retrying") != std::string::npos; }, 10s)) << trace.err();
   server_.restart();
-  ASSERT_TRUE(becomes([&] { return trace.err().find("is reachable again") != std::string::npos; })) << trace.err();
+  ASSERT_TRUE(eventually([&] { return trace.err().find("is reachable again") != std::string::npos; }, 10s))
+      << trace.err();
   trace.signal(SIGTERM);
   const auto result = trace.wait(Millis(10'000));
   EXPECT_EQ(result.exit, -SIGTERM);
@@ -213,7 +215,7 @@ TEST_F(ToolTrace, SignalDoesNotTruncateTraceOutput) {
   std::vector<std::string> words{"trace"};
   for (int i = 0; i < 30; ++i) words.push_back("nightly" + std::to_string(i));
   Tool tool(words, {.url = server_.unix_url(), .output_file = file("out")});
-  ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
+  ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   tool.signal(SIGTERM);
   ::usleep(300'000);  // a slow reader
   ::fcntl(reader, F_SETFL, 0);
@@ -230,7 +232,7 @@ TEST_F(ToolTrace, KilledTraceLeavesExistingFileIntact) {
   std::ofstream(file("out.svg")) << "what was there before";
   {
     const Tool tool({"trace", "nightly", "--output", file("out.svg")}, {.url = server_.unix_url()});
-    ASSERT_TRUE(becomes([&] { return files() == 2; }));
+    ASSERT_TRUE(eventually([&] { return files() == 2; }, 10s));
   }
   EXPECT_EQ(content(file("out.svg")), "what was there before");
 }

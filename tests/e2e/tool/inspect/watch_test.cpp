@@ -25,8 +25,8 @@ class ToolWatch : public ::testing::Test {
     arguments.insert(arguments.begin(), {"watch", "--interval", "20ms"});
     return std::make_unique<Tool>(arguments, ToolSetup{.url = server_.unix_url()});
   }
-  static bool says(const Tool& tool, const std::string& text) {
-    return becomes([&] { return tool.out().find(text) != std::string::npos; });
+  static bool prints(const Tool& tool, const std::string& text) {
+    return eventually([&] { return tool.out().find(text) != std::string::npos; }, 10s);
   }
   Lease acquired(const std::string& key, Millis ttl = Millis(600'000)) {
     return client_.try_acquire<Lease>(key, {.ttl = ttl, .label = "night"}).lease().value();
@@ -39,18 +39,18 @@ class ToolWatch : public ::testing::Test {
 TEST_F(ToolWatch, WatchPrintsOneLinePerChange) {
   Lease first = acquired("nightly");
   const auto tool = watch();
-  ASSERT_TRUE(says(*tool, "nightly held by ")) << tool->out() << tool->err();
+  ASSERT_TRUE(prints(*tool, "nightly held by ")) << tool->out() << tool->err();
   Lease other = acquired("stock");
-  ASSERT_TRUE(says(*tool, "stock acquired by ")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "stock acquired by ")) << tool->out();
   Tool waiter({"acquire", "nightly", "--wait", "forever", "--label", "patient"}, {.url = server_.unix_url()});
-  ASSERT_TRUE(says(*tool, "nightly waiters 1\n")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "nightly waiters 1\n")) << tool->out();
   first.release();
-  ASSERT_TRUE(says(*tool, "nightly handed over from ")) << tool->out();
-  ASSERT_TRUE(says(*tool, "(patient), fence ")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "nightly handed over from ")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "(patient), fence ")) << tool->out();
   other.release();
-  ASSERT_TRUE(says(*tool, "stock released by ")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "stock released by ")) << tool->out();
   acquired("short", Millis(2'000)).abandon();
-  ASSERT_TRUE(says(*tool, "short lost by ")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "short lost by ")) << tool->out();
   tool->signal(SIGTERM);
   EXPECT_EQ(tool->wait(Millis(5'000)).exit, -SIGTERM);
   EXPECT_EQ(tool->out().find('\x1b'), std::string::npos);
@@ -67,12 +67,12 @@ TEST_F(ToolWatch, RenewalsAreNotShown) {
 TEST_F(ToolWatch, WithJsonEachLineIsADocument) {
   const Lease first = acquired("n");
   const auto tool = watch({"--json", "n*"});
-  ASSERT_TRUE(says(*tool, "\"held\"")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "\"held\"")) << tool->out();
   Lease mine = acquired("nightly");
   acquired("stock").release();
-  ASSERT_TRUE(says(*tool, "\"acquired\"")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "\"acquired\"")) << tool->out();
   mine.release();
-  ASSERT_TRUE(says(*tool, "\"released\"")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "\"released\"")) << tool->out();
   std::istringstream lines(tool->out());
   std::vector<Json> all;
   for (std::string line; std::getline(lines, line);) all.push_back(Json::parse(line));
@@ -103,7 +103,7 @@ TEST_F(ToolWatch, WatchExitsQuietlyOnClosedPipeWhileServerHangs) {
   const int reader = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   Tool tool({"watch", "--interval", "20ms"}, {.url = server_.unix_url(), .output_file = path});
   char text[256];
-  ASSERT_TRUE(becomes([&] { return ::read(reader, text, sizeof text) > 0; })) << tool.err();
+  ASSERT_TRUE(eventually([&] { return ::read(reader, text, sizeof text) > 0; }, 10s)) << tool.err();
   server_.pause();
   ::usleep(200'000);  // it looks again meanwhile
   ::close(reader);
@@ -116,13 +116,13 @@ TEST_F(ToolWatch, WatchExitsQuietlyOnClosedPipeWhileServerHangs) {
 TEST_F(ToolWatch, WatchReportsOutageOnceAndRetries) {
   const Lease mine = acquired("nightly");
   const auto tool = watch();
-  ASSERT_TRUE(says(*tool, "nightly held"));
+  ASSERT_TRUE(prints(*tool, "nightly held"));
   server_.kill();
-  ASSERT_TRUE(says(*tool, "retrying")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "retrying")) << tool->out();
   ::usleep(200'000);
   server_.restart();
-  ASSERT_TRUE(says(*tool, "is reachable again")) << tool->out();
-  ASSERT_TRUE(says(*tool, "nightly released")) << tool->out();  // the server has forgotten it
+  ASSERT_TRUE(prints(*tool, "is reachable again")) << tool->out();
+  ASSERT_TRUE(prints(*tool, "nightly released")) << tool->out();  // the server has forgotten it
   const std::string out = tool->out();
   EXPECT_EQ(out.find("retrying"), out.rfind("retrying")) << out;
 }
@@ -148,9 +148,11 @@ TEST_F(ToolWatch, AFullDiskIsAnError) {
 class ToolWatchTerminal : public ToolWatch {
  protected:
   static bool shows(const Terminal& terminal, const std::string& text) {
-    return becomes([&] {
-      return std::ranges::any_of(terminal.picture(), [&](const auto& line) { return line.find(text) != line.npos; });
-    });
+    return eventually(
+        [&] {
+          return std::ranges::any_of(terminal.screen(), [&](const auto& line) { return line.find(text) != line.npos; });
+        },
+        10s);
   }
 };
 
@@ -158,37 +160,37 @@ TEST_F(ToolWatchTerminal, WatchRedrawsInPlaceAndRestoresTerminal) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
     Lease mine = acquired("nightly");
     Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
-    ASSERT_TRUE(shows(terminal, "1 held, 0 waiting")) << terminal.seen();
-    ASSERT_TRUE(shows(terminal, "nightly  ")) << terminal.seen();
+    ASSERT_TRUE(shows(terminal, "1 held, 0 waiting")) << terminal.output();
+    ASSERT_TRUE(shows(terminal, "nightly  ")) << terminal.output();
     mine.release();
-    ASSERT_TRUE(shows(terminal, "0 held, 0 waiting")) << terminal.seen();
+    ASSERT_TRUE(shows(terminal, "0 held, 0 waiting")) << terminal.output();
     terminal.signal(signal);
     EXPECT_EQ(terminal.wait(Millis(5'000)), exit_at_terminal_after(signal));
     EXPECT_TRUE(terminal.in_line_mode());
-    const std::string seen = terminal.seen();
+    const std::string seen = terminal.output();
     EXPECT_TRUE(seen.starts_with("\x1b[?1049h\x1b[?25l")) << seen;
-    EXPECT_TRUE(becomes([&] { return terminal.seen().find("\x1b[?25h\x1b[?1049l") != std::string::npos; }));
+    EXPECT_TRUE(eventually([&] { return terminal.output().find("\x1b[?25h\x1b[?1049l") != std::string::npos; }, 10s));
   }
 }
 
 TEST_F(ToolWatchTerminal, QEndsWatchAndRestoresTerminal) {
   Terminal terminal({"watch", "--interval", "1h"}, server_.unix_url());
   ASSERT_TRUE(shows(terminal, "0 held"));
-  ASSERT_TRUE(becomes([&] { return !terminal.in_line_mode(); }));
+  ASSERT_TRUE(eventually([&] { return !terminal.in_line_mode(); }, 10s));
   terminal.type("xq");
   EXPECT_EQ(terminal.wait(), 0);
   EXPECT_TRUE(terminal.in_line_mode());
-  EXPECT_NE(terminal.seen().find("\x1b[?25h\x1b[?1049l"), std::string::npos) << terminal.seen();
+  EXPECT_NE(terminal.output().find("\x1b[?25h\x1b[?1049l"), std::string::npos) << terminal.output();
 }
 
 TEST_F(ToolWatchTerminal, WatchFollowsTerminalSize) {
   std::vector<Lease> held;
   for (int i = 0; i < 30; ++i) held.push_back(acquired("a name of a lease that is rather long " + std::to_string(i)));
   Terminal terminal({"watch", "--interval", "60s"}, server_.unix_url(), 40, 120);
-  ASSERT_TRUE(becomes([&] { return terminal.picture().size() == 34; })) << terminal.seen();
+  ASSERT_TRUE(eventually([&] { return terminal.screen().size() == 34; }, 10s)) << terminal.output();
   terminal.resize(10, 30);
-  ASSERT_TRUE(becomes([&] { return terminal.picture().size() == 10; })) << terminal.seen();
-  const auto picture = terminal.picture();
+  ASSERT_TRUE(eventually([&] { return terminal.screen().size() == 10; }, 10s)) << terminal.output();
+  const auto picture = terminal.screen();
   EXPECT_NE(picture.at(8).find(" more"), std::string::npos) << picture.at(8);
   for (const auto& line : picture) {
     const auto columns =
@@ -202,16 +204,18 @@ TEST_F(ToolWatchTerminal, TheContendedLeaseComesFirstAndTheOtherRowsStayStill) {
   for (int i = 0; i < 100; ++i) held.push_back(acquired("order:" + std::to_string(i)));
   const Tool waiter({"acquire", "order:77", "--wait", "forever"}, {.url = server_.unix_url()});
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
-  ASSERT_TRUE(shows(terminal, "100 held, 1 waiting")) << terminal.seen();
+  ASSERT_TRUE(shows(terminal, "100 held, 1 waiting")) << terminal.output();
 
   // Returns the first word of each line of the next whole picture. Its title has the time, so it differs from the last.
   std::string title;
   const auto next_first_words = [&] {
     std::vector<std::string> lines;
-    EXPECT_TRUE(becomes([&] {
-      lines = terminal.picture();
-      return lines.size() == 24 && lines.front() != title && lines.back().starts_with("leases without a fence");
-    }));
+    EXPECT_TRUE(eventually(
+        [&] {
+          lines = terminal.screen();
+          return lines.size() == 24 && lines.front() != title && lines.back().starts_with("leases without a fence");
+        },
+        10s));
     title = lines.at(0);
     for (std::string& line : lines) line = line.substr(0, line.find(' '));
     return lines;
@@ -227,9 +231,9 @@ TEST_F(ToolWatchTerminal, TheHoldersOfASemaphoreDoNotHideOtherLeases) {
   const Tool waiter({"acquire", "pool", "--limit", "30", "--wait", "forever"}, {.url = server_.unix_url()});
   const Lease order = acquired("order:77");
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
-  ASSERT_TRUE(shows(terminal, "2 held, 1 waiting")) << terminal.seen();
-  EXPECT_TRUE(shows(terminal, "30 holders")) << terminal.seen();
-  EXPECT_TRUE(shows(terminal, "order:77")) << terminal.seen();
+  ASSERT_TRUE(shows(terminal, "2 held, 1 waiting")) << terminal.output();
+  EXPECT_TRUE(shows(terminal, "30 holders")) << terminal.output();
+  EXPECT_TRUE(shows(terminal, "order:77")) << terminal.output();
 }
 
 TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {
@@ -237,9 +241,9 @@ TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url(), 24, 200);
   ASSERT_TRUE(shows(terminal, "1 held"));
   server_.kill();
-  ASSERT_TRUE(shows(terminal, "retrying")) << terminal.seen();
+  ASSERT_TRUE(shows(terminal, "retrying")) << terminal.output();
   server_.restart();
-  ASSERT_TRUE(shows(terminal, "0 held")) << terminal.seen();
+  ASSERT_TRUE(shows(terminal, "0 held")) << terminal.output();
 }
 
 // As in `ssh -t host redlease watch`. ToolRunTerminal has the test with a shell.
@@ -249,11 +253,14 @@ TEST_F(ToolWatchTerminal, WatchIgnoresCtrlZWithoutJobControl) {
   ASSERT_TRUE(shows(terminal, "1 held"));
   terminal.signal(SIGTSTP);
   const std::string released = "\x1b[?25h\x1b[?1049l", taken_again = "\x1b[?1049h\x1b[?25l";
-  ASSERT_TRUE(becomes([&] {
-    const std::string seen = terminal.seen();
-    const auto at = seen.find(released + taken_again);
-    return at != seen.npos && seen.find("1 held", at) != seen.npos;
-  })) << terminal.seen();
+  ASSERT_TRUE(eventually(
+      [&] {
+        const std::string seen = terminal.output();
+        const auto at = seen.find(released + taken_again);
+        return at != seen.npos && seen.find("1 held", at) != seen.npos;
+      },
+      10s))
+      << terminal.output();
   terminal.signal(SIGINT);
   EXPECT_EQ(terminal.wait(Millis(5'000)), -SIGINT);
 }

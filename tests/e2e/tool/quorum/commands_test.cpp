@@ -4,6 +4,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "framework/contains.hpp"
 #include "framework/servers/past_quarantine.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
@@ -13,8 +14,6 @@ namespace {
 
 using Json = nlohmann::json;
 using Words = std::vector<std::string>;
-
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
 class ToolQuorum : public ::testing::Test {
  protected:
@@ -40,8 +39,8 @@ class ToolQuorum : public ::testing::Test {
 
 TEST_F(ToolQuorum, RunSurvivesLossOfTwoOfFiveServers) {
   Tool tool({"run", "nightly", "--ttl", "6s", "--", "sh", "-c", "echo $REDLEASE_FENCE; sleep 7"}, setup());
-  ASSERT_TRUE(becomes([&] { return tool.out().ends_with('\n'); })) << tool.err();
-  ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", "") == 0; }));
+  ASSERT_TRUE(eventually([&] { return tool.out().ends_with('\n'); }, 10s)) << tool.err();
+  ASSERT_TRUE(eventually([&] { return servers_.holding("nightly", "") == 0; }, 10s));
   servers_[0].kill();
   servers_[3].pause();
   const auto result = tool.wait();
@@ -93,19 +92,21 @@ TEST_F(ToolQuorum, TtlAboveQuarantineIsRejectedNamingOption) {
 }
 
 TEST(ToolQuorumWithAShortQuarantine, ReleaseNotifiesWaiters) {
-  QuorumServers servers = old_servers(3);
+  QuorumServers servers = servers_past_quarantine(3);
   const ToolSetup setup{.url = servers.url(), .env = {{"REDLEASE_QUARANTINE", "20s"}}};
   std::string token = run_tool({"acquire", "nightly", "--ttl", "20s"}, setup).out;
   ASSERT_FALSE(token.empty());
   token.pop_back();
   const Tool waiter({"acquire", "nightly", "--ttl", "20s", "--wait", "20s"}, setup);
   const auto one_replies = [&](const Words& command, const std::string& part) {
-    return becomes([&] {
-      for (std::size_t i = 0; i < servers.size(); ++i) {
-        if (contains(RawClient(servers[i].unix_url()).command(command).text, part)) return true;
-      }
-      return false;
-    });
+    return eventually(
+        [&] {
+          for (std::size_t i = 0; i < servers.size(); ++i) {
+            if (contains(RawClient(servers[i].unix_url()).command(command).text, part)) return true;
+          }
+          return false;
+        },
+        10s);
   };
   ASSERT_TRUE(one_replies({"CLIENT", "LIST"}, " sub=1 ")) << waiter.err();  // it listens at one of them
   EXPECT_EQ(run_tool({"release", "nightly", "--token", token}, setup).exit, 0);
@@ -184,11 +185,11 @@ TEST_F(ToolQuorum, BenchMeasuresAndLeavesNothingBehind) {
   const Json json = json_of({"bench", "--for", "2s", "--json"});
   for (const auto* what : {"ping", "cycle", "hand_over"}) EXPECT_GT(json.at(what).at("count"), 1) << what;
   // If bench did not release its lease, each server would keep a key for 12 s, which is longer than this wait.
-  EXPECT_TRUE(becomes([&] { return servers_.count_empty() > servers_.size() / 2; }, Millis(10'000)));
+  EXPECT_TRUE(eventually([&] { return servers_.count_empty() > servers_.size() / 2; }, Millis(10'000)));
   // The tool exits as soon as a majority has confirmed its last release. If a slower server then finds the connection
   // closed, it drops the requests that it has not read yet. The release may be among them, so this wait is long enough
   // for that server's keys to expire.
-  EXPECT_TRUE(becomes([&] { return servers_.count_empty() == servers_.size(); }, Millis(30'000)));
+  EXPECT_TRUE(eventually([&] { return servers_.count_empty() == servers_.size(); }, Millis(30'000)));
 }
 
 TEST_F(ToolQuorum, OnePasswordIsForAllServersThatHaveNoneInTheirUrl) {

@@ -19,26 +19,27 @@ TEST_F(ToolRun, TwoRunsNeverOverlapAndNonWaitingRunIsBusy) {
   REDLEASE_RUNNING(tool, {},
                    "mkdir $D/inside; echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; rmdir $D/inside");
   EXPECT_EQ(script(alone).exit, 75);
-  Tool second(line({"--wait", "forever"}, {"sh", "-c", alone}), with({}));
-  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
-  EXPECT_FALSE(has("ran"));
-  std::ofstream(file("end")) << "";
+  Tool second(run_arguments({"--wait", "forever"}, {"sh", "-c", alone}), with_server({}));
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
+  EXPECT_FALSE(file_exists("ran"));
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
   EXPECT_EQ(second.wait().exit, 0);
-  EXPECT_FALSE(has("overlaps"));
+  EXPECT_FALSE(file_exists("overlaps"));
 }
 
 TEST_F(ToolRun, TwentyWaitingRunsExecuteOnceEachInTurn) {
   std::vector<std::unique_ptr<Tool>> tools;
   for (int i = 0; i < 20; ++i) {
-    tools.push_back(std::make_unique<Tool>(line({"--wait", "forever", "--ttl", "20s"}, {"sh", "-c", alone}), with({})));
+    tools.push_back(std::make_unique<Tool>(run_arguments({"--wait", "forever", "--ttl", "20s"}, {"sh", "-c", alone}),
+                                           with_server({})));
   }
   for (auto& tool : tools) {
     const auto result = tool->wait(Millis(60'000));
     EXPECT_EQ(result.exit, 0) << result.err;
   }
-  EXPECT_FALSE(has("overlaps"));
-  std::istringstream ran(content("ran"));
+  EXPECT_FALSE(file_exists("overlaps"));
+  std::istringstream ran(file_content("ran"));
   std::vector<std::uint64_t> fences{std::istream_iterator<std::uint64_t>(ran), {}};
   EXPECT_EQ(fences.size(), 20U);
   EXPECT_TRUE(std::is_sorted(fences.begin(), fences.end(), std::less_equal<>()));

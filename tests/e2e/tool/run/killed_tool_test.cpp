@@ -16,7 +16,7 @@ using namespace testing_support;
 
 // Gone, or a zombie: whoever adopts the tool's children may take a while to reap them.
 bool dead(pid_t process) {
-  const std::string status = about(process, "status");
+  const std::string status = read_proc_file(process, "status");
   return status.empty() || status.find("\nState:\tZ") != status.npos;
 }
 
@@ -32,12 +32,14 @@ std::vector<pid_t> processes() {
 // The process that is to outlive the tool, once it has taken its name; 0 if there is none.
 pid_t watchdog_of(pid_t tool) {
   pid_t found = 0;
-  (void)becomes([&] {
-    for (const pid_t process : processes()) {
-      if (about(process, "comm") == "lease-watchdog\n" && parent_of(process) == tool) found = process;
-    }
-    return found != 0;
-  });
+  (void)eventually(
+      [&] {
+        for (const pid_t process : processes()) {
+          if (read_proc_file(process, "comm") == "lease-watchdog\n" && parent_of(process) == tool) found = process;
+        }
+        return found != 0;
+      },
+      10s);
   return found;
 }
 
@@ -51,16 +53,17 @@ TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
     // Renewals move the deadline every 500 ms.
     const useconds_t moment = std::uniform_int_distribution<useconds_t>(0, 2'500'000)(random);
     expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
-      for (const char* name : {"pid", "helper"}) ::unlink(file(name).c_str());
+      for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
       raw_.del("nightly");
-      Tool tool(line({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
+      Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
+                with_server({}));
       const pid_t child = pid_in("pid"), helper = pid_in("helper");
       if (child == 0 || helper == 0) return "no child: " + tool.err();
       ::usleep(moment);
       tool.signal(SIGKILL);
       const Deadline killed = LeaseClock::now();
       const Deadline end = killed + Millis(raw_.pttl("nightly"));
-      if (!becomes([&] { return dead(child) && dead(helper); }, ttl + 10s)) {
+      if (!eventually([&] { return dead(child) && dead(helper); }, ttl + 10s)) {
         for (const pid_t process : {child, helper}) ::kill(process, SIGKILL);
         ADD_FAILURE() << "they live on";
         return {};
@@ -79,7 +82,7 @@ TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
   const auto left = [&] {
     std::vector<pid_t> out;
     for (const pid_t process : processes()) {
-      if (about(process, "cmdline").find(mark) != std::string::npos) out.push_back(process);
+      if (read_proc_file(process, "cmdline").find(mark) != std::string::npos) out.push_back(process);
     }
     return out;
   };
@@ -87,13 +90,13 @@ TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
   for (int i = 0; i < 30; ++i) {
     const std::string key = "key" + std::to_string(i);
     tools.push_back(std::make_unique<Tool>(
-        Words{"run", key, "--ttl", "4s", "--", "sh", "-c", "trap '' TERM; exec sleep " + mark}, with({})));
-    ASSERT_TRUE(becomes([&] { return raw_.exists(key); }));
+        Words{"run", key, "--ttl", "4s", "--", "sh", "-c", "trap '' TERM; exec sleep " + mark}, with_server({})));
+    ASSERT_TRUE(eventually([&] { return raw_.exists(key); }, 10s));
     ::usleep(static_cast<useconds_t>(i * 200));
     tools.back()->signal(SIGKILL);
     EXPECT_EQ(tools.back()->wait().exit, -SIGKILL);
   }
-  EXPECT_TRUE(becomes([&] { return left().empty(); })) << left().size();
+  EXPECT_TRUE(eventually([&] { return left().empty(); }, 10s)) << left().size();
   for (const pid_t process : left()) ::kill(process, SIGKILL);
 }
 
@@ -102,8 +105,8 @@ TEST_F(ToolRun, ACommandLearnsThatTheToolWasKilled) {
                    "trap 'echo > $D/told; exit' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
   tool.signal(SIGKILL);
   EXPECT_EQ(tool.wait().exit, -SIGKILL);
-  EXPECT_TRUE(becomes([&] { return has("told"); }));
-  EXPECT_TRUE(becomes([&] { return dead(child); }));
+  EXPECT_TRUE(eventually([&] { return file_exists("told"); }, 10s));
+  EXPECT_TRUE(eventually([&] { return dead(child); }, 10s));
   EXPECT_TRUE(raw_.exists("nightly"));  // until its ttl
 }
 
@@ -115,14 +118,15 @@ TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   ASSERT_GT(watchdog, 0);
   // The watchdog stays until the group is empty, and a zombie is a member. A container may have no init that reaps.
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || gone(process); };
+  const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || is_gone(process); };
   tool.signal(SIGKILL);
   EXPECT_EQ(tool.wait().exit, -SIGKILL);
-  EXPECT_TRUE(becomes([&] { return reaped(child) && reaped(helper); }));
-  EXPECT_EQ(content("told"), "\n") << "once";
-  EXPECT_TRUE(becomes([&] { return reaped(watchdog); })) << "it has nothing left to do";
+  EXPECT_TRUE(eventually([&] { return reaped(child) && reaped(helper); }, 10s));
+  EXPECT_EQ(file_content("told"), "\n") << "once";
+  EXPECT_TRUE(eventually([&] { return reaped(watchdog); }, 10s)) << "it has nothing left to do";
   EXPECT_NE(tool.err().find("process " + std::to_string(tool.pid()) + " has died"), std::string::npos) << tool.err();
-  EXPECT_TRUE(becomes([&] { return !tool_is_connected(raw_); })) << "nobody keeps a copy of the tool's connections";
+  EXPECT_TRUE(eventually([&] { return !tool_is_connected(raw_); }, 10s))
+      << "nobody keeps a copy of the tool's connections";
   ::prctl(PR_SET_CHILD_SUBREAPER, 0);
 }
 
@@ -131,19 +135,20 @@ TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {
   const pid_t watchdog = watchdog_of(tool.pid());
   ASSERT_GT(watchdog, 0);
   // By `pkill redlease` or `pkill -f 'redlease run'`, or as one of the tool's group.
-  EXPECT_EQ(about(watchdog, "comm").find("redlease"), std::string::npos);
-  EXPECT_EQ(about(watchdog, "cmdline").find("redlease"), std::string::npos);
-  EXPECT_TRUE(about(watchdog, "cmdline").starts_with("lease-watchdog"));
+  EXPECT_EQ(read_proc_file(watchdog, "comm").find("redlease"), std::string::npos);
+  EXPECT_EQ(read_proc_file(watchdog, "cmdline").find("redlease"), std::string::npos);
+  EXPECT_TRUE(read_proc_file(watchdog, "cmdline").starts_with("lease-watchdog"));
   EXPECT_NE(::getpgid(watchdog), ::getpgid(tool.pid()));
   EXPECT_NE(::getpgid(watchdog), child) << "the command may end its own group";
-  const auto descriptors = [&] { return entries(("/proc/" + std::to_string(watchdog) + "/fd").c_str()); };
-  EXPECT_TRUE(becomes([&] { return descriptors() == 2; })) << descriptors();  // the pipe from the tool, and stderr
+  const auto descriptors = [&] { return count_entries(("/proc/" + std::to_string(watchdog) + "/fd").c_str()); };
+  EXPECT_TRUE(eventually([&] { return descriptors() == 2; }, 10s))
+      << descriptors();  // the pipe from the tool, and stderr
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) ::kill(watchdog, signal);
   ::usleep(50'000);
-  EXPECT_FALSE(gone(watchdog));
-  std::ofstream(file("end")) << "";
+  EXPECT_FALSE(is_gone(watchdog));
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
-  EXPECT_TRUE(gone(watchdog));
+  EXPECT_TRUE(is_gone(watchdog));
 }
 
 TEST_F(ToolRun, ToolContinuesWithoutWatchdog) {
@@ -151,21 +156,22 @@ TEST_F(ToolRun, ToolContinuesWithoutWatchdog) {
   const pid_t watchdog = watchdog_of(tool.pid());
   ASSERT_GT(watchdog, 0);
   ::kill(watchdog, SIGKILL);
-  EXPECT_TRUE(becomes([&] { return gone(watchdog); }));
-  std::ofstream(file("end")) << "";
+  EXPECT_TRUE(eventually([&] { return is_gone(watchdog); }, 10s));
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 6);
 }
 
 TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
   expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
-    for (const char* name : {"pid", "helper"}) ::unlink(file(name).c_str());
+    for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
     raw_.del("nightly");
-    Tool tool(line({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
+    Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
+              with_server({}));
     const pid_t child = pid_in("pid"), helper = pid_in("helper");
     if (child == 0 || helper == 0) return "no child: " + tool.err();
     tool.signal(SIGSTOP);
     const Deadline end = LeaseClock::now() + Millis(raw_.pttl("nightly"));
-    EXPECT_TRUE(becomes([&] { return dead(child) && dead(helper); }, ttl + 10s)) << "they live on";
+    EXPECT_TRUE(eventually([&] { return dead(child) && dead(helper); }, ttl + 10s)) << "they live on";
     const Deadline died = LeaseClock::now();
     const std::string said = tool.err();
     tool.signal(SIGCONT);

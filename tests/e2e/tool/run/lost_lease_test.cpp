@@ -21,10 +21,10 @@ class ToolRunLost : public ToolRun {
  protected:
   // A script under a lease through the proxy, running.
   std::unique_ptr<Tool> through_proxy(const Words& options, const std::string& text, ToolSetup setup = {}) {
-    for (const char* name : {"pid", "told"}) ::unlink(file(name).c_str());
+    for (const char* name : {"pid", "told"}) ::unlink(path_of(name).c_str());
     Words all = options;
     all.insert(all.end(), {"--url", proxy_.url()});
-    auto tool = std::make_unique<Tool>(line(all, {"sh", "-c", text}), with(std::move(setup)));
+    auto tool = std::make_unique<Tool>(run_arguments(all, {"sh", "-c", text}), with_server(std::move(setup)));
     child_ = pid_in("pid");
     return tool;
   }
@@ -41,11 +41,11 @@ class ToolRunLost : public ToolRun {
     auto tool = through_proxy(options, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
     if (child_ == 0) throw std::runtime_error("the command was not started: " + tool->err());
     cut_off();
-    std::ofstream(file("end")) << "";
+    std::ofstream(path_of("end")) << "";
     return tool;
   }
   Deadline death_of_child() const {
-    if (!becomes([&] { return gone(child_); }, Millis(30'000))) return Deadline::max();
+    if (!eventually([&] { return is_gone(child_); }, Millis(30'000))) return Deadline::max();
     return LeaseClock::now();
   }
 
@@ -96,7 +96,7 @@ TEST_F(ToolRunLost, LossIsReportedEvenIfCommandExitsCleanly) {
   cut_off();
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 79);
-  EXPECT_TRUE(has("told"));
+  EXPECT_TRUE(file_exists("told"));
   EXPECT_NE(result.err.find("was sent SIGTERM"), std::string::npos) << result.err;
   EXPECT_EQ(result.err.find("SIGKILL"), std::string::npos) << result.err;
   EXPECT_NE(result.err.find("exit code 0"), std::string::npos) << result.err;
@@ -110,7 +110,7 @@ TEST_F(ToolRunLost, ShortOutageIsNotReported) {
   ::usleep(2'500'000);  // a renewal was due after 2 s
   proxy_.refuse(false);
   ASSERT_TRUE(is_renewed());
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 3);
   EXPECT_EQ(result.err, "");
@@ -119,7 +119,7 @@ TEST_F(ToolRunLost, ShortOutageIsNotReported) {
 TEST_F(ToolRunLost, PausedServerCausesLoss) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), std::string("trap '' TERM; ") + for_ever);
   server_.pause();
-  EXPECT_TRUE(becomes([&] { return gone(child); }));
+  EXPECT_TRUE(eventually([&] { return is_gone(child); }, 10s));
   const auto result = tool.wait();
   server_.resume();
   EXPECT_EQ(result.exit, 79) << result.err;
@@ -132,7 +132,7 @@ TEST_F(ToolRunLost, StoppedCommandIsContinuedToReceiveSigterm) {
   ::kill(child_, SIGSTOP);
   cut_off();
   EXPECT_EQ(tool->wait().exit, 79);
-  EXPECT_TRUE(has("told"));
+  EXPECT_TRUE(file_exists("told"));
 }
 
 TEST_F(ToolRunLost, TheWholeGroupIsKilled) {
@@ -143,7 +143,7 @@ TEST_F(ToolRunLost, TheWholeGroupIsKilled) {
   const pid_t helper = pid_in("helper");
   cut_off();
   EXPECT_EQ(tool->wait().exit, 79);
-  EXPECT_TRUE(gone(helper));
+  EXPECT_TRUE(is_gone(helper));
 }
 
 TEST_F(ToolRunLost, LeaseFoundGoneDuringGraceKillsCommandImmediately) {
@@ -170,7 +170,7 @@ TEST_F(ToolRunLost, ACommandThatLeftItsOwnGroupIsKilledAllTheSame) {
   EXPECT_NE(::getpgid(child), child);
   raw_.del("nightly");
   EXPECT_EQ(tool.wait(Millis(20'000)).exit, 79);
-  EXPECT_TRUE(gone(child));
+  EXPECT_TRUE(is_gone(child));
 }
 
 TEST_F(ToolRunLost, ACommandThatJoinedTheGroupOfTheToolIsKilledToo) {
@@ -180,29 +180,29 @@ TEST_F(ToolRunLost, ACommandThatJoinedTheGroupOfTheToolIsKilledToo) {
   EXPECT_EQ(::getpgid(child), ::getpgid(tool.pid()));
   raw_.del("nightly");
   EXPECT_EQ(tool.wait(Millis(20'000)).exit, 79);
-  EXPECT_TRUE(gone(child));
+  EXPECT_TRUE(is_gone(child));
 }
 
 TEST_F(ToolRunLost, TakenLeaseKillsCommandAtNextRenewal) {
   for (const bool taken : {true, false}) {
-    ::unlink(file("pid").c_str());
+    ::unlink(path_of("pid").c_str());
     raw_.del("nightly");
     REDLEASE_RUNNING(tool, (Words{"--ttl", "4s", "--grace", "500ms"}),
                      std::string("trap 'echo > $D/told' TERM; ") + for_ever);
     if (taken) {
       raw_.set("nightly", "someone");
     } else {
-      EXPECT_EQ(run_tool({"break", "nightly", "--yes"}, with({})).exit, 0);
+      EXPECT_EQ(run_tool({"break", "nightly", "--yes"}, with_server({})).exit, 0);
     }
     const auto result = tool.wait();
     EXPECT_EQ(result.exit, 79);
     EXPECT_NE(result.err.find(taken ? "(SIGKILL): another client holds it now" : "(SIGKILL): the key is gone"),
               std::string::npos)
         << result.err;
-    EXPECT_TRUE(gone(child));
+    EXPECT_TRUE(is_gone(child));
     EXPECT_EQ(raw_.get("nightly").value_or("none"), taken ? "someone" : "none");
   }
-  EXPECT_FALSE(has("told"));  // what is another's already is no time to tidy up
+  EXPECT_FALSE(file_exists("told"));  // what is another's already is no time to tidy up
 }
 
 TEST_F(ToolRunLost, ALossThatIsSeenOnlyAtTheEndIsALoss) {
@@ -251,9 +251,9 @@ TEST_F(ToolRunLost, SignalEndsTheRetriesOfAJob) {
 
 TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {
   const Stopwatch watch;
-  Tool tool(line({"--ttl", "30s", "--grace", "3s", "--max-hold", "2s"},
-                 {"sh", "-c", "trap 'echo $$ > $D/told' TERM; while :; do sleep 0.02; done"}),
-            with({}));
+  Tool tool(run_arguments({"--ttl", "30s", "--grace", "3s", "--max-hold", "2s"},
+                          {"sh", "-c", "trap 'echo $$ > $D/told' TERM; while :; do sleep 0.02; done"}),
+            with_server({}));
   ASSERT_GT(pid_in("told"), 0);
   EXPECT_TRUE(raw_.exists("nightly"));
   EXPECT_GE(watch.elapsed_ms(), Millis(1'900));
@@ -275,7 +275,7 @@ TEST_F(ToolRunLost, BlockedStderrDoesNotPreventKill) {
                             {.before_exec = [&] { ::dup2(ends[1], 2); }});
   ASSERT_GT(child_, 0);
   cut_off();
-  EXPECT_TRUE(becomes([&] { return gone(child_); }));
+  EXPECT_TRUE(eventually([&] { return is_gone(child_); }, 10s));
   ::close(ends[0]);
   ::close(ends[1]);
   EXPECT_EQ(tool->wait().exit, 79);

@@ -21,13 +21,13 @@ class ToolRunMinHold : public ToolRun {
     return script("echo ran >> $D/log; " + job, options);
   }
   std::size_t runs() const {
-    const std::string log = content("log");
+    const std::string log = file_content("log");
     return static_cast<std::size_t>(std::count(log.begin(), log.end(), '\n'));
   }
   Json run_json(const Words& words) const {
     Words all = words;
     all.emplace_back("--json");
-    return Json::parse(run_tool(all, with({})).out);
+    return Json::parse(run_tool(all, with_server({})).out);
   }
 };
 
@@ -40,7 +40,7 @@ TEST_F(ToolRunMinHold, AShortJobRunsOnceThoughTheOtherClockIsLate) {
     EXPECT_EQ(late.err, "") << "cron would mail it";
     EXPECT_EQ(runs(), 1U) << end;
     raw_.del("nightly");
-    ::unlink(file("log").c_str());
+    ::unlink(path_of("log").c_str());
   }
 }
 
@@ -53,8 +53,8 @@ TEST_F(ToolRunMinHold, MinHoldAppearsInShowAndBusyMessage) {
     EXPECT_GT(lease.at("remaining_ms"), 20'000);
     EXPECT_LE(lease.at("remaining_ms"), 60'000);
   }
-  EXPECT_NE(run_tool({"show", "nightly"}, with({})).out.find("released, busy until"), std::string::npos);
-  EXPECT_NE(run_tool({"ls"}, with({})).out.find("(released)"), std::string::npos);
+  EXPECT_NE(run_tool({"show", "nightly"}, with_server({})).out.find("released, busy until"), std::string::npos);
+  EXPECT_NE(run_tool({"ls"}, with_server({})).out.find("(released)"), std::string::npos);
   const auto late = cron("exit 0", {});
   EXPECT_EQ(late.exit, 75);
   EXPECT_NE(late.err.find("nightly was released by "), std::string::npos) << late.err;

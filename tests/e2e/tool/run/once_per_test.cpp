@@ -17,7 +17,7 @@ class ToolRunOnce : public ToolRun {
     more.insert(more.end(), {"--period-id", "2027-03-28", "--wait", "20s", "--retry-delay", "0"});
     return more;
   }
-  ToolResult tool(const Words& words) const { return run_tool(words, with({})); }
+  ToolResult tool(const Words& words) const { return run_tool(words, with_server({})); }
 };
 
 TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
@@ -63,8 +63,9 @@ TEST_F(ToolRunOnce, BusyExitDoesNotHideAnOverrun) {
   EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 is still running, for ", next.err);
   EXPECT_PRED_FORMAT2(IsSubstring, "; 2027-03-29 was not started", next.err);
   EXPECT_EQ(nlohmann::json::parse(next.out).at("error").at("code"), "overrun");
-  const Tool patient(line({"--period-id", "2027-03-29", "--wait", "forever", "-q"}, {"true"}), with({}));
-  EXPECT_TRUE(becomes([&] { return patient.err().find("2027-03-28 is still running") != std::string::npos; }));
+  const Tool patient(run_arguments({"--period-id", "2027-03-29", "--wait", "forever", "-q"}, {"true"}),
+                     with_server({}));
+  EXPECT_TRUE(eventually([&] { return patient.err().find("2027-03-28 is still running") != std::string::npos; }, 10s));
 }
 
 TEST_F(ToolRunOnce, BusyExitDoesNotHideAPeriodThatNobodyRuns) {
@@ -73,17 +74,17 @@ TEST_F(ToolRunOnce, BusyExitDoesNotHideAPeriodThatNobodyRuns) {
     return script("echo ran", {"--period-id", "1", "--also", "database", "--busy-exit", "0", "-q"});
   };
   ToolResult result;
-  EXPECT_EQ(exit_without_doubt([&] { return result = skipped(); }), 75);
+  EXPECT_EQ(exit_code_retrying_unknown([&] { return result = skipped(); }), 75);
   EXPECT_PRED_FORMAT2(IsSubstring, "period 1 was not started", result.err);
 }
 
 TEST_F(ToolRunOnce, WaiterAtAFullServerLearnsOfTheSuccess) {
   REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
   raw_.config_set("maxmemory", "1");
-  Tool waiter(line(today(), {"false"}), with({}));
+  Tool waiter(run_arguments(today(), {"false"}), with_server({}));
   // The server keeps the waiter out of the queue, so only its subscription shows that it waits.
-  ASSERT_TRUE(becomes([&] { return !raw_.command({"PUBSUB", "CHANNELS"}).elements.empty(); })) << waiter.err();
-  std::ofstream(file("end")) << "";
+  ASSERT_TRUE(eventually([&] { return !raw_.command({"PUBSUB", "CHANNELS"}).elements.empty(); }, 10s)) << waiter.err();
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(first.wait().exit, 0);
   const ToolResult result = waiter.wait();
   EXPECT_EQ(result.exit, 0) << result.err;
@@ -92,8 +93,8 @@ TEST_F(ToolRunOnce, WaiterAtAFullServerLearnsOfTheSuccess) {
 TEST_F(ToolRunOnce, NewerRecordThatAppearsDuringTheWaitIsBusy) {
   const Client client(server_.unix_url());
   const LeaseGuard holder(client, "nightly");
-  Tool waiter(line(today(), {"true"}), with({}));
-  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
+  Tool waiter(run_arguments(today(), {"true"}), with_server({}));
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
   raw_.set("nightly:{nightly}lease:once", "v2 anything");
   const ToolResult result = waiter.wait();
   EXPECT_EQ(result.exit, 75);
@@ -113,9 +114,9 @@ TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
 class ToolRunOnceWithHelper : public ToolRunOnce {
  protected:
   static constexpr auto leave_helper = "(trap 'echo > $D/told; exit' TERM; while :; do sleep 0.02; done) &";
-  static Words job(const Words& options) { return line(today(options), {"sh", "-c", leave_helper}); }
+  static Words job(const Words& options) { return run_arguments(today(options), {"sh", "-c", leave_helper}); }
   static bool reports_helper(const Tool& tool) {
-    return becomes([&] { return tool.err().find("processes that it started") != std::string::npos; });
+    return eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s);
   }
   void expect_no_second_run() {
     EXPECT_FALSE(raw_.exists("nightly"));
@@ -129,7 +130,7 @@ TEST_F(ToolRunOnceWithHelper, MaxHoldStopsTheHelperAndKeepsTheSuccess) {
   const ToolResult result = tool(job({"--max-hold", "2s"}));
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_PRED_FORMAT2(IsSubstring, "what the command left behind was sent SIGTERM", result.err);
-  EXPECT_TRUE(has("told"));
+  EXPECT_TRUE(file_exists("told"));
   expect_no_second_run();
 }
 
@@ -137,11 +138,12 @@ TEST_F(ToolRunOnceWithHelper, MaxHoldTellsTheHelperDespiteSignalCommandOnly) {
   // The grace period must end before the helper is stopped anyway, 2 s after the command. If the machine stalls, that
   // is too short for the helper, so try again.
   const Words options{"--max-hold", "1s", "--grace", "900ms", "--signal-command-only"};
-  EXPECT_TRUE(becomes([&] { return script(leave_helper, options).exit == 0 && has("told"); }, Millis(20'000)));
+  EXPECT_TRUE(
+      eventually([&] { return script(leave_helper, options).exit == 0 && file_exists("told"); }, Millis(20'000)));
 }
 
 TEST_F(ToolRunOnceWithHelper, SignalThatEndsTheHelperKeepsTheSuccess) {
-  Tool first(job({}), with({}));
+  Tool first(job({}), with_server({}));
   ASSERT_TRUE(reports_helper(first));
   first.signal(SIGTERM);
   EXPECT_EQ(first.wait().exit, 0);
@@ -149,7 +151,7 @@ TEST_F(ToolRunOnceWithHelper, SignalThatEndsTheHelperKeepsTheSuccess) {
 }
 
 TEST_F(ToolRunOnceWithHelper, LaterLossIsReportedAndKeepsTheSuccess) {
-  Tool first(job({"--ttl", "6s"}), with({}));
+  Tool first(job({"--ttl", "6s"}), with_server({}));
   ASSERT_TRUE(reports_helper(first));
   raw_.del("nightly");
   EXPECT_EQ(first.wait().exit, 79);
@@ -167,14 +169,15 @@ TEST_F(ToolRunOnce, EachWaitSaysWhatItIsForAndEndsOnASignal) {
   const auto day = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()).time_since_epoch().count();
   Tool early({"run", "yearly", "--once-per", "365d", "--period-offset", std::to_string((day + 2) % 365) + "d",
               "--period-tolerance", "3d", "--", "true"},
-             with({}));
-  Tool retry(line({"--period-id", "2027-03-28", "--attempts", "2", "--retry-delay", "1h"}, {"true"}), with({}));
-  Tool cut_off(line({"--period-id", "1", "--wait", "1h"}, {"true"}), {.url = "unix:///no/such/socket"});
+             with_server({}));
+  Tool retry(run_arguments({"--period-id", "2027-03-28", "--attempts", "2", "--retry-delay", "1h"}, {"true"}),
+             with_server({}));
+  Tool cut_off(run_arguments({"--period-id", "1", "--wait", "1h"}, {"true"}), {.url = "unix:///no/such/socket"});
   for (const auto& wait :
        {std::pair{&early, "yearly is waiting for period "}, std::pair{&retry, "nightly is waiting for attempt 2 at "},
         std::pair{&cut_off, "nightly is waiting for the server: "}}) {
     Tool& waiter = *wait.first;
-    EXPECT_TRUE(becomes([&] { return waiter.err().find(wait.second) != std::string::npos; })) << waiter.err();
+    EXPECT_TRUE(eventually([&] { return waiter.err().find(wait.second) != std::string::npos; }, 10s)) << waiter.err();
     waiter.signal(SIGTERM);
     EXPECT_EQ(waiter.wait().exit, -SIGTERM);
   }

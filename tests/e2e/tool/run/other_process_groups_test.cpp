@@ -11,31 +11,34 @@ constexpr auto import = "timeout 300 sh -c 'echo $$ > $D/import; exec sleep 300'
 
 TEST_F(ToolRun, SignalToToolEndsChildOfTimeoutCommand) {
   // This shell runs its trap only when `timeout` has ended.
-  Tool tool(line({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + import}), with({}));
+  Tool tool(run_arguments({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + import}),
+            with_server({}));
   const pid_t imported = pid_in("import");
   ASSERT_GT(imported, 0);
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().exit, 9);
-  EXPECT_TRUE(gone(imported));
+  EXPECT_TRUE(is_gone(imported));
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolRun, ChildOfTimeoutCommandIsKilledOnLoss) {
-  Tool tool(line({"--ttl", "3s"}, {"sh", "-c", import}), with({}));
+  Tool tool(run_arguments({"--ttl", "3s"}, {"sh", "-c", import}), with_server({}));
   const pid_t imported = pid_in("import");
   ASSERT_GT(imported, 0);
   EXPECT_NE(::getpgid(imported), ::getpgid(tool.pid()));
   raw_.del("nightly");
   EXPECT_EQ(tool.wait().exit, 79);
-  EXPECT_TRUE(gone(imported));
+  EXPECT_TRUE(is_gone(imported));
 }
 
 TEST_F(ToolRun, ChildOfTimeoutCommandKeepsLeaseAfterCommandExits) {
-  Tool tool(line({}, {"sh", "-c", std::string(import) + " & while ! test -s $D/import; do sleep 0.01; done; exit 6"}),
-            with({}));
+  Tool tool(run_arguments(
+                {}, {"sh", "-c", std::string(import) + " & while ! test -s $D/import; do sleep 0.01; done; exit 6"}),
+            with_server({}));
   const pid_t imported = pid_in("import");
   ASSERT_GT(imported, 0);
-  EXPECT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; })) << tool.err();
+  EXPECT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s))
+      << tool.err();
   EXPECT_TRUE(raw_.exists("nightly"));
   ::kill(imported, SIGKILL);
   EXPECT_EQ(tool.wait().exit, 6);
@@ -44,7 +47,7 @@ TEST_F(ToolRun, ChildOfTimeoutCommandKeepsLeaseAfterCommandExits) {
 
 TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
   // As in `sleep 300 & exec redlease run …` in a shell with job control.
-  const std::string note = file("earlier");
+  const std::string note = path_of("earlier");
   const auto start_another = [&note] {
     const pid_t another = ::fork();
     if (another == 0) {
@@ -54,7 +57,8 @@ TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
     }
     std::ofstream(note) << another << '\n';
   };
-  Tool tool(line({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}), with({.before_exec = start_another}));
+  Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}),
+            with_server({.before_exec = start_another}));
   const pid_t another = pid_in("earlier");
   ASSERT_GT(pid_in("pid"), 0);
   ASSERT_GT(another, 0);
@@ -75,10 +79,11 @@ TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
     ::execlp("sh", "sh", "-c", script.c_str(), nullptr);
     ::_exit(1);
   };
-  Tool tool(line({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}), with({.before_exec = start_another}));
+  Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}),
+            with_server({.before_exec = start_another}));
   const pid_t later = pid_in("later");
   ASSERT_GT(later, 0);
-  EXPECT_TRUE(becomes([&] { return parent_of(later) == tool.pid(); }));
+  EXPECT_TRUE(eventually([&] { return parent_of(later) == tool.pid(); }, 10s));
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().exit, -SIGTERM);
   EXPECT_EQ(::kill(later, 0), 0);

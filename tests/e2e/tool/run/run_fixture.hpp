@@ -20,10 +20,10 @@
 namespace redlease::testing_support {
 
 // Not there, not even as a zombie.
-inline bool gone(pid_t pid) { return ::kill(pid, 0) != 0 && errno == ESRCH; }
+inline bool is_gone(pid_t pid) { return ::kill(pid, 0) != 0 && errno == ESRCH; }
 
 // Something in /proc of a process; empty if it is gone.
-inline std::string about(pid_t process, const std::string& what) {
+inline std::string read_proc_file(pid_t process, const std::string& what) {
   std::ifstream in("/proc/" + std::to_string(process) + "/" + what, std::ios::binary);
   std::ostringstream out;
   out << in.rdbuf();  // throws nothing if the process ends while it is read
@@ -31,7 +31,7 @@ inline std::string about(pid_t process, const std::string& what) {
 }
 
 inline pid_t parent_of(pid_t process) {
-  const std::string status = about(process, "status");
+  const std::string status = read_proc_file(process, "status");
   const auto at = status.find("\nPPid:\t");
   return at == status.npos ? 0 : std::stoi(status.substr(at + 7));
 }
@@ -49,45 +49,47 @@ class ToolRun : public ::testing::Test {
   using Words = std::vector<std::string>;
 
   // run nightly <options> -- <command>
-  static Words line(const Words& options, const Words& command) {
+  static Words run_arguments(const Words& options, const Words& command) {
     Words out{"run", "nightly"};
     out.insert(out.end(), options.begin(), options.end());
     out.emplace_back("--");
     out.insert(out.end(), command.begin(), command.end());
     return out;
   }
-  ToolSetup with(ToolSetup setup) const {
+  ToolSetup with_server(ToolSetup setup) const {
     setup.url = server_.unix_url();
     setup.env.emplace("D", server_.dir());
     return setup;
   }
   ToolResult run(const Words& command, const Words& options = {}, const ToolSetup& setup = {}) const {
-    return run_tool(line(options, command), with(setup));
+    return run_tool(run_arguments(options, command), with_server(setup));
   }
   // A shell's script, in which $D is a directory for files.
   ToolResult script(const std::string& text, const Words& options = {}, const ToolSetup& setup = {}) const {
     return run({"sh", "-c", text}, options, setup);
   }
 
-  std::string file(const std::string& name) const { return server_.dir() + "/" + name; }
-  std::string content(const std::string& name) const {
-    std::ifstream in(file(name), std::ios::binary);
+  std::string path_of(const std::string& name) const { return server_.dir() + "/" + name; }
+  std::string file_content(const std::string& name) const {
+    std::ifstream in(path_of(name), std::ios::binary);
     return {std::istreambuf_iterator<char>(in), {}};
   }
-  bool has(const std::string& name) const { return ::access(file(name).c_str(), F_OK) == 0; }
+  bool file_exists(const std::string& name) const { return ::access(path_of(name).c_str(), F_OK) == 0; }
   // The process id that a script has written, once it has; 0 if it never does.
   pid_t pid_in(const std::string& name, Millis limit = Millis(10'000)) const {
-    const bool written = becomes([&] { return content(name).ends_with('\n'); }, limit);
-    return written ? std::stoi(content(name)) : 0;
+    const bool written = eventually([&] { return file_content(name).ends_with('\n'); }, limit);
+    return written ? std::stoi(file_content(name)) : 0;
   }
 
   // Waits for a renewal. False if the lease ends instead.
   bool is_renewed() {
     auto before = raw_.pttl("nightly");
-    return becomes([&] {
-      const auto now = raw_.pttl("nightly");
-      return now > std::exchange(before, now);
-    });
+    return eventually(
+        [&] {
+          const auto now = raw_.pttl("nightly");
+          return now > std::exchange(before, now);
+        },
+        10s);
   }
 
   RedisServer server_;
@@ -96,9 +98,9 @@ class ToolRun : public ::testing::Test {
 
 // A script running under the tool, which writes its own process id to $D/pid when it is ready.
 // NOLINTBEGIN(bugprone-macro-parentheses): options may be {}
-#define REDLEASE_RUNNING(tool, options, text)             \
-  Tool tool(line(options, {"sh", "-c", text}), with({})); \
-  const pid_t child = pid_in("pid");                      \
+#define REDLEASE_RUNNING(tool, options, text)                             \
+  Tool tool(run_arguments(options, {"sh", "-c", text}), with_server({})); \
+  const pid_t child = pid_in("pid");                                      \
   ASSERT_GT(child, 0) << tool.err()
 // NOLINTEND(bugprone-macro-parentheses)
 

@@ -40,7 +40,7 @@ TEST_F(ToolRun, TheLeaseIsHeldAndRenewedWhileTheCommandRuns) {
   EXPECT_TRUE(is_renewed());
   EXPECT_EQ(Client(server_.unix_url(), {.call_timeout = Millis(10'000)}).inspect("nightly").value().holders.at(0).label,
             "backup");
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
@@ -71,24 +71,25 @@ TEST_F(ToolRun, TheToolInsideTheCommandInheritsNoOptionThatWasOverridden) {
   const auto result =
       run({REDLEASE_TOOL, "renew", "nightly"}, {"--acks", "0", "--password-file=", "--tls-ca=", "--tls-name="},
           {.env = {{"REDLEASE_ACKS", "1"},
-                   {"REDLEASE_PASSWORD_FILE", file("absent")},
-                   {"REDLEASE_TLS_CA", file("absent")},
+                   {"REDLEASE_PASSWORD_FILE", path_of("absent")},
+                   {"REDLEASE_TLS_CA", path_of("absent")},
                    {"REDLEASE_TLS_NAME", "elsewhere"}}});
   EXPECT_EQ(result.exit, 0) << result.err;
 }
 
 TEST_F(ToolRun, CommandReceivesPasswordSourceNotValue) {
   raw_.command({"ACL", "SETUSER", "strong", "on", ">xyzzy-9", "~*", "&*", "+@all"});
-  std::ofstream(file("password")) << "xyzzy-9\n";
+  std::ofstream(path_of("password")) << "xyzzy-9\n";
   const std::string show = std::string(REDLEASE_TOOL) + " show nightly --json; env";
   const auto from_file =
-      run_tool(line({"--url", "unix://strong@" + server_.socket_path(), "--password-file", "password"},
-                    {"sh", "-c", "cd /; " + show}),
+      run_tool(run_arguments({"--url", "unix://strong@" + server_.socket_path(), "--password-file", "password"},
+                             {"sh", "-c", "cd /; " + show}),
                {.before_exec = [&] { (void)!::chdir(server_.dir().c_str()); }});
   EXPECT_NE(from_file.out.find("\"held\": true"), std::string::npos) << from_file.err;
-  EXPECT_NE(from_file.out.find("REDLEASE_PASSWORD_FILE=" + file("password")), std::string::npos) << from_file.out;
-  const auto in_url = run_tool(line({"--url", "unix://strong:xyzzy-9@" + server_.socket_path()}, {"sh", "-c", show}),
-                               with({.env = {{"REDLEASE_URL", "redis://elsewhere"}}}));
+  EXPECT_NE(from_file.out.find("REDLEASE_PASSWORD_FILE=" + path_of("password")), std::string::npos) << from_file.out;
+  const auto in_url =
+      run_tool(run_arguments({"--url", "unix://strong:xyzzy-9@" + server_.socket_path()}, {"sh", "-c", show}),
+               with_server({.env = {{"REDLEASE_URL", "redis://elsewhere"}}}));
   EXPECT_EQ(in_url.exit, 0) << in_url.err;
   EXPECT_NE(in_url.out.find("REDLEASE_URL=unix://strong@" + server_.socket_path()), std::string::npos) << in_url.out;
   EXPECT_EQ(in_url.out.find("xyzzy-9"), std::string::npos) << in_url.out;
@@ -96,10 +97,10 @@ TEST_F(ToolRun, CommandReceivesPasswordSourceNotValue) {
 
 TEST_F(ToolRun, SeparatePasswordOverridesUrlPasswordInEnvironment) {
   raw_.command({"ACL", "SETUSER", "strong", "on", ">new", "~*", "&*", "+@all"});
-  std::ofstream(file("password")) << "new\n";
+  std::ofstream(path_of("password")) << "new\n";
   const std::string path = server_.socket_path();
-  const auto result = run_tool(line({"--url", "unix://strong@" + path, "--password-file", file("password")},
-                                    {REDLEASE_TOOL, "renew", "nightly"}),
+  const auto result = run_tool(run_arguments({"--url", "unix://strong@" + path, "--password-file", path_of("password")},
+                                             {REDLEASE_TOOL, "renew", "nightly"}),
                                {.url = "unix://strong:old@" + path});
   EXPECT_EQ(result.exit, 0) << result.err;
 }
@@ -126,10 +127,10 @@ TEST_F(ToolRun, StdinAndOutputAreTheCommandsOwn) {
 TEST_F(ToolRun, AStdinThatIsAPipeEndsWhenItsWriterDoes) {
   int ends[2];
   ASSERT_EQ(::pipe2(ends, O_CLOEXEC), 0);
-  Tool tool(line({}, {"cat"}), with({.before_exec = [&] { ::dup2(ends[0], 0); }}));
+  Tool tool(run_arguments({}, {"cat"}), with_server({.before_exec = [&] { ::dup2(ends[0], 0); }}));
   ::close(ends[0]);
   ASSERT_EQ(::write(ends[1], "one\n", 4), 4);
-  EXPECT_TRUE(becomes([&] { return tool.out() == "one\n"; }));
+  EXPECT_TRUE(eventually([&] { return tool.out() == "one\n"; }, 10s));
   ASSERT_EQ(::write(ends[1], "two\n", 4), 4);
   ::close(ends[1]);
   EXPECT_EQ(tool.wait().exit, 0);
@@ -156,12 +157,12 @@ TEST_F(ToolRun, ClosedDescriptorsStayClosedAndAreNotReusedForSockets) {
   const auto result = script("for fd in 0 1 2; do test -e /proc/$$/fd/$fd && echo $fd >> $D/open; done; echo > $D/done",
                              {}, {.before_exec = all});
   EXPECT_EQ(result.exit, 0);
-  EXPECT_TRUE(has("done"));
-  EXPECT_EQ(content("open"), "");
+  EXPECT_TRUE(file_exists("done"));
+  EXPECT_EQ(file_content("open"), "");
   EXPECT_EQ(run({"/nowhere"}, {}, {.before_exec = all}).exit, 127);
   EXPECT_EQ(run({"true"}, {"--ttl", "5"}, {.before_exec = all}).exit, 64);
   // The first that the tool opens would be its stdout, and a token that went there would count as printed.
-  EXPECT_EQ(run_tool({"acquire", "nightly"}, with({.before_exec = [] { ::close(1); }})).exit, 1);
+  EXPECT_EQ(run_tool({"acquire", "nightly"}, with_server({.before_exec = [] { ::close(1); }})).exit, 1);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
@@ -203,10 +204,10 @@ TEST_F(ToolRun, UnrunnableCommandExits126Or127AndReleases) {
 }
 
 TEST_F(ToolRun, CommandsAreFoundAsAShellFindsThem) {
-  std::ofstream(file("plain")) << "echo plain $1\n";  // no "#!"
-  std::ofstream(file("closed")) << "#!/bin/sh\necho closed\n";
-  ::chmod(file("plain").c_str(), 0755);
-  ::chmod(file("closed").c_str(), 0644);
+  std::ofstream(path_of("plain")) << "echo plain $1\n";  // no "#!"
+  std::ofstream(path_of("closed")) << "#!/bin/sh\necho closed\n";
+  ::chmod(path_of("plain").c_str(), 0755);
+  ::chmod(path_of("closed").c_str(), 0644);
   EXPECT_EQ(run({"plain", "x"}, {}, {.env = {{"PATH", "/nowhere:" + server_.dir() + ":/bin:/usr/bin"}}}).out,
             "plain x\n");
   EXPECT_EQ(run({"closed"}, {}, {.env = {{"PATH", server_.dir()}}}).exit, 126);
@@ -215,12 +216,12 @@ TEST_F(ToolRun, CommandsAreFoundAsAShellFindsThem) {
 }
 
 TEST_F(ToolRun, MissingInterpreterIsReported) {
-  std::ofstream(file("job")) << "#!/nowhere/sh\n";
-  ::chmod(file("job").c_str(), 0755);
+  std::ofstream(path_of("job")) << "#!/nowhere/sh\n";
+  ::chmod(path_of("job").c_str(), 0755);
   const ToolSetup in_path{.env = {{"PATH", "/nowhere:" + server_.dir()}}};
   const auto result = run({"job"}, {}, in_path);
   EXPECT_EQ(result.exit, 127);
-  EXPECT_NE(result.err.find(file("job") + " exists, but its interpreter"), std::string::npos) << result.err;
+  EXPECT_NE(result.err.find(path_of("job") + " exists, but its interpreter"), std::string::npos) << result.err;
   EXPECT_NE(run({"jobs"}, {}, in_path).err.find("it is not in PATH"), std::string::npos);
 }
 
@@ -230,12 +231,12 @@ TEST_F(ToolRun, HeldKeyIsBusyAndCommandDoesNotRun) {
   EXPECT_EQ(busy.exit, 75);
   EXPECT_EQ(busy.out, "");
   EXPECT_NE(busy.err.find("nightly is held by another"), std::string::npos);
-  EXPECT_EQ(exit_without_doubt([&] { return script("touch $D/ran", {"--wait", "200ms"}); }), 75);
+  EXPECT_EQ(exit_code_retrying_unknown([&] { return script("touch $D/ran", {"--wait", "200ms"}); }), 75);
   const auto cron = script("touch $D/ran", {"--busy-exit", "0", "--quiet"});
   EXPECT_EQ(cron.exit, 0);
   EXPECT_EQ(cron.out + cron.err, "");
   EXPECT_EQ(script("touch $D/ran", {"--prefix=", "--quiet"}).exit, 75) << "an empty prefix is none";
-  EXPECT_FALSE(has("ran"));
+  EXPECT_FALSE(file_exists("ran"));
 }
 
 TEST_F(ToolRun, ErrorsBeforeCommandUseAcquireExitCodes) {
@@ -252,13 +253,13 @@ TEST_F(ToolRun, ErrorsBeforeCommandUseAcquireExitCodes) {
 TEST_F(ToolRun, AnInterruptedWaitRunsNothing) {
   raw_.set("nightly", "someone");
   for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, {SIGTERM, -SIGTERM}, {SIGHUP, 129}}) {
-    Tool tool(line({"--wait", "forever"}, {"sh", "-c", "touch $D/ran"}), with({}));
-    ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
+    Tool tool(run_arguments({"--wait", "forever"}, {"sh", "-c", "touch $D/ran"}), with_server({}));
+    ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
     tool.signal(signal);
     EXPECT_EQ(tool.wait().exit, exit);
     EXPECT_FALSE(raw_.exists("nightly:{nightly}lease:queue"));
   }
-  EXPECT_FALSE(has("ran"));
+  EXPECT_FALSE(file_exists("ran"));
 }
 
 TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
@@ -276,7 +277,7 @@ TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
       {"run", "", "--", "true"},
   };
   for (const auto& arguments : invalid) {
-    const auto result = run_tool(arguments, with({}));
+    const auto result = run_tool(arguments, with_server({}));
     EXPECT_EQ(result.exit, 64) << ::testing::PrintToString(arguments) << result.err;
   }
   EXPECT_EQ(raw_.keys(), Words{});

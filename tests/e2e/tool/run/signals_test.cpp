@@ -1,5 +1,6 @@
 // run: signals to the tool, to the command and to its group, and who of the group outlives whom.
 #include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "run_fixture.hpp"
 
 namespace redlease {
@@ -19,9 +20,10 @@ TEST_F(ToolRun, SignalsToTheToolReachTheCommand) {
   for (const int n : signals) {
     tool.signal(n);
     expected += std::to_string(n) + "\n";
-    EXPECT_TRUE(becomes([&] { return content("got") == expected; })) << "signal " << n << ": " << content("got");
+    EXPECT_TRUE(eventually([&] { return file_content("got") == expected; }, 10s))
+        << "signal " << n << ": " << file_content("got");
   }
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
 }
 
@@ -31,11 +33,11 @@ TEST_F(ToolRun, TerminationSignalsGoToGroupAndOthersToCommand) {
                    "echo $$ > $D/pid; while :; do sleep 0.02; done");
   const pid_t helper = pid_in("helper");
   tool.signal(SIGUSR1);
-  EXPECT_TRUE(becomes([&] { return has("usr1"); }));
-  EXPECT_FALSE(gone(helper));
+  EXPECT_TRUE(eventually([&] { return file_exists("usr1"); }, 10s));
+  EXPECT_FALSE(is_gone(helper));
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().exit, 9);  // "wait" ended, since the helper did
-  EXPECT_TRUE(gone(helper));
+  EXPECT_TRUE(is_gone(helper));
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
@@ -47,19 +49,19 @@ constexpr auto service =
 TEST_F(ToolRun, SignalCommandOnlyLetsAServiceFinishItsTask) {
   REDLEASE_RUNNING(tool, Words{"--signal-command-only"}, service);
   tool.signal(SIGTERM);
-  ASSERT_TRUE(becomes([&] { return has("told"); }));
+  ASSERT_TRUE(eventually([&] { return file_exists("told"); }, 10s));
   EXPECT_TRUE(raw_.exists("nightly"));
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
-  EXPECT_TRUE(has("finished"));
+  EXPECT_TRUE(file_exists("finished"));
 }
 
 TEST_F(ToolRun, SignalCommandOnlyAppliesToMaxHold) {
   REDLEASE_RUNNING(tool, (Words{"--signal-command-only", "--max-hold", "2s"}), service);
-  ASSERT_TRUE(becomes([&] { return has("told"); }));
-  std::ofstream(file("end")) << "";
+  ASSERT_TRUE(eventually([&] { return file_exists("told"); }, 10s));
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 79);
-  EXPECT_TRUE(has("finished"));
+  EXPECT_TRUE(file_exists("finished"));
 }
 
 TEST_F(ToolRun, SignalCommandOnlyStopsWhatTheCommandLeavesBehind) {
@@ -68,7 +70,7 @@ TEST_F(ToolRun, SignalCommandOnlyStopsWhatTheCommandLeavesBehind) {
     const ToolResult result = script(std::string(trap) + "sleep 60 & echo $! > $D/pid; exit 6",
                                      {"--signal-command-only", "--ttl", "10m", "--grace", grace});
     ASSERT_EQ(result.exit, 6) << trap;
-    EXPECT_TRUE(gone(pid_in("pid")));
+    EXPECT_TRUE(is_gone(pid_in("pid")));
     EXPECT_FALSE(raw_.exists("nightly"));
   }
 }
@@ -77,14 +79,14 @@ TEST_F(ToolRun, SignalCommandOnlyTellsWorkersBeforeTheGraceOfMaxHoldEnds) {
   const ToolResult result = script("sh -c 'trap \"echo > $D/told; exit\" TERM; while :; do sleep 0.02; done' & wait",
                                    {"--signal-command-only", "--max-hold", "2s", "--grace", "2s"});
   EXPECT_EQ(result.exit, 79);
-  EXPECT_TRUE(has("told"));
+  EXPECT_TRUE(file_exists("told"));
 }
 
 TEST_F(ToolRun, SignalCommandOnlyLetsAHelperLeaveTheSession) {
   const ToolResult result =
       script("(sleep 0.1; exec setsid touch $D/detached) > /dev/null 2>&1 &", {"--signal-command-only"});
   ASSERT_EQ(result.exit, 0);
-  EXPECT_TRUE(becomes([&] { return has("detached"); }));
+  EXPECT_TRUE(eventually([&] { return file_exists("detached"); }, 10s));
 }
 
 TEST_F(ToolRun, SignalCommandOnlyDoesNotShieldWorkersFromAnEndingLease) {
@@ -92,19 +94,19 @@ TEST_F(ToolRun, SignalCommandOnlyDoesNotShieldWorkersFromAnEndingLease) {
       tool, (Words{"--signal-command-only", "--ttl", "4s", "--grace", "2s"}),
       "sh -c 'trap \"echo > $D/told\" TERM; echo $$ > $D/pid; while :; do sleep 0.02; done' & trap '' TERM; wait");
   server_.pause();
-  EXPECT_TRUE(becomes([&] { return gone(child); }));
-  EXPECT_TRUE(has("told"));
+  EXPECT_TRUE(eventually([&] { return is_gone(child); }, 10s));
+  EXPECT_TRUE(file_exists("told"));
   server_.resume();
   EXPECT_EQ(tool.wait().exit, 79);
 }
 
 TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
-    ::unlink(file("pid").c_str());
+    ::unlink(path_of("pid").c_str());
     REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}), "echo $$ > $D/pid; exec sleep 60");
     tool.signal(signal);
     EXPECT_EQ(tool.wait().exit, exit_after(signal));
-    EXPECT_TRUE(gone(child));
+    EXPECT_TRUE(is_gone(child));
     EXPECT_FALSE(raw_.exists("nightly"));
   }
 }
@@ -113,7 +115,7 @@ TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
 TEST_F(ToolRun, ToolDiesOfSigtermIfTheCommandAnswersItWith143) {
   REDLEASE_RUNNING(tool, {}, std::string("trap 'echo > $D/hup' HUP; trap 'exit 143' TERM; ") + until_end);
   tool.signal(SIGHUP);
-  ASSERT_TRUE(becomes([&] { return has("hup"); }));
+  ASSERT_TRUE(eventually([&] { return file_exists("hup"); }, 10s));
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().exit, -SIGTERM);
   EXPECT_FALSE(raw_.exists("nightly"));
@@ -123,19 +125,19 @@ TEST_F(ToolRun, CommandMayIgnoreForwardedSignals) {
   REDLEASE_RUNNING(tool, {},
                    std::string("trap 'echo > $D/term' TERM; trap 'echo > $D/int' INT; ") + until_end + "; exit 4");
   tool.signal(SIGTERM);
-  EXPECT_TRUE(becomes([&] { return has("term"); }));
+  EXPECT_TRUE(eventually([&] { return file_exists("term"); }, 10s));
   tool.signal(SIGINT);
-  EXPECT_TRUE(becomes([&] { return has("int"); }));
-  EXPECT_FALSE(gone(child));
+  EXPECT_TRUE(eventually([&] { return file_exists("int"); }, 10s));
+  EXPECT_FALSE(is_gone(child));
   EXPECT_TRUE(raw_.exists("nightly"));
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 4);
 }
 
 TEST_F(ToolRun, SignalsToTheCommandOrItsGroupEndTheTool) {
   for (const bool group : {false, true}) {
     for (const int signal : {SIGTERM, SIGKILL}) {
-      ::unlink(file("pid").c_str());
+      ::unlink(path_of("pid").c_str());
       REDLEASE_RUNNING(tool, {}, "echo $$ > $D/pid; exec sleep 60");
       EXPECT_EQ(::getpgid(child), child);
       ::kill(group ? -child : child, signal);
@@ -154,7 +156,7 @@ TEST_F(ToolRun, DaemonEscapesAndLeaseIsReleased) {
   EXPECT_EQ(result.err, "");
   EXPECT_FALSE(raw_.exists("nightly"));
   ASSERT_GT(daemon, 0);
-  EXPECT_FALSE(gone(daemon));
+  EXPECT_FALSE(is_gone(daemon));
   ::kill(daemon, SIGKILL);
 }
 
@@ -175,28 +177,30 @@ TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
 TEST_F(ToolRun, RemainingProcessesKeepLeaseUntilTheyExit) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--quiet"}),
                    "(while ! test -e $D/end; do sleep 0.02; done) & echo $! > $D/pid; exit 6");
-  ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; })) << tool.err();
+  ASSERT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s))
+      << tool.err();
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, ": sh (pid " + std::to_string(child) + ").", tool.err());
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "setsid", tool.err());
   EXPECT_TRUE(is_renewed());
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 6);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolRun, SignalEndsRemainingProcessesByForceIfNeeded) {
   for (const std::string trap : {"", "trap '' TERM;"}) {
-    ::unlink(file("rest").c_str());
-    Tool tool(line({"--ttl", "10s", "--grace", "300ms"},
-                   {"sh", "-c", "(" + trap + "trap '' INT; while :; do sleep 1; done) & echo $! > $D/rest; exit 6"}),
-              with({}));
+    ::unlink(path_of("rest").c_str());
+    Tool tool(
+        run_arguments({"--ttl", "10s", "--grace", "300ms"},
+                      {"sh", "-c", "(" + trap + "trap '' INT; while :; do sleep 1; done) & echo $! > $D/rest; exit 6"}),
+        with_server({}));
     const pid_t rest = pid_in("rest");
     ASSERT_GT(rest, 0);
-    ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; }))
+    ASSERT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s))
         << tool.err();
     tool.signal(SIGINT);
     EXPECT_EQ(tool.wait().exit, 6) << trap;
-    EXPECT_TRUE(gone(rest));
+    EXPECT_TRUE(is_gone(rest));
     EXPECT_FALSE(raw_.exists("nightly"));
   }
 }
@@ -207,15 +211,15 @@ TEST_F(ToolRun, SignalsIgnoredAtStartupStayIgnored) {
       {"run", "outer", "--", "sh", "-c",
        std::string("trap '' HUP; exec '") + REDLEASE_TOOL +
            "' run nightly -- sh -c '(while ! test -e $D/end; do sleep 0.02; done) & echo $PPID > $D/tool; exit 6'"},
-      with({}));
+      with_server({}));
   const pid_t inner = pid_in("tool");
   ASSERT_GT(inner, 0);
-  ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; }));
+  ASSERT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s));
   ::kill(inner, SIGHUP);
   ::kill(inner, SIGCONT);  // taken behind it
   ::usleep(100'000);
   EXPECT_TRUE(raw_.exists("nightly"));
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 6);
 }
 
@@ -226,14 +230,15 @@ TEST_F(ToolRun, SignalsThatWereBlockedWhenTheToolBeganEndItAndItsCommand) {
     ::sigprocmask(SIG_BLOCK, &all, nullptr);
   };
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
-    ::unlink(file("pid").c_str());
-    Tool tool(line({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 60"}), with({.before_exec = block_all}));
+    ::unlink(path_of("pid").c_str());
+    Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 60"}),
+              with_server({.before_exec = block_all}));
     ASSERT_GT(pid_in("pid"), 0);
     tool.signal(signal);
     EXPECT_EQ(tool.wait(Millis(10'000)).exit, exit_after(signal));
   }
   server_.pause();
-  Tool waiting({"show", "nightly"}, with({.before_exec = block_all}));
+  Tool waiting({"show", "nightly"}, with_server({.before_exec = block_all}));
   waiting.signal(SIGTERM);
   EXPECT_EQ(waiting.wait().exit, -SIGTERM);
   server_.resume();
@@ -243,18 +248,18 @@ TEST_F(ToolRun, ToolPausedBeyondTtlKillsCommandAndReportsLoss) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s", "--grace", "100ms"}),
                    "trap 'echo > $D/told' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
   tool.signal(SIGSTOP);
-  ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
+  ASSERT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
   tool.signal(SIGCONT);
-  EXPECT_TRUE(becomes([&] { return gone(child); }));
+  EXPECT_TRUE(eventually([&] { return is_gone(child); }, 10s));
   EXPECT_EQ(tool.wait().exit, 79);
-  EXPECT_FALSE(has("told"));
+  EXPECT_FALSE(file_exists("told"));
 }
 
 TEST_F(ToolRun, CommandExitDuringToolPauseDoesNotCountAsInTime) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), until_end);
   tool.signal(SIGSTOP);
-  std::ofstream(file("end")) << "";
-  ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
+  std::ofstream(path_of("end")) << "";
+  ASSERT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
   tool.signal(SIGCONT);
   const auto result = tool.wait();
   EXPECT_EQ(result.exit, 79);
@@ -269,7 +274,7 @@ TEST_F(ToolRun, ToolMayPauseUntilRenewedDeadline) {
   tool.signal(SIGSTOP);
   ::usleep(2'300'000);
   tool.signal(SIGCONT);
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   EXPECT_EQ(tool.wait().exit, 2);
 }
 
@@ -277,24 +282,24 @@ TEST_F(ToolRun, ToolResumedBeforeDeadlineRenewsWithoutStoppingCommand) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "12s", "--grace", "6s", "--op-timeout", "4s"}),
                    std::string("trap 'echo > $D/told' TERM; ") + until_end + "; exit 2");
   tool.signal(SIGSTOP);
-  ASSERT_TRUE(becomes([&] { return raw_.pttl("nightly") < 5'800; }));  // SIGTERM was due 200 ms ago
+  ASSERT_TRUE(eventually([&] { return raw_.pttl("nightly") < 5'800; }, 10s));  // SIGTERM was due 200 ms ago
   tool.signal(SIGCONT);
-  EXPECT_TRUE(becomes([&] { return raw_.pttl("nightly") > 6'000; }));
-  std::ofstream(file("end")) << "";
+  EXPECT_TRUE(eventually([&] { return raw_.pttl("nightly") > 6'000; }, 10s));
+  std::ofstream(path_of("end")) << "";
   const auto result = tool.wait();
   EXPECT_EQ(result.exit, 2);
   EXPECT_EQ(result.err, "");
-  EXPECT_FALSE(has("told"));
+  EXPECT_FALSE(file_exists("told"));
 }
 
 TEST_F(ToolRun, SigtermRacingWithCommandExitEndsRemainingProcesses) {
   REDLEASE_RUNNING(tool, (Words{"--grace", "300ms"}),
                    std::string("(trap '' TERM; echo > $D/deaf; exec sleep 300) & ") + until_end + "; exit 2");
-  ASSERT_TRUE(becomes([&] { return has("deaf"); }));
+  ASSERT_TRUE(eventually([&] { return file_exists("deaf"); }, 10s));
   tool.signal(SIGSTOP);
-  ASSERT_TRUE(becomes([&] { return about(tool.pid(), "stat").find(") T ") != std::string::npos; }));
-  std::ofstream(file("end")) << "";
-  ASSERT_TRUE(becomes([&] { return about(child, "stat").find(") Z ") != std::string::npos; }));
+  ASSERT_TRUE(eventually([&] { return read_proc_file(tool.pid(), "stat").find(") T ") != std::string::npos; }, 10s));
+  std::ofstream(path_of("end")) << "";
+  ASSERT_TRUE(eventually([&] { return read_proc_file(child, "stat").find(") Z ") != std::string::npos; }, 10s));
   tool.signal(SIGTERM);
   tool.signal(SIGCONT);
   EXPECT_EQ(tool.wait().exit, 2) << tool.err();
@@ -304,7 +309,7 @@ TEST_F(ToolRun, ACommandThatIsStoppedKeepsItsLease) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "6s"}), std::string(until_end) + "; exit 2");
   ::kill(child, SIGSTOP);
   EXPECT_TRUE(is_renewed());
-  std::ofstream(file("end")) << "";
+  std::ofstream(path_of("end")) << "";
   ::kill(child, SIGCONT);
   EXPECT_EQ(tool.wait().exit, 2);
 }

@@ -1,7 +1,7 @@
 // run on a terminal, under a shell with job control.
 #include <sys/stat.h>
 
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "framework/tool/job_shell.hpp"
 #include "run_fixture.hpp"
 
@@ -19,15 +19,15 @@ class ToolRunTerminal : public ToolRun {
  protected:
   JobShell::Job job(const std::string& text, const Words& options = {}, const std::string& stdout_file = {}) const {
     Words argv{REDLEASE_TOOL};
-    const Words rest = line(options, {"sh", "-c", text});
+    const Words rest = run_arguments(options, {"sh", "-c", text});
     argv.insert(argv.end(), rest.begin(), rest.end());
     return {argv, {"REDLEASE_URL=" + server_.unix_url(), "D=" + server_.dir()}, stdout_file};
   }
   static bool shows(JobShell& shell, const std::string& text) {
-    return becomes([&] { return shell.shown().find(text) != std::string::npos; });
+    return eventually([&] { return shell.output().find(text) != std::string::npos; }, 10s);
   }
   static bool has_reported(JobShell& shell, const std::string& text) {
-    return becomes([&] { return shell.reports() == text; });
+    return eventually([&] { return shell.reports() == text; }, 10s);
   }
   // 'T' for one that is stopped.
   static char state(pid_t pid) {
@@ -42,11 +42,11 @@ TEST_F(ToolRunTerminal, CommandOwnsTerminalUntilItExits) {
   JobShell shell(job("echo $$ > $D/pid; read line; echo \"got $line\"; exit 5"), JobShell::Start::foreground);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
-  EXPECT_EQ(shell.in_front(), child);
+  EXPECT_EQ(shell.foreground_group(), child);
   shell.type("hello\n");
-  EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
+  EXPECT_TRUE(shows(shell, "got hello")) << shell.output();
   EXPECT_TRUE(has_reported(shell, "exited 5 ")) << shell.reports();
-  EXPECT_EQ(shell.in_front(), shell.job());
+  EXPECT_EQ(shell.foreground_group(), shell.job());
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
@@ -55,7 +55,7 @@ TEST_F(ToolRunTerminal, TheTerminalComesBackFromACommandThatCannotBeRun) {
   missing.argv = {REDLEASE_TOOL, "run", "nightly", "--", "/nowhere"};
   JobShell shell(missing, JobShell::Start::foreground);
   EXPECT_TRUE(has_reported(shell, "exited 127 ")) << shell.reports();
-  EXPECT_EQ(shell.in_front(), shell.job());
+  EXPECT_EQ(shell.foreground_group(), shell.job());
 }
 
 TEST_F(ToolRunTerminal, CtrlCEndsTheCommand) {
@@ -73,8 +73,8 @@ TEST_F(ToolRunTerminal, CtrlCAlsoEndsTheScriptThatTheToolRunsIn) {
   ASSERT_GT(pid_in("pid"), 0);
   shell.type(ctrl_c);
   EXPECT_TRUE(has_reported(shell, "killed 2 ")) << shell.reports();
-  EXPECT_FALSE(has("next"));
-  EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
+  EXPECT_FALSE(file_exists("next"));
+  EXPECT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
 }
 
 // It has dealt with Ctrl-C by itself, so the script is to go on.
@@ -83,7 +83,7 @@ TEST_F(ToolRunTerminal, ACommandThatExitsWith130EndsNoScript) {
   script.argv.insert(script.argv.begin(), {"/bin/sh", "-c", "\"$@\"; echo $? > $D/next; exit 3", "sh"});
   JobShell shell(script, JobShell::Start::foreground);
   EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();
-  EXPECT_EQ(content("next"), "130\n");
+  EXPECT_EQ(file_content("next"), "130\n");
 }
 
 TEST_F(ToolRunTerminal, HangUpEndsProcessGroupAndReleasesLease) {
@@ -103,7 +103,7 @@ TEST_F(ToolRunTerminal, HangUpRemovesWaiterFromQueue) {
   waiting.argv = {REDLEASE_TOOL, "run", "nightly", "--wait", "forever", "--", "true"};
   waiting.env = {"REDLEASE_URL=" + server_.unix_url()};
   JobShell shell(waiting, JobShell::Start::leader);
-  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
   EXPECT_EQ(shell.hang_up(), 128 + SIGHUP);
   EXPECT_FALSE(raw_.exists("nightly:{nightly}lease:queue"));
 }
@@ -120,11 +120,11 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolAndCommandAndFgContinuesBoth) {
     EXPECT_EQ(state(child), 'T');
     EXPECT_EQ(state(shell.job()), 'T');
     shell.fg();
-    ASSERT_TRUE(becomes([&] { return shell.in_front() == child && state(child) != 'T'; }));
+    ASSERT_TRUE(eventually([&] { return shell.foreground_group() == child && state(child) != 'T'; }, 10s));
   }
   shell.type("hello\n");
-  EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-  EXPECT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << shell.reports();
+  EXPECT_TRUE(shows(shell, "got hello")) << shell.output();
+  EXPECT_TRUE(eventually([&] { return shell.reports().ends_with("exited 0 "); }, 10s)) << shell.reports();
 }
 
 // As mutt does.
@@ -137,7 +137,7 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolIfCommandSendsItselfSigstop) {
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   EXPECT_EQ(state(child), 'T');
   shell.fg();
-  ASSERT_TRUE(becomes([&] { return shell.in_front() == child && state(child) != 'T'; }));
+  ASSERT_TRUE(eventually([&] { return shell.foreground_group() == child && state(child) != 'T'; }, 10s));
   shell.type("\n");
   EXPECT_TRUE(has_reported(shell, "stopped 20 exited 3 ")) << shell.reports();
 }
@@ -147,28 +147,28 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
   watch.argv = {REDLEASE_TOOL, "run", "nightly", "--", REDLEASE_TOOL, "watch", "--interval", "20ms"};
   watch.env.emplace_back("TERM=xterm");
   JobShell shell(watch, JobShell::Start::foreground);
-  ASSERT_TRUE(shows(shell, "1 held")) << shell.shown();
-  const pid_t child = shell.in_front();
+  ASSERT_TRUE(shows(shell, "1 held")) << shell.output();
+  const pid_t child = shell.foreground_group();
   shell.type(ctrl_z);
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
-  EXPECT_TRUE(shows(shell, "\x1b[?25h\x1b[?1049l")) << shell.shown();
+  EXPECT_TRUE(shows(shell, "\x1b[?25h\x1b[?1049l")) << shell.output();
   shell.fg();
-  ASSERT_TRUE(becomes([&] { return shell.in_front() == child && state(child) != 'T'; }));
+  ASSERT_TRUE(eventually([&] { return shell.foreground_group() == child && state(child) != 'T'; }, 10s));
   shell.type(ctrl_c);
   EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, CtrlZStopsChildOfTimeoutCommand) {
-  ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
+  ASSERT_EQ(::mkfifo(path_of("go").c_str(), 0600), 0);
   JobShell shell(job("timeout 300 sh -c 'echo $$ > $D/pid; read x < $D/go; exit 4'"), JobShell::Start::foreground);
   const pid_t imported = pid_in("pid");
   ASSERT_GT(imported, 0);
   shell.type(ctrl_z);
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
-  EXPECT_TRUE(becomes([&] { return state(imported) == 'T'; }));
+  EXPECT_TRUE(eventually([&] { return state(imported) == 'T'; }, 10s));
   shell.fg();
-  EXPECT_TRUE(becomes([&] { return state(imported) != 'T'; }));
-  std::ofstream(file("go")) << "\n";
+  EXPECT_TRUE(eventually([&] { return state(imported) != 'T'; }, 10s));
+  std::ofstream(path_of("go")) << "\n";
   EXPECT_TRUE(has_reported(shell, "stopped 20 exited 4 ")) << shell.reports();
 }
 
@@ -179,18 +179,18 @@ TEST_F(ToolRunTerminal, AJobThatWasStoppedForLongerThanItsTtlIsKilledBeforeItRun
   ASSERT_GT(child, 0);
   shell.type(ctrl_z);
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
-  ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
+  ASSERT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
   shell.fg();
   EXPECT_TRUE(has_reported(shell, "stopped 20 exited 79 ")) << shell.reports();
-  EXPECT_FALSE(has("ran"));
-  EXPECT_TRUE(gone(child));
-  EXPECT_EQ(shell.in_front(), shell.job());
+  EXPECT_FALSE(file_exists("ran"));
+  EXPECT_TRUE(is_gone(child));
+  EXPECT_EQ(shell.foreground_group(), shell.job());
 }
 
 TEST_F(ToolRunTerminal, BackgroundJobRunsUntilItReadsThenWaitsForFg) {
-  ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
+  ASSERT_EQ(::mkfifo(path_of("go").c_str(), 0600), 0);
   for (const auto start : {JobShell::Start::foreground, JobShell::Start::background}) {
-    ::unlink(file("pid").c_str());
+    ::unlink(path_of("pid").c_str());
     JobShell shell(job("echo $$ > $D/pid; read x < $D/go; echo work; read x; echo \"got $x\""), start);
     const pid_t child = pid_in("pid");
     ASSERT_GT(child, 0);
@@ -200,34 +200,34 @@ TEST_F(ToolRunTerminal, BackgroundJobRunsUntilItReadsThenWaitsForFg) {
       ASSERT_TRUE(has_reported(shell, reports = "stopped 20 ")) << shell.reports();
       shell.bg();
     }
-    std::ofstream(file("go")) << "\n";
-    EXPECT_TRUE(shows(shell, "work")) << shell.shown();
+    std::ofstream(path_of("go")) << "\n";
+    EXPECT_TRUE(shows(shell, "work")) << shell.output();
     EXPECT_TRUE(has_reported(shell, reports + "stopped " + std::to_string(SIGTTIN) + " ")) << shell.reports();
-    EXPECT_NE(shell.in_front(), child);
+    EXPECT_NE(shell.foreground_group(), child);
     shell.fg();
     shell.type("hello\n");
-    EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-    EXPECT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << shell.reports();
+    EXPECT_TRUE(shows(shell, "got hello")) << shell.output();
+    EXPECT_TRUE(eventually([&] { return shell.reports().ends_with("exited 0 "); }, 10s)) << shell.reports();
   }
 }
 
 TEST_F(ToolRunTerminal, InAPipelineTheTerminalStaysWithTheJobUntilTheCommandNeedsIt) {
-  const std::string out = file("out");
+  const std::string out = path_of("out");
   JobShell shell(
       job("echo $$ > $D/pid; while ! test -e $D/go; do sleep 0.02; done; read x; echo \"got $x\"; exec sleep 60", {},
           out),
       JobShell::Start::foreground);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
-  EXPECT_EQ(shell.in_front(), shell.job());  // `| less` could go on reading
-  std::ofstream(file("go")) << "";
-  EXPECT_TRUE(becomes([&] { return shell.in_front() == child; }));
+  EXPECT_EQ(shell.foreground_group(), shell.job());  // `| less` could go on reading
+  std::ofstream(path_of("go")) << "";
+  EXPECT_TRUE(eventually([&] { return shell.foreground_group() == child; }, 10s));
   shell.type("hello\n");
-  EXPECT_TRUE(becomes([&] { return content("out") == "got hello\n"; })) << content("out");
+  EXPECT_TRUE(eventually([&] { return file_content("out") == "got hello\n"; }, 10s)) << file_content("out");
   shell.type(ctrl_z);
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   shell.fg();
-  ASSERT_TRUE(becomes([&] { return state(child) != 'T' && state(shell.job()) != 'T'; }));
+  ASSERT_TRUE(eventually([&] { return state(child) != 'T' && state(shell.job()) != 'T'; }, 10s));
   shell.type(ctrl_c);  // to the tool, which passes it on
   EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
@@ -238,36 +238,36 @@ TEST_F(ToolRunTerminal, CtrlZIsIgnoredWithoutJobControl) {
   ASSERT_GT(child, 0);
   shell.type(ctrl_z);
   shell.type("hello\n");
-  EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-  EXPECT_TRUE(becomes([&] { return has("end"); }));
+  EXPECT_TRUE(shows(shell, "got hello")) << shell.output();
+  EXPECT_TRUE(eventually([&] { return file_exists("end"); }, 10s));
 }
 
 // Also the one that has not yet become the command: whoever waited for that would wait for ever.
 TEST_F(ToolRunTerminal, CtrlZAtAnyTimeLeavesAJobThatCanBeContinued) {
   for (int i = 0; i < 30; ++i) {
-    ::unlink(file("pid").c_str());
+    ::unlink(path_of("pid").c_str());
     JobShell shell(job("echo $$ > $D/pid; read x"), JobShell::Start::foreground);
-    ASSERT_TRUE(becomes([&] { return shell.in_front() != shell.job() || has("pid"); }));
+    ASSERT_TRUE(eventually([&] { return shell.foreground_group() != shell.job() || file_exists("pid"); }, 10s));
     ::usleep(static_cast<useconds_t>(i * 50));
     shell.type(ctrl_z);
     ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << i << shell.reports();
     shell.fg();
     ASSERT_GT(pid_in("pid"), 0);
     shell.type("\n");
-    ASSERT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << i << shell.reports();
+    ASSERT_TRUE(eventually([&] { return shell.reports().ends_with("exited 0 "); }, 10s)) << i << shell.reports();
   }
 }
 
 TEST_F(ToolRunTerminal, ASigstopToACommandInTheBackgroundDoesNotStopTheTool) {
-  ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
+  ASSERT_EQ(::mkfifo(path_of("go").c_str(), 0600), 0);
   JobShell shell(job("echo $$ > $D/pid; read x < $D/go; exit 3", {"--ttl", "6s"}), JobShell::Start::background);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
   ::kill(child, SIGSTOP);
-  ASSERT_TRUE(becomes([&] { return state(child) == 'T'; }));
+  ASSERT_TRUE(eventually([&] { return state(child) == 'T'; }, 10s));
   EXPECT_TRUE(is_renewed());
   ::kill(child, SIGCONT);
-  std::ofstream(file("go")) << "\n";
+  std::ofstream(path_of("go")) << "\n";
   EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();
 }
 
@@ -276,17 +276,17 @@ TEST_F(ToolRunTerminal, CommandIsNotifiedOfTerminalResize) {
                  JobShell::Start::foreground);
   ASSERT_GT(pid_in("pid"), 0);
   shell.resize(33, 111);
-  EXPECT_TRUE(shows(shell, "33 111")) << shell.shown();
+  EXPECT_TRUE(shows(shell, "33 111")) << shell.output();
   EXPECT_TRUE(has_reported(shell, "exited 0 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, WaitOnTerminalShowsHolderAndCtrlCEndsIt) {
   raw_.command({"SET", "nightly", "someone", "PX", "600000"});
   JobShell shell(job("touch $D/ran", {"--wait", "forever"}), JobShell::Start::foreground);
-  EXPECT_TRUE(shows(shell, "waiting for nightly: held by another")) << shell.shown();
+  EXPECT_TRUE(shows(shell, "waiting for nightly: held by another")) << shell.output();
   shell.type(ctrl_c);
   EXPECT_TRUE(has_reported(shell, "killed 2 ")) << shell.reports();
-  EXPECT_FALSE(has("ran"));
+  EXPECT_FALSE(file_exists("ran"));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <regex>
 #include <utility>
 
+#include "framework/contains.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/servers/sentinel_group.hpp"
 #include "framework/tool/doctor.hpp"
@@ -13,8 +14,6 @@ namespace {
 using namespace std::chrono_literals;
 
 const std::string secret = "s3cret&word", secret_in_url = "s3cret%26word";
-
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
 // One group for all tests of this program. Each test leaves it in order.
 SentinelGroup& group() {
@@ -109,15 +108,15 @@ TEST(ToolSentinel, TheRuleInTheDocsIsEnoughAtASentinel) {
   EXPECT_TRUE(sentinel.command({"ACL", "LOG"}).elements.empty());
   // The doctor asks for more, and says so.
   const std::string url = lone.url() + "?sentinel_user=redlease&sentinel_password=password";
-  const Examined examined = examine(url);
+  const DoctorReport report = run_doctor(url);
   for (const auto* id : {"sentinel.count", "sentinel.hosts", "sentinel.majority", "sentinel.replicas"}) {
-    expect_found(examined, id, "unknown", "+sentinel|sentinels");
+    expect_finding(report, id, "unknown", "+sentinel|sentinels");
   }
-  const std::string fix = examined.finding("sentinel.count").at("fix");
+  const std::string fix = report.finding("sentinel.count").at("fix");
   Words grant = words("ACL SETUSER redlease " + fix.substr(fix.find('+')));
   ASSERT_EQ(sentinel.command(grant).text, "OK") << fix;
-  expect_found(examine(url), "sentinel.count", "warn", "1 sentinel");
-  expect_found(examine(url), "sentinel.majority", "ok", "1 usable");
+  expect_finding(run_doctor(url), "sentinel.count", "warn", "1 sentinel");
+  expect_finding(run_doctor(url), "sentinel.majority", "ok", "1 usable");
 }
 
 TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
@@ -148,16 +147,16 @@ TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
 }
 
 TEST(DoctorSentinel, HealthyGroupPassesExceptForSingleHost) {
-  const Examined examined = examine(group().url());
-  for (const Json& check : examined.json.at("checks")) {
+  const DoctorReport report = run_doctor(group().url());
+  for (const Json& check : report.json.at("checks")) {
     if (!check.at("id").get<std::string>().starts_with("sentinel.")) continue;
     EXPECT_EQ(check.at("status"), check.at("id") == "sentinel.hosts" ? "warn" : "ok") << check;
   }
   const std::string port = std::to_string(group().server(group().primary()).port());
-  expect_found(examined, "sentinel.servers", "ok", "3 of 3");
-  expect_found(examined, "sentinel.primary", "ok", "127.0.0.1:" + port);
-  expect_found(examined, "sentinel.hosts", "warn", "3 of 3 are on this host");
-  expect_found(examined, "replication.replicas", "warn", "ClientOptions::acks");
+  expect_finding(report, "sentinel.servers", "ok", "3 of 3");
+  expect_finding(report, "sentinel.primary", "ok", "127.0.0.1:" + port);
+  expect_finding(report, "sentinel.hosts", "warn", "3 of 3 are on this host");
+  expect_finding(report, "replication.replicas", "warn", "ClientOptions::acks");
   const auto text = run({"doctor", "--server-only"});
   EXPECT_TRUE(contains(text.out, "`redis-cli -h 127.0.0.1 -p " + port + "`")) << text.out;
 }
@@ -166,23 +165,23 @@ TEST(DoctorSentinel, DoctorWarnsIfUrlReachesOnlySomeSentinels) {
   const FaultProxy balancer(group().sentinel(0).url());
   const std::string hosts =
       "127.0.0.1:" + std::to_string(balancer.port()) + ",127.0.0.1:" + std::to_string(group().sentinel(0).port());
-  expect_found(examine("redis+sentinel://" + hosts + "/mymaster"), "sentinel.servers", "warn", "1 of 3 sentinels");
+  expect_finding(run_doctor("redis+sentinel://" + hosts + "/mymaster"), "sentinel.servers", "warn", "1 of 3 sentinels");
 }
 
 TEST(DoctorSentinel, SentinelsThatHangAreNamedAndWithoutAMajorityThereIsNoFailover) {
   group().set_down_after(2s);
   for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).pause();
   const std::string name = "127.0.0.1:" + std::to_string(group().sentinel(1).port());
-  Examined examined;
-  EXPECT_TRUE(becomes(
+  DoctorReport report;
+  EXPECT_TRUE(eventually(
       [&] {
-        examined = examine(group().url());
-        return examined.status("sentinel.majority") == "fail";
+        report = run_doctor(group().url());
+        return report.status("sentinel.majority") == "fail";
       },
       60s))
-      << examined.json;
-  expect_found(examined, "sentinel.servers", "warn", name);
-  expect_found(examined, "sentinel.majority", "fail", "1 usable");
+      << report.json;
+  expect_finding(report, "sentinel.servers", "warn", name);
+  expect_finding(report, "sentinel.majority", "fail", "1 usable");
   for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).resume();
   group().set_down_after(60s);
   group().settle();
@@ -191,17 +190,17 @@ TEST(DoctorSentinel, SentinelsThatHangAreNamedAndWithoutAMajorityThereIsNoFailov
 TEST(DoctorSentinel, ALoneSentinelWithoutReplicasIsWarnedOf) {
   const RedisServer primary, other;
   const Lone lone(primary), elsewhere(other);
-  const Examined examined = examine(lone.url());
-  expect_found(examined, "sentinel.count", "warn", "1 sentinel");
-  expect_found(examined, "sentinel.replicas", "warn", "none");
+  const DoctorReport report = run_doctor(lone.url());
+  expect_finding(report, "sentinel.count", "warn", "1 sentinel");
+  expect_finding(report, "sentinel.replicas", "warn", "none");
   const std::string both = "redis+sentinel://" + lone.host() + "," + elsewhere.host() + "/mymaster";
-  expect_found(examine(both), "sentinel.primary", "fail", "127.0.0.1:" + std::to_string(other.port()));
+  expect_finding(run_doctor(both), "sentinel.primary", "fail", "127.0.0.1:" + std::to_string(other.port()));
 }
 
 TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
   const auto& sentinel = group().sentinel(0);
   for (const std::string& url : {sentinel.url(), sentinel.unix_url()}) {
-    const std::string fix = examine(url).finding("topology.mode").at("fix");
+    const std::string fix = run_doctor(url).finding("topology.mode").at("fix");
     const std::regex right(R"(redis\+sentinel://127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,127\.0\.0\.1:\d+/mymaster)");
     std::smatch found;
     ASSERT_TRUE(std::regex_search(fix, found, right)) << fix;
@@ -216,20 +215,23 @@ TEST(ToolSentinelFailover, CommandSurvivesFailoverAndFindsNewPrimary) {
   Tool tool({"run", "nightly", "--ttl", "12s", "--url", group().url(), "--", "sh", "-c",
              "echo begun; read line < " + dir.path() + "/go; '" REDLEASE_TOOL "' show nightly --json"});
   Tool watch({"watch", "nightly", "--interval", "50ms", "--json"}, {.url = group().url()});
-  ASSERT_TRUE(becomes([&] { return contains(tool.out(), "begun"); })) << tool.err();
+  ASSERT_TRUE(eventually([&] { return contains(tool.out(), "begun"); }, 10s)) << tool.err();
   group().fail_over();
   // A release that comes before the first renewal there may still go to the former primary, and is forgotten.
   RawClient primary(group().server(group().primary()).unix_url());
   auto before = primary.pttl("nightly");
-  ASSERT_TRUE(becomes([&] {
-    const auto now = primary.pttl("nightly");
-    return now > std::exchange(before, now);
-  })) << tool.err();
+  ASSERT_TRUE(eventually(
+      [&] {
+        const auto now = primary.pttl("nightly");
+        return now > std::exchange(before, now);
+      },
+      10s))
+      << tool.err();
   ASSERT_EQ(std::system(("echo > " + dir.path() + "/go").c_str()), 0);
   const auto result = tool.wait();
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_TRUE(contains(result.out, R"("held": true)")) << result.out;
-  EXPECT_TRUE(becomes([&] { return contains(watch.out(), R"("event":"released")"); })) << watch.out();
+  EXPECT_TRUE(eventually([&] { return contains(watch.out(), R"("event":"released")"); }, 10s)) << watch.out();
 }
 
 }  // namespace

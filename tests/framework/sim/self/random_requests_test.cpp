@@ -50,7 +50,7 @@ Value pick(Dice& dice, std::initializer_list<Value> values) {
 class RedisModel {
  public:
   explicit RedisModel(std::uint64_t seed) : seed_(seed) {
-    simulated_.now = beginning;
+    simulated_.now = simulated_start_us;
     for (const Script& script : all_scripts) simulated_.redis.command({"SCRIPT", "LOAD", std::string(script.source())});
     for (const std::string& channel : channels()) out_.command({"SUBSCRIBE", channel});
     simulated_.request(listener, std::exchange(frame_, {}));
@@ -60,7 +60,7 @@ class RedisModel {
     return {"redlease:notify:0", "redlease:notify:1", "redlease:notify:2", "redlease:notify:free:lease"};
   }
 
-  Compared step(StillServer& server, Dice dice) {
+  ComparedStep step(FrozenClockServer& server, Dice dice) {
     pass_time(dice);
     server.move_clock(simulated_.now);
     const auto at_both = [&](std::initializer_list<std::string_view> words) {
@@ -79,9 +79,9 @@ class RedisModel {
     } else {
       encode_script(dice);
     }
-    Compared compared;
-    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - beginning, denied ? rule : "", full ? "OOM" : "",
-                                 parse(frame_));
+    ComparedStep compared;
+    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - simulated_start_us, denied ? rule : "",
+                                 full ? "OOM" : "", parse(frame_));
     compared.expected = forward(server);
 
     if (denied) at_both({"ACL", "SETUSER", "default", "+@all"});
@@ -91,7 +91,7 @@ class RedisModel {
     server.mark();
     reader_.feed(simulated_.request(listener, ""));
     while (reader_.next() == ReplyReader::State::ready) compared.expected += "\n    " + reader_.reply().items[2].text;
-    compared.answered = [](StillServer& real) {
+    compared.answered = [](FrozenClockServer& real) {
       std::string text = describe(real.reply());
       text += "\n    " + describe(real.reply());
       for (const std::string& message : real.published()) text += "\n    " + message;
@@ -123,7 +123,7 @@ class RedisModel {
     return reader_.next() == ReplyReader::State::ready ? describe(reader_.reply()) : "nothing";
   }
 
-  std::string forward(StillServer& server) {
+  std::string forward(FrozenClockServer& server) {
     server.forward(frame_);
     const std::string request = std::exchange(frame_, {});
     const std::size_t cut = seed_ % request.size();  // a command may arrive in pieces
@@ -155,7 +155,7 @@ class RedisModel {
     using Action = QueueRequest::Action;
     const QueueRequest queue{
         pick(dice, {Action::try_once, Action::join, Action::join, Action::join_and_probe, Action::leave}), entry,
-        flag ? 0 : beginning, lifetime, dice.chance(80) ? std::string_view(channel) : "-"};
+        flag ? 0 : simulated_start_us, lifetime, dice.chance(80) ? std::string_view(channel) : "-"};
     ScriptKind kind = pick(dice, {ScriptKind::uncontended, ScriptKind::queue, ScriptKind::queue, ScriptKind::shares});
     if (is_share_token(token)) kind = dice.chance(25) ? ScriptKind::uncontended_share : ScriptKind::shares;
 
@@ -224,8 +224,8 @@ class RedisModel {
 };
 
 TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
-  AgainstServer<RedisModel>().run(600, {"['busy'", "['gone'", "['granted'", "['late'", "['queued'", "['released'",
-                                        "['taken'", "OK", "error", "nil", "refused"});
+  ServerComparison<RedisModel>().run(600, {"['busy'", "['gone'", "['granted'", "['late'", "['queued'", "['released'",
+                                           "['taken'", "OK", "error", "nil", "refused"});
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/detail/base/number.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/testing/redis_server.hpp"

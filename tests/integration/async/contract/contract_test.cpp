@@ -12,12 +12,12 @@
 namespace redlease::testing_support {
 namespace {
 
-class Contract : public FrontTest {
+class Contract : public BlockingAndAsyncTest {
  public:
   static void TearDownTestSuite() { topologies.clear(); }
 
  protected:
-  Contract() : FrontTest(url()) {}
+  Contract() : BlockingAndAsyncTest(url()) {}
 
   static std::string url() {
     if (topology() == "memory") return "memory:contract";
@@ -30,7 +30,7 @@ class Contract : public FrontTest {
   static inline std::map<std::string, Topology> topologies;
 };
 
-INSTANTIATE_TEST_SUITE_P(Fronts, Contract, FrontTest::all(), FrontTest::name);
+INSTANTIATE_TEST_SUITE_P(Fronts, Contract, BlockingAndAsyncTest::all(), BlockingAndAsyncTest::name);
 
 TEST_P(Contract, HoldsUntilRelease) {
   Guard guard = hold();
@@ -68,7 +68,7 @@ TEST_P(Contract, MinHoldOutlastsTheRelease) {
 TEST_P(Contract, StopBeforeMaxHoldStopsTheWork) {
   const Guard guard = hold({.ttl = 1h, .op_timeout = 60s, .max_hold = 10min + 20ms, .stop_before = 10min});
   const std::stop_token stop = guard.stop_token();
-  EXPECT_TRUE(detail::eventually([&] { return stop.stop_requested(); }, 60s));
+  EXPECT_TRUE(eventually([&] { return stop.stop_requested(); }, 60s));
 }
 
 TEST_P(Contract, ReleaseOfBrokenLeaseIsNotHeld) {

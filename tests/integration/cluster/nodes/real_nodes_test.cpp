@@ -42,7 +42,7 @@ TEST_F(ClusterNodes, HandOverStaysInItsShardAndFollowsItsSlot) {
   };
   const std::string before = broadcasts();
   const Client client(cluster.url());
-  auto holder = client.acquire<Lease>(key, limited(10s));
+  auto holder = client.acquire<Lease>(key, with_op_timeout(10s));
   auto waiter =
       std::async(std::launch::async, [&] { return client.try_acquire<Lease>(key, {.wait = 1min, .op_timeout = 10s}); });
   EXPECT_TRUE(eventually([&] { return shard_channels(first).elements.size() == 1; }, 20s));
@@ -113,14 +113,14 @@ TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
 TEST_F(ClusterNodes, AUserWhoMayNotListTheSlotsIsRedirected) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     RawClient(cluster.node(i).unix_url())
-        .command({"ACL", "SETUSER", "plain", "on", ">" + secret, "~*", "&*", "+@all", "-cluster"});
+        .command({"ACL", "SETUSER", "plain", "on", ">" + test_password, "~*", "&*", "+@all", "-cluster"});
   }
   std::string url = cluster.url();
-  url.insert(url.find("//") + 2, "plain:" + secret + "@");
+  url.insert(url.find("//") + 2, "plain:" + test_password + "@");
   Client plain(url);
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const std::string name = cluster.key_at(i);
-    Lease lease = taken(plain, name, limited(10s));
+    Lease lease = acquire_lease(plain, name, with_op_timeout(10s));
     cluster.move(name, (i + 1) % 3);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -131,8 +131,8 @@ TEST_F(ClusterNodes, ASeedThatHasLeftTheClusterDelaysNobody) {
   const RedisServer left({"cluster-enabled yes"});
   const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
   Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
-  EXPECT_EQ(outcome_of(one.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
-  const Error error = error_of(Client(seed).try_acquire<Lease>(key, limited(3s)));
+  EXPECT_EQ(outcome_of(one.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::acquired);
+  const Error error = error_of(Client(seed).try_acquire<Lease>(key, with_op_timeout(3s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "knows no node that has slots")) << error.detail;
 }

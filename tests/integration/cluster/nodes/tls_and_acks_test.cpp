@@ -3,9 +3,9 @@
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/servers/test_cluster.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease {
 namespace {
@@ -51,8 +51,8 @@ class ClusterOverTls : public ::testing::Test {
 TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
   Client client(cluster.url(2), trusting());  // the other nodes are found through one
   for (std::size_t i = 0; i < 3; ++i)
-    EXPECT_EQ(taken(client, cluster.key_at(i), limited(10s)).release(), ReleaseOutcome::released);
-  LeaseGuard guard(client, key, limited(3s, 9s));
+    EXPECT_EQ(acquire_lease(client, cluster.key_at(i), with_op_timeout(10s)).release(), ReleaseOutcome::released);
+  LeaseGuard guard(client, key, with_op_timeout(3s, 9s));
   std::atomic<bool> had_turn{false};
   std::jthread waiter([&] {
     had_turn = outcome_of(client.try_acquire<Lease>(key, {.ttl = 15s, .wait = 60s})) == AcquireOutcome::acquired;
@@ -79,33 +79,33 @@ TEST_F(ClusterOverTls, VerifyNameAppliesToDiscoveredNodes) {
   EXPECT_EQ(error_of(strict.try_acquire<Lease>(key, {.op_timeout = 8s})).code, Errc::tls_failed);
   options.tls.verify_name = false;
   Client lenient(cluster.url(2), options);
-  EXPECT_EQ(taken(lenient, key, limited(10s)).release(), ReleaseOutcome::released);
+  EXPECT_EQ(acquire_lease(lenient, key, with_op_timeout(10s)).release(), ReleaseOutcome::released);
 }
 
 TEST_F(ClusterOverTls, WithAcksTheReplicaOfTheSlotHasTheLease) {
   Client client(cluster.url(), trusting(1));
   for (std::size_t i = 0; i < 3; ++i) {
-    Lease lease = taken(client, cluster.key_at(i), limited(10s));
+    Lease lease = acquire_lease(client, cluster.key_at(i), with_op_timeout(10s));
     EXPECT_TRUE(replica_has(lease, i));
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   }
-  const Lease elsewhere = taken(client, cluster.key_at(1), limited(10s));
-  const Stopped hung(cluster.node(3));
-  const Error error = error_of(client.try_acquire<Lease>(key, limited(4s)));
+  const Lease elsewhere = acquire_lease(client, cluster.key_at(1), with_op_timeout(10s));
+  const ServerPause hung(cluster.node(3));
+  const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(4s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
-  expect_for_people(error, key, "127.0.0.1:" + std::to_string(cluster.port(0)));
+  expect_helpful_error(error, key, "127.0.0.1:" + std::to_string(cluster.port(0)));
   EXPECT_FALSE(RawClient(cluster.node(0).unix_url()).exists(key));
-  EXPECT_EQ(taken(client, cluster.key_at(2), limited(10s)).release(), ReleaseOutcome::released)
+  EXPECT_EQ(acquire_lease(client, cluster.key_at(2), with_op_timeout(10s)).release(), ReleaseOutcome::released)
       << "the other replicas are there";
 }
 
 TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
   Client client(cluster.url(), trusting(1)), other(cluster.url(), trusting());
-  Lease lease = taken(client, key, limited(10s, 60s));
+  Lease lease = acquire_lease(client, key, with_op_timeout(10s, 60s));
   for (const std::size_t to : {1U, 0U}) {
     cluster.move(key, to);
-    EXPECT_EQ(outcome_of(other.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(other.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_TRUE(replica_has(lease, to));
   }
@@ -114,16 +114,16 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
 TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   Client client(cluster.url(), trusting(1));
   ASSERT_TRUE(eventually(
-      [&] { return outcome_of(client.try_acquire<Lease>(key, limited(4s))) == AcquireOutcome::acquired; }, 20s))
+      [&] { return outcome_of(client.try_acquire<Lease>(key, with_op_timeout(4s))) == AcquireOutcome::acquired; }, 20s))
       << "the replica does not come back";
-  LeaseGuard guard(client, key, limited(10s, 60s));
-  Lease lease = taken(client, "{" + key + "}:other", limited(10s, 60s));
+  LeaseGuard guard(client, key, with_op_timeout(10s, 60s));
+  Lease lease = acquire_lease(client, "{" + key + "}:other", with_op_timeout(10s, 60s));
   RawClient(cluster.node(3).unix_url()).config_set("cluster-replica-no-failover", "no");
   cluster.node(0).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 1) == 3; }, 30s));
   Client without(cluster.url(), trusting());
-  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
-  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(lease.key(), limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(lease.key(), with_op_timeout(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(guard.held());
 }
 

@@ -7,8 +7,8 @@
 #include <thread>
 #include <vector>
 
+#include "framework/contains.hpp"
 #include "framework/outcome.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/servers/lone_sentinel.hpp"
 #include "framework/test_kit.hpp"
@@ -89,7 +89,7 @@ TEST_F(Dns, LateDnsReplyServesSentinelDiscovery) {
 }
 
 TEST_F(Dns, GuardSurvivesAnOutageBeforeItsFirstRenewal) {
-  Lease lease = taken(client, "job", {.ttl = 6s});
+  Lease lease = acquire_lease(client, "job", {.ttl = 6s});
   name_server.set({.error = EAI_AGAIN});
   const LeaseGuard guard(client, std::move(lease), {.ttl = 6s});
   const Deadline first = guard.deadline();
@@ -170,7 +170,7 @@ TEST_F(ReplicasFirst, CallEndsWhenEveryAddressHasRefusedIt) {
   RawClient replica(first.unix_url());
   const auto connections = [&] { return std::stol(replica.info("total_connections_received")); };
   const auto before = connections();
-  const Error error = error_of(client.try_acquire<Lease>("job", limited(20s, 10min)));
+  const Error error = error_of(client.try_acquire<Lease>("job", with_op_timeout(20s, 10min)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "READONLY")) << error.detail;
   EXPECT_LE(connections() - before, 2) << "the call went round the addresses again and again";
@@ -216,7 +216,7 @@ TEST_F(Dns, NameWithAFinalDotMatchesItsCertificate) {
   Client direct(fmt::format("rediss://{}.:{}", name, port), options);
   EXPECT_TRUE(acquires_at(direct, secure));
   Client misnamed(fmt::format("rediss://dns-test.test.:{}", port), options);
-  EXPECT_EQ(error_of(misnamed.try_acquire<Lease>("job", limited(10s))).code, Errc::tls_failed);
+  EXPECT_EQ(error_of(misnamed.try_acquire<Lease>("job", with_op_timeout(10s))).code, Errc::tls_failed);
 
   // A sentinel is reached by its address, but checked by its name.
   const std::uint16_t sentinel_port = free_port();

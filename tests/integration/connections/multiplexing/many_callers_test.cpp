@@ -14,12 +14,12 @@
 #include <thread>
 #include <vector>
 
+#include "framework/failure_text.hpp"
 #include "framework/fixtures/leases.hpp"
-#include "framework/process/machine_delay.hpp"
 #include "framework/process/sanitized.hpp"
 #include "framework/servers/client_list.hpp"
 #include "framework/servers/topology.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 
 namespace redlease::testing_support::multiplexing {

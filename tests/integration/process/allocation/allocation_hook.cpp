@@ -25,14 +25,14 @@ bool fails() noexcept {
 
 std::uint64_t allocations() noexcept { return allocated; }
 
-ShortMemory::ShortMemory(int which) noexcept {
+FailingAllocation::FailingAllocation(int which) noexcept {
   failing = allocated + static_cast<std::uint64_t>(which);
   failed = false;
 }
 
-void ShortMemory::end() noexcept { failing = 0; }
+void FailingAllocation::end() noexcept { failing = 0; }
 
-bool ShortMemory::came() const noexcept { return failed; }
+bool FailingAllocation::has_failed() const noexcept { return failed; }
 
 }  // namespace redlease::testing_support
 

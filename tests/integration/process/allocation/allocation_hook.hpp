@@ -9,16 +9,16 @@ namespace redlease::testing_support {
 std::uint64_t allocations() noexcept;
 
 // Lets one allocation of this thread fail: the `which`-th, counted from here.
-class ShortMemory {
+class FailingAllocation {
  public:
-  explicit ShortMemory(int which) noexcept;
-  ShortMemory(const ShortMemory&) = delete;
-  ShortMemory& operator=(const ShortMemory&) = delete;
-  ~ShortMemory() { end(); }
+  explicit FailingAllocation(int which) noexcept;
+  FailingAllocation(const FailingAllocation&) = delete;
+  FailingAllocation& operator=(const FailingAllocation&) = delete;
+  ~FailingAllocation() { end(); }
 
   void end() noexcept;
   // Whether there were enough allocations for one to fail.
-  bool came() const noexcept;
+  bool has_failed() const noexcept;
 };
 
 }  // namespace redlease::testing_support

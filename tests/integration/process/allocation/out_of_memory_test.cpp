@@ -26,7 +26,7 @@ class OutOfMemoryCalls : public OnItsOwnServer {
   void expect_nothing_kept(const std::function<void(const Client&)>& call) {
     int exceptions = 0;
     for (int first = 1, status = coped; status != had_enough; ++first) {
-      truth.flushall();
+      raw.flushall();
       status = run_children(1, [&](int) { ::_exit(fail_allocation(first, call)); }).front();
       ASSERT_TRUE(status == coped || status >= threw) << "allocation " << first << ": status " << status;
       exceptions += status == threw;
@@ -37,21 +37,21 @@ class OutOfMemoryCalls : public OnItsOwnServer {
   Exit fail_allocation(int first, const std::function<void(const Client&)>& call) {
     std::set_terminate([] { ::_exit(terminated); });
     const Client client(server.unix_url());
-    (void)LeaseGuard(client, "first", lasting);
+    (void)LeaseGuard(client, "first", long_lease);
     Exit exit = coped;
-    ShortMemory memory(first);
+    FailingAllocation memory(first);
     try {
       call(client);
     } catch (const std::bad_alloc&) {
       exit = threw;
     } catch (const std::system_error&) {
-      require(memory.came(), "no thread could be started, although there was memory");
+      require(memory.has_failed(), "no thread could be started, although there was memory");
     }
     memory.end();
     for (const LeaseKey& each : {name, LeaseKey("z")})
       require(eventually([&] { return !client.inspect(each).value().held; }, 20s), "what the call got is still held");
     require(acquire(client, "next").release() == ReleaseOutcome::released, "the Client does not work any more");
-    return memory.came() ? exit : had_enough;
+    return memory.has_failed() ? exit : had_enough;
   }
 
   const LeaseKey name{"a name that is too long for a short string"};
@@ -59,10 +59,10 @@ class OutOfMemoryCalls : public OnItsOwnServer {
 
 TEST_F(OutOfMemoryCalls, BadAllocLeavesClientUnchanged) {
   if (sanitized) GTEST_SKIP() << "the sanitizers do not support threads in a forked child";
-  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire<Lease>(name, lasting); });
-  expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, name, lasting); });
-  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire(multi_lease(name, "z"), lasting); });
-  expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, acquire(client, name), lasting); });
+  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire<Lease>(name, long_lease); });
+  expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, name, long_lease); });
+  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire(multi_lease(name, "z"), long_lease); });
+  expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, acquire(client, name), long_lease); });
 }
 
 }  // namespace

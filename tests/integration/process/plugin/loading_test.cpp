@@ -11,10 +11,10 @@
 
 #include "framework/process/children.hpp"
 #include "framework/process/in_child.hpp"
+#include "framework/process/resources.hpp"
 #include "framework/process/sanitized.hpp"
-#include "framework/process/temp_dir.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 
@@ -65,7 +65,7 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
     Client host(server.unix_url());
     const Plugin first(REDLEASE_TEST_PLUGIN, GetParam());
     const Plugin second(REDLEASE_TEST_PLUGIN_TOO, GetParam());
-    LeaseGuard guard(host, "hosts", lasting);
+    LeaseGuard guard(host, "hosts", long_lease);
     for (const std::string& url : {server.unix_url(), server.url()}) {
       EXPECT_EQ(first.run(url, "plugins"), 1);
       EXPECT_EQ(second.run(url, "plugins"), 1);
@@ -78,23 +78,23 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
     second.destroy_client();
   };
   run_all();
-  const auto files = entries("/proc/self/fd");
-  const auto threads = entries("/proc/self/task");
+  const auto files = count_entries("/proc/self/fd");
+  const auto threads = count_entries("/proc/self/task");
   for (int i = 0; i < 3; ++i) {
     run_all();
     EXPECT_FALSE(Plugin::is_loaded(REDLEASE_TEST_PLUGIN)) << "the test does not see what it is about";
     // What it did at load must not be called after it has gone.
     EXPECT_EQ(run_children(1, [](int) {}), std::vector<int>{0}) << "fork() after dlclose()";
   }
-  EXPECT_EQ(entries("/proc/self/fd"), files);
-  EXPECT_TRUE(eventually([&] { return entries("/proc/self/task") <= threads; }));
+  EXPECT_EQ(count_entries("/proc/self/fd"), files);
+  EXPECT_TRUE(eventually([&] { return count_entries("/proc/self/task") <= threads; }));
 }
 
 TEST_P(PluginLoading, UnloadingSendsQueuedReleasesAndLeavesNoExitHandler) {
 #ifdef REDLEASE_SANITIZED
   GTEST_SKIP() << "ThreadSanitizer's atexit() forgets which shared object a handler belongs to";
 #endif
-  expect_well_in_child([&] {
+  expect_success_in_child([&] {
     Plugin(REDLEASE_TEST_PLUGIN, GetParam()).queue_releases(server.url());
     require(!Plugin::is_loaded(REDLEASE_TEST_PLUGIN), "the plug-in is still loaded");
     RawClient own(server.unix_url());

@@ -32,7 +32,7 @@ std::vector<std::string> documented_rule() {
 
 class QuorumAcl : public ::testing::Test {
  protected:
-  QuorumServers servers{old_servers(3)};
+  QuorumServers servers{servers_past_quarantine(3)};
 
   RawClient raw(std::size_t server) { return RawClient(servers[server].unix_url()); }
   void make_user(std::vector<std::string> rule) {
@@ -77,24 +77,24 @@ class QuorumAcl : public ::testing::Test {
     auto next = std::async(std::launch::async,
                            [&] { return client.try_acquire<Lease>("a", {.wait = 10s, .op_timeout = 10s}).lease(); });
     while (listening("billing:a") == 0 && refused().empty()) std::this_thread::sleep_for(1ms);
-    bool well = client.inspect("a").has_value();
-    well = client.ping().has_value() && well;
-    well = first->renew() == RenewOutcome::renewed && well;
-    well = first->release() == ReleaseOutcome::released && well;
+    bool succeeded = client.inspect("a").has_value();
+    succeeded = client.ping().has_value() && succeeded;
+    succeeded = first->renew() == RenewOutcome::renewed && succeeded;
+    succeeded = first->release() == ReleaseOutcome::released && succeeded;
     auto second = next.get();
     if (!second) return false;
     Lease adopted = client.adopt("a", second->token(), {.op_timeout = 10s});
-    well = adopted.renew() == RenewOutcome::renewed && well;
+    succeeded = adopted.renew() == RenewOutcome::renewed && succeeded;
     adopted.abandon();
-    well = client.break_lease("a").has_value() && well;
+    succeeded = client.break_lease("a").has_value() && succeeded;
     // Released long before its min_hold is over, and after it.
     for (const Millis min_hold : {500ms, 10ms}) {
       auto brief = client.try_acquire<Lease>("b", {.wait = 10s, .op_timeout = 10s, .min_hold = min_hold}).lease();
       if (!brief) return false;
       if (min_hold == 10ms) std::this_thread::sleep_for(2 * min_hold);
-      well = brief->release() == ReleaseOutcome::released && well;
+      succeeded = brief->release() == ReleaseOutcome::released && succeeded;
     }
-    return well;
+    return succeeded;
   }
 };
 

@@ -6,13 +6,13 @@
 namespace redlease {
 namespace {
 
-std::string watched() {
+std::string group_url() {
   static SentinelGroup group(1);
   return group.url();
 }
 
 struct UnderSentinels : RealTimeEnv {
-  UnderSentinels() : RealTimeEnv(watched()) {}
+  UnderSentinels() : RealTimeEnv(group_url()) {}
 };
 
 }  // namespace

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "framework/process/temp_dir.hpp"
 #include "framework/safety/journal.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {

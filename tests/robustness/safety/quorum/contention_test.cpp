@@ -7,9 +7,10 @@
 #include <regex>
 #include <string>
 
-#include "framework/process/machine_delay.hpp"
 #include "framework/safety/aof_history.hpp"
 #include "framework/safety/contest.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -53,7 +54,7 @@ class QuorumContention : public ::testing::Test {
     EXPECT_TRUE(eventually([&] { return servers.holding(config.key, "") == servers.size(); }, Millis(10'000)))
         << "left behind";
     witness.shut_down();
-    const History written = judge(read_history(witness.dir()), config.key, config.resource);
+    const History written = check_history(read_history(witness.dir()), config.key, config.resource);
     for (const std::string& violation : written.violations) ADD_FAILURE() << violation;
     EXPECT_GE(written.writes, static_cast<std::size_t>(total) / 2);
   }
@@ -75,8 +76,8 @@ class QuorumContention : public ::testing::Test {
     }
   }
 
-  QuorumServers servers{5, keep_a_history()};
-  RedisServer witness{keep_a_history()};
+  QuorumServers servers{5, aof_config()};
+  RedisServer witness{aof_config()};
   Board board;
   ContestConfig config;
 };
@@ -87,7 +88,7 @@ TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
   expect_exclusion(contest);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i].shut_down();
-    const History history = judge(read_history(servers[i].dir()), config.key);
+    const History history = check_history(read_history(servers[i].dir()), config.key);
     for (const std::string& violation : history.violations) {
       if (!is_usual_in_a_quorum(violation)) ADD_FAILURE() << "server " << i << ": " << violation;
     }
