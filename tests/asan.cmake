@@ -2,7 +2,8 @@
 # which cover every topology, link a copy of the library that has AddressSanitizer. No test is compiled or run twice.
 # Their own sources have no sanitizer, so `sanitized` in framework/process/sanitized.hpp is false in them.
 set(asan_programs
-  async_contract_test async_virtual_test cluster_nodes_test cluster_virtual_test compatibility_test compatibility_virtual_test
+  async_test async_virtual_test async_asio_test async_asio_boost_test async_contract_test
+  cluster_nodes_test cluster_virtual_test compatibility_test compatibility_virtual_test
   connections_test connections_virtual_test credentials_test credentials_virtual_test failover_test failover_virtual_test
   fencing_test fencing_virtual_test guards_test guards_virtual_test jobs_virtual_test leader_virtual_test
   leases_test leases_virtual_test memory_backend_test memory_backend_virtual_test observers_virtual_test process_virtual_test
@@ -28,11 +29,10 @@ foreach(program IN LISTS asan_programs)
   endif()
 endforeach()
 
-# The asynchronous front is partly compiled into its users' coroutines, so these programs have the sanitizer themselves.
-foreach(program async_test async_asio_test async_asio_boost_test)
-  if(TARGET ${program} OR REDLEASE_TEST_ALL)  # then a missing Asio is an error
-    target_compile_options(${program} PRIVATE -fsanitize=address -fno-omit-frame-pointer)
-    set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
-    target_link_libraries(${program} PRIVATE redlease_asan)
+# The asynchronous front is partly compiled into its users' coroutines, so these tests are compiled with the sanitizer too.
+foreach(target async_objects async_asio_test async_asio_boost_test)
+  if(TARGET ${target} OR REDLEASE_TEST_ALL)  # then a missing Asio is an error
+    target_compile_options(${target} PRIVATE -fsanitize=address -fno-omit-frame-pointer)
+    set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()
 endforeach()

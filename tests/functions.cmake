@@ -8,7 +8,7 @@
 # The program is named after the folder: tests/e2e/tool/run gives tool_run_test. Tests in virtual time need a second program, such
 # as quorum_virtual_test, because the simulated kernel replaces parts of libc. A file that is not listed runs in real time.
 #
-#   VIRTUAL_TIME  All tests of these files run in virtual time.
+#   VIRTUAL_TIME  All tests of these files run in virtual time. Builds that have none, as with ThreadSanitizer, leave them out.
 #   MIXED         The tests of these files run in virtual time too, except for those that match a pattern after REAL_TIME.
 #   LEAVE_OUT     These files are not compiled into the programs.
 #   ONE_PROCESS   CTest runs the whole program as one test. That is for tests which share servers that take long to start.
@@ -26,19 +26,27 @@ function(redlease_test)
   list(REMOVE_ITEM real_files ${arg_VIRTUAL_TIME} ${arg_MIXED} ${arg_LEAVE_OUT})
   set(programs "")
   if(real_files OR arg_MIXED)
-    add_test_program(${name}_test ${real_files})
     list(APPEND programs ${name}_test)
   endif()
+
   if(TARGET redlease_virtual_time AND (arg_VIRTUAL_TIME OR arg_MIXED))
-    add_test_program(${name}_virtual_test ${arg_VIRTUAL_TIME})
-    target_link_libraries(${name}_virtual_test PRIVATE redlease_virtual_time)
+    # Both programs link all tests of the folder, because compiling them in one group is much quicker than in several.
+    add_library(${name}_objects OBJECT ${real_files} ${arg_MIXED} ${arg_VIRTUAL_TIME})
+    compile_as_test(${name}_objects)
     list(APPEND programs ${name}_virtual_test)
-  endif()
-  if(arg_MIXED)
-    share_mixed_files(${name} "${arg_MIXED}" "${arg_REAL_TIME}")
+    foreach(program IN LISTS programs)
+      add_test_program(${program})
+      target_link_libraries(${program} PRIVATE ${name}_objects redlease_sim_server)
+    endforeach()
+    target_link_libraries(${name}_virtual_test PRIVATE redlease_virtual_time redlease_sim_libc)
+  elseif(programs)
+    add_test_program(${name}_test ${real_files} ${arg_MIXED})
   endif()
 
   foreach(program IN LISTS programs)
+    if(arg_VIRTUAL_TIME OR arg_MIXED)
+      select_tests(${program} "${arg_VIRTUAL_TIME}" "${arg_MIXED}" "${arg_REAL_TIME}")
+    endif()
     if(arg_ONE_PROCESS)
       register_as_one_test(${program} ${arg_PROPERTIES})
     else()
@@ -91,29 +99,24 @@ endfunction()
 
 function(compile_as_test target)
   target_precompile_headers(${target} REUSE_FROM redlease_test_main)
-  target_link_libraries(${target} PUBLIC
-    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
+  target_link_libraries(${target} PUBLIC redlease_test_support)
 endfunction()
 
-# Compiles the mixed files once, and links them into both programs. A generated source tells main() which of their tests it
-# must leave to the other program.
-function(share_mixed_files name files patterns)
-  add_library(${name}_mixed OBJECT EXCLUDE_FROM_ALL ${files})
-  compile_as_test(${name}_mixed)
+# Generates a source that tells main() which tests run in virtual time.
+function(select_tests program virtual_files mixed_files real_time_patterns)
   set(is_virtual false)
-  foreach(program ${name}_test ${name}_virtual_test)
-    if(TARGET ${program})
-      set(source ${CMAKE_CURRENT_BINARY_DIR}/${program}_selection.cpp)
-      file(CONFIGURE OUTPUT ${source} CONTENT [[
-bool is_virtual_time_program() { return ${is_virtual}; }
-const char* mixed_files() { return "${files}"; }
-const char* real_time_patterns() { return "${patterns}"; }
-]])
-      target_sources(${program} PRIVATE ${source})
-      target_link_libraries(${program} PRIVATE ${name}_mixed)
-    endif()
+  if(program MATCHES "_virtual_test$")
     set(is_virtual true)
-  endforeach()
+  endif()
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/${program}_selection.cpp)
+  file(CONFIGURE OUTPUT ${source} CONTENT [[
+bool is_virtual_time_program() { return ${is_virtual}; }
+const char* virtual_files() { return "${virtual_files}"; }
+const char* mixed_files() { return "${mixed_files}"; }
+const char* real_time_patterns() { return "${real_time_patterns}"; }
+]])
+  target_sources(${program} PRIVATE ${source})
+  set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 endfunction()
 
 # A sanitizer's report or a failed assertion counts also if it comes from a forked child, whose exit status the test may not see.

@@ -438,7 +438,7 @@ mutant 'a request is in doubt once its first command was sent' resp/connection.i
   resp_test ConnectionTest.ARequestIsInDoubtOnceItsFirstCommandWasSent
 mutant 'a caller that gives up does not close a shared connection' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  return close(no_reply(server_, stopped));/' \
-  connections_virtual_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
+  connections_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
 mutant 'an abandoned request keeps its connection open' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  if (in_flight_.size() == 1) return close(no_reply(server_, stopped));&/' \
   leases_virtual_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen

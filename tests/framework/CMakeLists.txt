@@ -1,22 +1,3 @@
-# The fixtures and helpers that several folders of tests share. Each is compiled once.
-add_library(redlease_test_support STATIC
-  clients/blocking_backend.cpp clients/spy.cpp
-  process/children.cpp process/shared_page.cpp
-  safety/aof_history.cpp safety/contest.cpp safety/journal.cpp
-  servers/frozen_clock_server.cpp servers/monitor.cpp servers/raw_client.cpp servers/raw_reply.cpp servers/scripted_server.cpp
-  servers/sentinel_group.cpp servers/test_cluster.cpp)
-target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_compile_definitions(redlease_test_support PUBLIC REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(redlease_test_support
-  PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE fmt::fmt hiredis::hiredis OpenSSL::Crypto)
-
-if(TARGET redlease_tool)
-  add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL tool/doctor.cpp tool/job_shell.cpp tool/terminal.cpp tool/tool.cpp)
-  target_compile_definitions(redlease_tool_support PUBLIC REDLEASE_TOOL="$<TARGET_FILE:redlease_tool>")
-  target_link_libraries(redlease_tool_support PUBLIC redlease_test_support fmt::fmt nlohmann_json::nlohmann_json GTest::gtest)
-  add_dependencies(redlease_tool_support redlease_tool)
-endif()
-
 # The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
 # A test includes what it uses all the same.
 add_library(redlease_test_main OBJECT main.cpp)
@@ -25,6 +6,28 @@ target_precompile_headers(redlease_test_main PRIVATE
   <fmt/format.h> <gtest/gtest.h> <redlease/redlease.hpp> <future> <map> <set> <sstream>
   <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
   <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
+
+# The fixtures and helpers that several folders of tests share. Each is compiled once.
+add_library(redlease_test_support STATIC
+  clients/blocking_backend.cpp clients/spy.cpp
+  fixtures/leases.cpp
+  process/children.cpp process/shared_page.cpp
+  safety/aof_history.cpp safety/contest.cpp safety/journal.cpp
+  servers/certificates.cpp servers/frozen_clock_server.cpp servers/monitor.cpp servers/raw_client.cpp servers/raw_reply.cpp
+  servers/scripted_server.cpp servers/sentinel_group.cpp servers/test_cluster.cpp)
+target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+target_compile_definitions(redlease_test_support PUBLIC REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(redlease_test_support
+  PUBLIC redlease::testing redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
+target_precompile_headers(redlease_test_support REUSE_FROM redlease_test_main)
+
+if(TARGET redlease_tool)
+  add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL tool/doctor.cpp tool/job_shell.cpp tool/terminal.cpp tool/tool.cpp)
+  target_compile_definitions(redlease_tool_support PUBLIC REDLEASE_TOOL="$<TARGET_FILE:redlease_tool>")
+  target_link_libraries(redlease_tool_support PUBLIC nlohmann_json::nlohmann_json)
+  compile_as_test(redlease_tool_support)
+  add_dependencies(redlease_tool_support redlease_tool)
+endif()
 
 # Loaded into servers, which may have another libc, and know no sanitizer.
 function(redlease_server_shim name source)

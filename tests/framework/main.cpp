@@ -4,14 +4,15 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
-#include <filesystem>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <utility>
 
-// Files with tests both for real and for virtual time are linked into two programs. In those programs, redlease_test()
-// replaces these functions. The entries of each list are separated by semicolons.
+// A folder with tests in virtual time has two programs, which both contain all of its tests. In those programs,
+// redlease_test() replaces these functions. The entries of each list are separated by semicolons.
 [[gnu::weak]] bool is_virtual_time_program() { return false; }
+[[gnu::weak]] const char* virtual_files() { return ""; }
 [[gnu::weak]] const char* mixed_files() { return ""; }
 [[gnu::weak]] const char* real_time_patterns() { return ""; }
 
@@ -21,32 +22,39 @@ std::string full_name(const testing::TestInfo& test) {
   return fmt::format("{}.{}", test.test_suite_name(), test.name());
 }
 
-bool matches_any(const char* patterns, const std::string& text) {
-  std::istringstream list(patterns);
-  for (std::string pattern; std::getline(list, pattern, ';');) {
-    if (::fnmatch(pattern.c_str(), text.c_str(), 0) == 0) return true;
+bool is_listed(const char* files, std::string_view path) {
+  const std::string_view file = path.substr(path.rfind('/') + 1);
+  return fmt::format(";{};", files).find(fmt::format(";{};", file)) != std::string::npos;
+}
+
+bool needs_real_time(const testing::TestInfo& test) {
+  const std::string name = full_name(test);
+  std::istringstream patterns(real_time_patterns());
+  for (std::string pattern; std::getline(patterns, pattern, ';');) {
+    if (::fnmatch(pattern.c_str(), name.c_str(), 0) == 0) return true;
   }
   return false;
 }
 
-// Both programs of a folder decide by the same lists, so each test of a mixed file runs in exactly one of them.
-bool belongs_to_other_program(const testing::TestInfo& test) {
-  if (!matches_any(mixed_files(), std::filesystem::path(test.file()).filename())) return false;
-  const bool needs_real_time = matches_any(real_time_patterns(), full_name(test));
-  return needs_real_time == is_virtual_time_program();
+bool runs_in_virtual_time(const testing::TestInfo& test) {
+  if (is_listed(mixed_files(), test.file())) return !needs_real_time(test);
+  return is_listed(virtual_files(), test.file());
 }
 
-std::string default_filter() {
+// Returns the filter without the tests that belong to the folder's other program. Both programs decide by the same
+// lists, so each test runs in exactly one of them.
+std::string without_other_program(std::string filter) {
   const testing::UnitTest& all = *testing::UnitTest::GetInstance();
-  std::string excluded;
   for (int i = 0; i < all.total_test_suite_count(); ++i) {
     const testing::TestSuite& suite = *all.GetTestSuite(i);
     for (int j = 0; j < suite.total_test_count(); ++j) {
       const testing::TestInfo& test = *suite.GetTestInfo(j);
-      if (belongs_to_other_program(test)) excluded += full_name(test) + ":";
+      if (runs_in_virtual_time(test) == is_virtual_time_program()) continue;
+      const bool has_exclusions = filter.find('-') != filter.npos;
+      filter += (has_exclusions ? ":" : "-") + full_name(test);
     }
   }
-  return excluded.empty() ? "*" : "*-" + excluded;
+  return filter;
 }
 
 // Prints where a test is written, and the command that runs it alone. It does so before the test begins, so that the
@@ -69,7 +77,7 @@ class LocationPrinter : public testing::EmptyTestEventListener {
 
 int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);
-  if (testing::GTEST_FLAG(filter) == "*") testing::GTEST_FLAG(filter) = default_filter();
+  testing::GTEST_FLAG(filter) = without_other_program(testing::GTEST_FLAG(filter));
   if (!testing::GTEST_FLAG(brief)) testing::UnitTest::GetInstance()->listeners().Append(new LocationPrinter(argv[0]));
   return RUN_ALL_TESTS();
 }

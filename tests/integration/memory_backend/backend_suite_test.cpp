@@ -47,7 +47,7 @@ Acquisition take(const BlockingBackend& backend, std::string_view key, std::stri
 bool takes(const BlockingBackend& backend, std::string_view key, std::string_view token) {
   return std::holds_alternative<Granted>(take(backend, key, token));
 }
-std::uint64_t fence_of(const Acquisition& acquisition) {
+std::uint64_t granted_fence(const Acquisition& acquisition) {
   return static_cast<std::uint64_t>(std::get<Granted>(acquisition).fence);
 }
 
@@ -89,7 +89,7 @@ TEST(MemoryBackend, AFirstFenceIsTheWallClock) {
   using std::chrono::system_clock;
   BlockingBackend backend("memory:");
   const auto before = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
-  const auto fence = fence_of(take(backend, "k", "a"));
+  const auto fence = granted_fence(take(backend, "k", "a"));
   const auto after = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
   EXPECT_GE(fence >> 20, static_cast<std::uint64_t>(before));
   EXPECT_LE(fence >> 20, static_cast<std::uint64_t>(after));
@@ -98,8 +98,8 @@ TEST(MemoryBackend, AFirstFenceIsTheWallClock) {
 TEST(MemoryBackend, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   ManualClock clock;
   BlockingBackend backend("memory:", {.clock = &clock});
-  EXPECT_EQ(fence_of(take(backend, "k", "a", 1min, FencingToken{highest - 1})), highest);
-  EXPECT_EQ(fence_of(take(backend, "k", "a")), highest) << "ours already needs no new fence";
+  EXPECT_EQ(granted_fence(take(backend, "k", "a", 1min, FencingToken{highest - 1})), highest);
+  EXPECT_EQ(granted_fence(take(backend, "k", "a")), highest) << "ours already needs no new fence";
   backend.release("k", "a", {});
   const auto refused = take(backend, "k", "b");
   ASSERT_TRUE(std::holds_alternative<Error>(refused));
@@ -119,7 +119,7 @@ TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
   take(backend, "held", "a", 24h);
   take(backend, "raised", "a", 1s, FencingToken{raised});
   ASSERT_TRUE(backend.fenced_set("resource", "v", FencingToken{7}, {}).value().accepted);
-  const auto first = fence_of(take(backend, "free", "a", 1s));
+  const auto first = granted_fence(take(backend, "free", "a", 1s));
   clock.advance(2s);
   for (int i = 0; i < 3'000; ++i) {
     const std::string name = "name-" + std::to_string(i);
@@ -127,10 +127,10 @@ TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
     backend.release(name, "a", {});
   }
   EXPECT_EQ(backend.inspect("free", {}).value().fence, FencingToken{0}) << "forgotten";
-  const auto again = fence_of(take(backend, "free", "b"));
+  const auto again = granted_fence(take(backend, "free", "b"));
   EXPECT_GT(again, first);
   EXPECT_LT(again, raised) << "a floor of one name must not raise the others";
-  EXPECT_GT(fence_of(take(backend, "raised", "b")), raised);
+  EXPECT_GT(granted_fence(take(backend, "raised", "b")), raised);
   EXPECT_TRUE(backend.inspect("held", {}).value().held);
   EXPECT_FALSE(backend.fenced_set("resource", "v", FencingToken{6}, {}).value().accepted);
 }

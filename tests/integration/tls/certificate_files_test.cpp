@@ -1,5 +1,7 @@
 // Certificate files are parsed when a Client is made, and again when they change. If they can no longer be loaded, the
 // Client goes on with those that it has.
+#include <openssl/evp.h>
+#include <openssl/pem.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -9,8 +9,7 @@ add_executable(chaos
   arena.cpp campaign.cpp chaos.cpp counter.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp lost_updates.cpp
   replicated_servers.cpp rules.cpp run_the_tool.cpp)
 set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
-target_link_libraries(chaos PRIVATE
-  redlease_tool_support redlease::under_test hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto CLI11::CLI11 fmt::fmt)
+target_link_libraries(chaos PRIVATE redlease_tool_support CLI11::CLI11)
 
 # A short campaign in each topology.
 function(redlease_chaos topology persistence minutes)

@@ -6,7 +6,7 @@ add_executable(simulate history.cpp main.cpp world.cpp
   convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp worker.cpp
   fault.cpp server_faults.cpp topology_faults.cpp
   connection_experiments.cpp crowd.cpp experiment.cpp lease_experiments.cpp load_experiments.cpp)
-target_link_libraries(simulate PRIVATE redlease_sim_server)
+target_link_libraries(simulate PRIVATE redlease_sim_server redlease_sim_libc)
 
 foreach(topology single sentinel cluster quorum)
   add_test(NAME Simulation.${topology} COMMAND simulate --topology ${topology} --seed 2 --runs 4 --min-acquisitions 100)

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "redlease/detail/plan/renewal_plan.hpp"
+#include "start_time.hpp"
 
 namespace redlease::testing_support {
 using namespace detail;
@@ -10,8 +11,6 @@ using namespace detail;
 using namespace std::chrono_literals;
 using Step = RenewalPlan::Step;
 using Span = LeaseClock::duration;
-
-inline constexpr Deadline start = Deadline{} + 1h;  // what the first deadline counts from
 
 inline RenewalConfig config(Millis ttl = 10s) {
   return {.ttl = ttl, .margin = Span(ttl) / 100 + 2ms, .op_timeout = std::clamp<Millis>(ttl / 3, 1ms, 1s)};

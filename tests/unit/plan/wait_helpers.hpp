@@ -4,18 +4,18 @@
 #include <string>
 
 #include "redlease/detail/plan/wait_plan.hpp"
+#include "start_time.hpp"
 
 namespace redlease::testing_support {
 using namespace detail;
 
 using namespace std::chrono_literals;
 
-constexpr Deadline wait_start = Deadline{} + 1h;
-constexpr std::int64_t server_start = 1'700'000'000'000'000;  // what the server's clock shows then
+constexpr std::int64_t server_start = 1'700'000'000'000'000;  // what the server's clock shows at `start`
 
 // A wait for ever at a backend with a queue.
 inline WaitPlan::Config long_wait(std::uint64_t seed = 1) {
-  return {.start = wait_start, .give_up = Deadline::max(), .ttl = 12s, .margin = 122ms, .seed = seed};
+  return {.start = start, .give_up = Deadline::max(), .ttl = 12s, .margin = 122ms, .seed = seed};
 }
 
 // A place in the queue as it is told `after` the start, in reply to a request that took no time.
@@ -23,7 +23,7 @@ inline QueuePosition position_at(LeaseClock::duration after, std::optional<Milli
                                  std::size_t ahead = 0) {
   return {.remaining = remaining,
           .ahead = ahead,
-          .sent = wait_start + after,
+          .sent = start + after,
           .server_time = server_start + after / std::chrono::microseconds(1)};
 }
 

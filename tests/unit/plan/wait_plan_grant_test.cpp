@@ -12,8 +12,6 @@ namespace {
 using namespace testing_support;
 using std::chrono::microseconds;
 
-constexpr Deadline start = wait_start;
-
 std::optional<Deadline> granted(WaitPlan& plan, LeaseClock::duration received_after, LeaseClock::duration made_after) {
   return plan.on_grant(start + received_after, server_start + made_after / microseconds(1));
 }

@@ -9,8 +9,6 @@ namespace {
 
 using namespace testing_support;
 
-constexpr Deadline start = wait_start;
-
 // In line, and then told twice that its channel has no subscriber.
 WaitPlan reserving(const WaitPlan::Config& config) {
   WaitPlan plan = queued_plan(config);

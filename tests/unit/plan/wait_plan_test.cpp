@@ -18,8 +18,6 @@ namespace {
 using namespace testing_support;
 using Pause = LeaseClock::duration;
 
-constexpr Deadline start = wait_start;
-
 WaitPlan::Config no_queue(std::uint64_t seed, Deadline give_up = Deadline::max()) {
   WaitPlan::Config config = long_wait(seed);
   config.queue = false;

@@ -14,6 +14,8 @@
 
 namespace redlease::sim {
 
+struct ServerState;
+
 using ClientId = std::uint64_t;
 
 /// A server, as the others describe it.
@@ -107,7 +109,7 @@ class Redis {
   void set_view(SentinelView);  ///< makes it a sentinel. Publishes +switch-master if the address has changed
 
  private:
-  const std::unique_ptr<struct ServerState> state_;
+  const std::unique_ptr<ServerState> state_;
 };
 
 /// Compiles the library's scripts for all servers of this process. Optional: it saves each forked run that work.

@@ -1,7 +1,10 @@
 # These tests turn off AddressSanitizer's check for leaks, so they need a program of their own.
+add_library(test_plugin_objects OBJECT plugin.cpp)
+target_link_libraries(test_plugin_objects PUBLIC redlease::redlease)
+set_target_properties(test_plugin_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 foreach(plugin test_plugin test_plugin_too)
-  add_library(${plugin} MODULE plugin.cpp)
-  target_link_libraries(${plugin} PRIVATE redlease::redlease)
+  add_library(${plugin} MODULE)
+  target_link_libraries(${plugin} PRIVATE test_plugin_objects)
 endforeach()
 # Exports nothing but its own, so that dlclose really unloads it: what std instantiates would keep it.
 target_link_options(test_plugin PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
