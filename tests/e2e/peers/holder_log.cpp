@@ -1,0 +1,91 @@
+#include "holder_log.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <stdexcept>
+
+namespace redlease::inline v0 {
+namespace {
+
+struct Hold {
+  pid_t who{};
+  std::int64_t from{}, until{};
+};
+
+struct Line {
+  std::string what;
+  Hold hold;
+};
+
+Line parse(const std::string& text) {
+  std::istringstream words(text);
+  Line line;
+  words >> line.what >> line.hold.who >> line.hold.from;
+  if (line.what == "in") words >> line.hold.until;
+  if (!words || (line.what != "in" && line.what != "out" && line.what != "lost_lease")) {
+    throw std::runtime_error("not a line of a contender: " + text);
+  }
+  return line;
+}
+
+void leave(Hold& hold, std::int64_t now) { hold.until = std::min(hold.until, now); }
+
+// In the order in which they begin, each is compared with the one before it that ends last.
+std::vector<std::string> overlaps(std::vector<Hold> holds) {
+  std::erase_if(holds, [](const Hold& hold) { return hold.from >= hold.until; });
+  std::sort(holds.begin(), holds.end(), [](const Hold& a, const Hold& b) { return a.from < b.from; });
+  std::vector<std::string> violations;
+  const Hold* last = nullptr;
+  for (const Hold& hold : holds) {
+    if (last != nullptr && hold.from < last->until && hold.who != last->who) {
+      violations.push_back(std::to_string(hold.who) + " came in at " + std::to_string(hold.from) + " while " +
+                           std::to_string(last->who) + " was inside from " + std::to_string(last->from) + " to " +
+                           std::to_string(last->until));
+    }
+    if (last == nullptr || hold.until > last->until) last = &hold;
+  }
+  return violations;
+}
+
+}  // namespace
+
+HolderLog check_holder_log(const std::string& lines) {
+  HolderLog roll;
+  std::vector<Hold> holds;
+  std::map<pid_t, std::size_t> open;  // where the hold of each is that has not left
+  std::vector<std::string> lost_early;
+  std::istringstream in(lines);
+  for (std::string text; std::getline(in, text);) {
+    const auto [what, hold] = parse(text);
+    const auto before = open.find(hold.who);
+    if (what == "in") {
+      if (before == open.end()) {
+        ++roll.sections[hold.who];
+      } else {
+        leave(holds[before->second], hold.from);  // extended: the new hold goes on from there
+      }
+      open[hold.who] = holds.size();
+      holds.push_back(hold);
+    } else if (what == "out" && before != open.end()) {
+      leave(holds[before->second], hold.from);
+      open.erase(before);
+    } else if (what == "lost_lease") {
+      lost_early.push_back("the lock of " + std::to_string(hold.who) + " was deleted before its time, as it found at " +
+                           std::to_string(hold.from));
+    }
+  }
+  roll.violations = overlaps(std::move(holds));
+  roll.violations.insert(roll.violations.end(), lost_early.begin(), lost_early.end());
+  return roll;
+}
+
+pid_t last_inside(const std::string& lines) {
+  const auto end = lines.rfind('\n');
+  if (end == lines.npos || end == 0) return 0;
+  const auto before = lines.rfind('\n', end - 1);
+  const auto begin = before == lines.npos ? 0 : before + 1;
+  const Line line = parse(lines.substr(begin, end - begin));
+  return line.what == "in" ? line.hold.who : 0;
+}
+
+}  // namespace redlease::inline v0

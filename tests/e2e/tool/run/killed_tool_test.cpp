@@ -1,0 +1,186 @@
+// run: the tool itself is killed, and cannot end the command any more.
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include <filesystem>
+#include <memory>
+#include <random>
+
+#include "framework/fixtures/renewal.hpp"
+#include "run_fixture.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+// Gone, or a zombie: whoever adopts the tool's children may take a while to reap them.
+bool dead(pid_t process) {
+  const std::string status = read_proc_file(process, "status");
+  return status.empty() || status.find("\nState:\tZ") != status.npos;
+}
+
+std::vector<pid_t> processes() {
+  std::vector<pid_t> out;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc")) {
+    const std::string name = entry.path().filename();
+    if (name.find_first_not_of("0123456789") == name.npos) out.push_back(std::stoi(name));
+  }
+  return out;
+}
+
+// The process that is to outlive the tool, once it has taken its name; 0 if there is none.
+pid_t watchdog_of(pid_t tool) {
+  pid_t found = 0;
+  (void)eventually(
+      [&] {
+        for (const pid_t process : processes()) {
+          if (read_proc_file(process, "comm") == "lease-watchdog\n" && parent_of(process) == tool) found = process;
+        }
+        return found != 0;
+      },
+      10s);
+  return found;
+}
+
+constexpr auto deaf =
+    "trap '' TERM; (while :; do sleep 0.05; done) & echo $! > $D/helper; echo $$ > $D/pid;"
+    "while :; do sleep 0.05; done";
+
+TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
+  std::mt19937 random(20);
+  for (int i = 0; i < 3; ++i) {
+    // Renewals move the deadline every 500 ms.
+    const useconds_t moment = std::uniform_int_distribution<useconds_t>(0, 2'500'000)(random);
+    expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
+      for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
+      raw_.del("nightly");
+      Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
+                with_server({}));
+      const pid_t child = pid_in("pid"), helper = pid_in("helper");
+      if (child == 0 || helper == 0) return "no child: " + tool.err();
+      ::usleep(moment);
+      tool.signal(SIGKILL);
+      const Deadline killed = LeaseClock::now();
+      const Deadline end = killed + Millis(raw_.pttl("nightly"));
+      if (!eventually([&] { return dead(child) && dead(helper); }, ttl + 10s)) {
+        for (const pid_t process : {child, helper}) ::kill(process, SIGKILL);
+        ADD_FAILURE() << "they live on";
+        return {};
+      }
+      const Deadline died = LeaseClock::now();
+      if (died > end + Millis(1)) return "they died after the server's end";
+      if (died < killed + Millis(390)) return "they had no grace";
+      return {};
+    });
+  }
+}
+
+TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
+  // So that no other process can be meant.
+  const std::string mark = "86399." + std::to_string(server_.port());
+  const auto left = [&] {
+    std::vector<pid_t> out;
+    for (const pid_t process : processes()) {
+      if (read_proc_file(process, "cmdline").find(mark) != std::string::npos) out.push_back(process);
+    }
+    return out;
+  };
+  std::vector<std::unique_ptr<Tool>> tools;
+  for (int i = 0; i < 30; ++i) {
+    const std::string key = "key" + std::to_string(i);
+    tools.push_back(std::make_unique<Tool>(
+        Words{"run", key, "--ttl", "4s", "--", "sh", "-c", "trap '' TERM; exec sleep " + mark}, with_server({})));
+    ASSERT_TRUE(eventually([&] { return raw_.exists(key); }, 10s));
+    ::usleep(static_cast<useconds_t>(i * 200));
+    tools.back()->signal(SIGKILL);
+    EXPECT_EQ(tools.back()->wait().exit, -SIGKILL);
+  }
+  EXPECT_TRUE(eventually([&] { return left().empty(); }, 10s)) << left().size();
+  for (const pid_t process : left()) ::kill(process, SIGKILL);
+}
+
+TEST_F(ToolRun, ACommandLearnsThatTheToolWasKilled) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
+                   "trap 'echo > $D/told; exit' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
+  tool.signal(SIGKILL);
+  EXPECT_EQ(tool.wait().exit, -SIGKILL);
+  EXPECT_TRUE(eventually([&] { return file_exists("told"); }, 10s));
+  EXPECT_TRUE(eventually([&] { return dead(child); }, 10s));
+  EXPECT_TRUE(raw_.exists("nightly"));  // until its ttl
+}
+
+TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
+                   "trap 'echo >> $D/told; exit' TERM; sleep 300 & echo $! > $D/helper; echo $$ > $D/pid; wait");
+  const pid_t helper = pid_in("helper"), watchdog = watchdog_of(tool.pid());
+  ASSERT_GT(helper, 0);
+  ASSERT_GT(watchdog, 0);
+  // The watchdog stays until the group is empty, and a zombie is a member. A container may have no init that reaps.
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || is_gone(process); };
+  tool.signal(SIGKILL);
+  EXPECT_EQ(tool.wait().exit, -SIGKILL);
+  EXPECT_TRUE(eventually([&] { return reaped(child) && reaped(helper); }, 10s));
+  EXPECT_EQ(file_content("told"), "\n") << "once";
+  EXPECT_TRUE(eventually([&] { return reaped(watchdog); }, 10s)) << "it has nothing left to do";
+  EXPECT_NE(tool.err().find("process " + std::to_string(tool.pid()) + " has died"), std::string::npos) << tool.err();
+  EXPECT_TRUE(eventually([&] { return !tool_is_connected(raw_); }, 10s))
+      << "nobody keeps a copy of the tool's connections";
+  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+}
+
+TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {
+  REDLEASE_RUNNING(tool, {}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
+  const pid_t watchdog = watchdog_of(tool.pid());
+  ASSERT_GT(watchdog, 0);
+  // By `pkill redlease` or `pkill -f 'redlease run'`, or as one of the tool's group.
+  EXPECT_EQ(read_proc_file(watchdog, "comm").find("redlease"), std::string::npos);
+  EXPECT_EQ(read_proc_file(watchdog, "cmdline").find("redlease"), std::string::npos);
+  EXPECT_TRUE(read_proc_file(watchdog, "cmdline").starts_with("lease-watchdog"));
+  EXPECT_NE(::getpgid(watchdog), ::getpgid(tool.pid()));
+  EXPECT_NE(::getpgid(watchdog), child) << "the command may end its own group";
+  const auto descriptors = [&] { return count_entries(("/proc/" + std::to_string(watchdog) + "/fd").c_str()); };
+  EXPECT_TRUE(eventually([&] { return descriptors() == 2; }, 10s))
+      << descriptors();  // the pipe from the tool, and stderr
+  for (const int signal : {SIGTERM, SIGINT, SIGHUP}) ::kill(watchdog, signal);
+  ::usleep(50'000);
+  EXPECT_FALSE(is_gone(watchdog));
+  std::ofstream(path_of("end")) << "";
+  EXPECT_EQ(tool.wait().exit, 0);
+  EXPECT_TRUE(is_gone(watchdog));
+}
+
+TEST_F(ToolRun, ToolContinuesWithoutWatchdog) {
+  REDLEASE_RUNNING(tool, {}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 6");
+  const pid_t watchdog = watchdog_of(tool.pid());
+  ASSERT_GT(watchdog, 0);
+  ::kill(watchdog, SIGKILL);
+  EXPECT_TRUE(eventually([&] { return is_gone(watchdog); }, 10s));
+  std::ofstream(path_of("end")) << "";
+  EXPECT_EQ(tool.wait().exit, 6);
+}
+
+TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
+  expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
+    for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
+    raw_.del("nightly");
+    Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
+              with_server({}));
+    const pid_t child = pid_in("pid"), helper = pid_in("helper");
+    if (child == 0 || helper == 0) return "no child: " + tool.err();
+    tool.signal(SIGSTOP);
+    const Deadline end = LeaseClock::now() + Millis(raw_.pttl("nightly"));
+    EXPECT_TRUE(eventually([&] { return dead(child) && dead(helper); }, ttl + 10s)) << "they live on";
+    const Deadline died = LeaseClock::now();
+    const std::string said = tool.err();
+    tool.signal(SIGCONT);
+    EXPECT_NE(tool.wait().exit, 0);
+    if (said.find("did not renew nightly in time, since it was stopped") == said.npos) return "it was told: " + said;
+    if (said.find("SIGTERM") != said.npos) return "nobody sent SIGTERM: " + said;
+    return died <= end ? "" : "they died after the lease had ended";
+  });
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,221 @@
+// run --once-per and --period-id, the last run in show and ls, and reset.
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "run_fixture.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+using ::testing::IsSubstring;
+
+class ToolRunOnce : public ToolRun {
+ protected:
+  static Words today(Words more = {}) {
+    more.insert(more.end(), {"--period-id", "2027-03-28", "--wait", "20s", "--retry-delay", "0"});
+    return more;
+  }
+  ToolResult tool(const Words& words) const { return run_tool(words, with_server({})); }
+};
+
+TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
+  EXPECT_EQ(run({"/no/such/program"}, today()).exit, 127);  // uses up no attempt
+  EXPECT_EQ(script("exit 3", today({"--label", "first"})).exit, 3);
+  const ToolResult later = script("echo ran", today({"--json"}));
+  EXPECT_EQ(later.exit, 80);
+  const auto json = nlohmann::json::parse(later.out);
+  EXPECT_EQ(json.at("error").at("code"), "failed_earlier");
+  EXPECT_EQ(json.at("last_run").at("label"), "first");
+  EXPECT_EQ(json.at("last_run"), nlohmann::json::parse(tool({"show", "nightly", "--json"}).out).at("last_run"));
+  EXPECT_NE(tool({"show", "nightly"}).out.find("last run  failed with exit code 3"), std::string::npos);
+
+  EXPECT_EQ(script("echo $REDLEASE_PERIOD $REDLEASE_ATTEMPT", today({"--attempts", "2"})).out, "2027-03-28 2\n");
+  const ToolResult done = script("exit 3", today());
+  EXPECT_EQ(done.exit, 0);
+  EXPECT_NE(done.err.find("period 2027-03-28 succeeded (attempt 2"), std::string::npos) << done.err;
+  EXPECT_EQ(script("exit 3", today({"-q"})).err, "");
+  EXPECT_EQ(script("exit 3", {"--period-id", "2027-03-27"}).exit, 82);
+
+  EXPECT_EQ(tool({"reset", "nightly"}).exit, 64);
+  EXPECT_EQ(tool({"reset", "nightly", "--yes"}).exit, 0);
+  EXPECT_TRUE(script("echo $REDLEASE_PERIOD", {"--once-per", "1d", "--period-offset", "3h", "--period-tolerance", "0"})
+                  .out.ends_with("T03:00:00Z\n"));
+}
+
+TEST_F(ToolRunOnce, CrashedRunIsRepeatedOnlyWithAttempts) {
+  REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; exec sleep 60");
+  first.signal(SIGKILL);
+  (void)first.wait();
+  raw_.del("nightly");  // its ttl has passed
+  EXPECT_EQ(script("exit 3", today()).exit, 81);
+  EXPECT_EQ(script("exit 3", today({"--attempts", "2"})).exit, 3);
+}
+
+TEST_F(ToolRunOnce, BusyExitDoesNotHideAnOverrun) {
+  REDLEASE_RUNNING(hung, today(), "echo $$ > $D/pid; exec sleep 60");
+  const ToolResult same = script("echo ran", {"--period-id", "2027-03-28", "--busy-exit", "0"});
+  EXPECT_EQ(same.exit, 0);
+  EXPECT_EQ(same.out + same.err, "");
+  const ToolResult next = script("echo ran", {"--period-id", "2027-03-29", "--busy-exit", "0", "-q", "--json"});
+  EXPECT_EQ(next.exit, 83);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 is still running, for ", next.err);
+  EXPECT_PRED_FORMAT2(IsSubstring, "; 2027-03-29 was not started", next.err);
+  EXPECT_EQ(nlohmann::json::parse(next.out).at("error").at("code"), "overrun");
+  const Tool patient(run_arguments({"--period-id", "2027-03-29", "--wait", "forever", "-q"}, {"true"}),
+                     with_server({}));
+  EXPECT_TRUE(eventually([&] { return patient.err().find("2027-03-28 is still running") != std::string::npos; }, 10s));
+}
+
+TEST_F(ToolRunOnce, BusyExitDoesNotHideAPeriodThatNobodyRuns) {
+  const LeaseGuard other(Client(server_.unix_url()), "database");
+  const auto skipped = [&] {
+    return script("echo ran", {"--period-id", "1", "--also", "database", "--busy-exit", "0", "-q"});
+  };
+  ToolResult result;
+  EXPECT_EQ(exit_code_retrying_unknown([&] { return result = skipped(); }), 75);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 1 was not started", result.err);
+}
+
+TEST_F(ToolRunOnce, WaiterAtAFullServerLearnsOfTheSuccess) {
+  REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
+  raw_.config_set("maxmemory", "1");
+  Tool waiter(run_arguments(today(), {"false"}), with_server({}));
+  // The server keeps the waiter out of the queue, so only its subscription shows that it waits.
+  ASSERT_TRUE(eventually([&] { return !raw_.command({"PUBSUB", "CHANNELS"}).elements.empty(); }, 10s)) << waiter.err();
+  std::ofstream(path_of("end")) << "";
+  EXPECT_EQ(first.wait().exit, 0);
+  const ToolResult result = waiter.wait();
+  EXPECT_EQ(result.exit, 0) << result.err;
+}
+
+TEST_F(ToolRunOnce, NewerRecordThatAppearsDuringTheWaitIsBusy) {
+  const Client client(server_.unix_url());
+  const LeaseGuard holder(client, "nightly");
+  Tool waiter(run_arguments(today(), {"true"}), with_server({}));
+  ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
+  raw_.set("nightly:{nightly}lease:once", "v2 anything");
+  const ToolResult result = waiter.wait();
+  EXPECT_EQ(result.exit, 75);
+  EXPECT_PRED_FORMAT2(IsSubstring, "a newer version of redlease", result.err);
+}
+
+TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
+  REDLEASE_RUNNING(first, today(), "trap 'exit 0' TERM; echo $$ > $D/pid; while :; do sleep 1; done");
+  first.signal(SIGTERM);
+  const ToolResult result = first.wait();
+  EXPECT_EQ(result.exit, -SIGTERM);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 was interrupted", result.err);
+  EXPECT_EQ(script("exit 3", today()).exit, 81);
+}
+
+// A job that succeeds at once, but leaves a helper behind, which notes SIGTERM and then ends.
+class ToolRunOnceWithHelper : public ToolRunOnce {
+ protected:
+  static constexpr auto leave_helper = "(trap 'echo > $D/told; exit' TERM; while :; do sleep 0.02; done) &";
+  static Words job(const Words& options) { return run_arguments(today(options), {"sh", "-c", leave_helper}); }
+  static bool reports_helper(const Tool& tool) {
+    return eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s);
+  }
+  void expect_no_second_run() {
+    EXPECT_FALSE(raw_.exists("nightly"));
+    const ToolResult later = script("echo again", today({"--attempts", "2"}));
+    EXPECT_EQ(later.exit, 0);
+    EXPECT_EQ(later.out, "");
+  }
+};
+
+TEST_F(ToolRunOnceWithHelper, MaxHoldStopsTheHelperAndKeepsTheSuccess) {
+  const ToolResult result = tool(job({"--max-hold", "2s"}));
+  EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_PRED_FORMAT2(IsSubstring, "what the command left behind was sent SIGTERM", result.err);
+  EXPECT_TRUE(file_exists("told"));
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnceWithHelper, MaxHoldTellsTheHelperDespiteSignalCommandOnly) {
+  // The grace period must end before the helper is stopped anyway, 2 s after the command. If the machine stalls, that
+  // is too short for the helper, so try again.
+  const Words options{"--max-hold", "1s", "--grace", "900ms", "--signal-command-only"};
+  EXPECT_TRUE(
+      eventually([&] { return script(leave_helper, options).exit == 0 && file_exists("told"); }, Millis(20'000)));
+}
+
+TEST_F(ToolRunOnceWithHelper, SignalThatEndsTheHelperKeepsTheSuccess) {
+  Tool first(job({}), with_server({}));
+  ASSERT_TRUE(reports_helper(first));
+  first.signal(SIGTERM);
+  EXPECT_EQ(first.wait().exit, 0);
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnceWithHelper, LaterLossIsReportedAndKeepsTheSuccess) {
+  Tool first(job({"--ttl", "6s"}), with_server({}));
+  ASSERT_TRUE(reports_helper(first));
+  raw_.del("nightly");
+  EXPECT_EQ(first.wait().exit, 79);
+  expect_no_second_run();
+}
+
+TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterMaxHoldIsInterrupted) {
+  EXPECT_EQ(script("trap 'exit 0' TERM; while :; do sleep 1; done", today({"--max-hold", "500ms"})).exit, 79);
+  EXPECT_EQ(script("exit 3", today()).exit, 81);
+}
+
+TEST_F(ToolRunOnce, EachWaitSaysWhatItIsForAndEndsOnASignal) {
+  ASSERT_EQ(script("exit 3", today()).exit, 3);
+  // This period of a year begins at the next midnight but one.
+  const auto day = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()).time_since_epoch().count();
+  Tool early({"run", "yearly", "--once-per", "365d", "--period-offset", std::to_string((day + 2) % 365) + "d",
+              "--period-tolerance", "3d", "--", "true"},
+             with_server({}));
+  Tool retry(run_arguments({"--period-id", "2027-03-28", "--attempts", "2", "--retry-delay", "1h"}, {"true"}),
+             with_server({}));
+  Tool cut_off(run_arguments({"--period-id", "1", "--wait", "1h"}, {"true"}), {.url = "unix:///no/such/socket"});
+  for (const auto& wait :
+       {std::pair{&early, "yearly is waiting for period "}, std::pair{&retry, "nightly is waiting for attempt 2 at "},
+        std::pair{&cut_off, "nightly is waiting for the server: "}}) {
+    Tool& waiter = *wait.first;
+    EXPECT_TRUE(eventually([&] { return waiter.err().find(wait.second) != std::string::npos; }, 10s)) << waiter.err();
+    waiter.signal(SIGTERM);
+    EXPECT_EQ(waiter.wait().exit, -SIGTERM);
+  }
+  EXPECT_EQ(script("echo $REDLEASE_ATTEMPT", today({"--attempts", "2"})).out, "2\n");
+}
+
+TEST_F(ToolRunOnce, LsListsJobsWhoseLeaseIsForgotten) {
+  EXPECT_EQ(script("echo \"[$REDLEASE_PREVIOUS_SUCCESS]\"", {"--period-id", "2027-03-26"}).out, "[]\n");
+  EXPECT_EQ(script("echo $REDLEASE_PREVIOUS_SUCCESS; exit 3", today()).out, "2027-03-26\n");
+  raw_.del("nightly:{nightly}lease:meta");
+  ASSERT_EQ(tool({"run", "no job", "--", "true"}).exit, 0);
+  for (const Words& words : {Words{"ls"}, Words{"ls", "n*y"}, Words{"ls", "nightly"}, Words{"ls", "--all", "ni*"}}) {
+    const std::string text = tool(words).out;
+    EXPECT_TRUE(text.starts_with("JOB ")) << text;
+    EXPECT_PRED_FORMAT2(IsSubstring, "\nnightly  2027-03-28  failed (3)  ", text);
+    EXPECT_TRUE(text.ends_with(" ago       0\n")) << text;
+  }
+  const LeaseGuard lease(Client(server_.unix_url()), "lease");
+  raw_.set("odd:{odd}lease:once", "something else");
+  const ToolResult both = tool({"ls"});
+  EXPECT_TRUE(both.out.starts_with("KEY ") && both.out.find("\n\nJOB ") != std::string::npos) << both.out;
+  EXPECT_PRED_FORMAT2(IsSubstring, "malformed", both.err);
+  const auto json = nlohmann::json::parse(tool({"ls", "--json"}).out);
+  ASSERT_EQ(json.size(), 2U);
+  EXPECT_FALSE(json.at(0).contains("last_run"));
+  EXPECT_EQ(json.at(1).at("held"), false);
+  EXPECT_EQ(json.at(1).at("last_run").at("previous_success"), "2027-03-26");
+}
+
+TEST_F(ToolRunOnce, InvalidOptionsAreUsageErrors) {
+  for (const Words& options : {Words{"--attempts", "2"}, Words{"--period-id", ""},
+                               Words{"--period-id", "1", "--retry-delay", "2d"}, today({"--min-hold", "1m"})}) {
+    const ToolResult result = run({"true"}, options);
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_EQ(result.err.find("Options::"), std::string::npos) << result.err;
+  }
+  EXPECT_TRUE(raw_.keys().empty());
+}
+
+}  // namespace
+}  // namespace redlease

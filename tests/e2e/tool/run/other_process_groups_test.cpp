@@ -1,0 +1,94 @@
+// run: what the command starts in its session, but outside its process group, as timeout(1) does.
+#include "run_fixture.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+// Writes the process id of what it runs to $D/import.
+constexpr auto import = "timeout 300 sh -c 'echo $$ > $D/import; exec sleep 300'";
+
+TEST_F(ToolRun, SignalToToolEndsChildOfTimeoutCommand) {
+  // This shell runs its trap only when `timeout` has ended.
+  Tool tool(run_arguments({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + import}),
+            with_server({}));
+  const pid_t imported = pid_in("import");
+  ASSERT_GT(imported, 0);
+  tool.signal(SIGTERM);
+  EXPECT_EQ(tool.wait().exit, 9);
+  EXPECT_TRUE(is_gone(imported));
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolRun, ChildOfTimeoutCommandIsKilledOnLoss) {
+  Tool tool(run_arguments({"--ttl", "3s"}, {"sh", "-c", import}), with_server({}));
+  const pid_t imported = pid_in("import");
+  ASSERT_GT(imported, 0);
+  EXPECT_NE(::getpgid(imported), ::getpgid(tool.pid()));
+  raw_.del("nightly");
+  EXPECT_EQ(tool.wait().exit, 79);
+  EXPECT_TRUE(is_gone(imported));
+}
+
+TEST_F(ToolRun, ChildOfTimeoutCommandKeepsLeaseAfterCommandExits) {
+  Tool tool(run_arguments(
+                {}, {"sh", "-c", std::string(import) + " & while ! test -s $D/import; do sleep 0.01; done; exit 6"}),
+            with_server({}));
+  const pid_t imported = pid_in("import");
+  ASSERT_GT(imported, 0);
+  EXPECT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s))
+      << tool.err();
+  EXPECT_TRUE(raw_.exists("nightly"));
+  ::kill(imported, SIGKILL);
+  EXPECT_EQ(tool.wait().exit, 6);
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
+  // As in `sleep 300 & exec redlease run …` in a shell with job control.
+  const std::string note = path_of("earlier");
+  const auto start_another = [&note] {
+    const pid_t another = ::fork();
+    if (another == 0) {
+      ::setpgid(0, 0);
+      ::execlp("sleep", "sleep", "300", nullptr);
+      ::_exit(1);
+    }
+    std::ofstream(note) << another << '\n';
+  };
+  Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}),
+            with_server({.before_exec = start_another}));
+  const pid_t another = pid_in("earlier");
+  ASSERT_GT(pid_in("pid"), 0);
+  ASSERT_GT(another, 0);
+  tool.signal(SIGTERM);
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
+  EXPECT_EQ(::kill(another, 0), 0);
+  ::kill(another, SIGKILL);
+}
+
+TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
+  // The child starts the other process while the command runs, and ends. The tool then has that process as its child.
+  const std::string dir = server_.dir();
+  const auto start_another = [&dir] {
+    if (::fork() != 0) return;
+    ::setpgid(0, 0);
+    const std::string script =
+        "cd '" + dir + "'; while ! test -e pid; do sleep 0.01; done; sleep 300 & echo $! > later";
+    ::execlp("sh", "sh", "-c", script.c_str(), nullptr);
+    ::_exit(1);
+  };
+  Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 300"}),
+            with_server({.before_exec = start_another}));
+  const pid_t later = pid_in("later");
+  ASSERT_GT(later, 0);
+  EXPECT_TRUE(eventually([&] { return parent_of(later) == tool.pid(); }, 10s));
+  tool.signal(SIGTERM);
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
+  EXPECT_EQ(::kill(later, 0), 0);
+  ::kill(later, SIGKILL);
+}
+
+}  // namespace
+}  // namespace redlease

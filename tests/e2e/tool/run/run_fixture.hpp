@@ -1,0 +1,107 @@
+#pragma once
+// `redlease run` on a server of its own, with commands that tell by files what befell them.
+#include <gtest/gtest.h>
+#include <signal.h>
+
+#include <cerrno>
+#include <fstream>
+#include <functional>
+#include <iterator>
+#include <sstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "framework/servers/raw_client.hpp"
+#include "framework/tool/tool.hpp"
+#include "redlease/redlease.hpp"
+#include "redlease/testing/redis_server.hpp"
+
+namespace redlease::testing_support {
+
+// Not there, not even as a zombie.
+inline bool is_gone(pid_t pid) { return ::kill(pid, 0) != 0 && errno == ESRCH; }
+
+// Something in /proc of a process; empty if it is gone.
+inline std::string read_proc_file(pid_t process, const std::string& what) {
+  std::ifstream in("/proc/" + std::to_string(process) + "/" + what, std::ios::binary);
+  std::ostringstream out;
+  out << in.rdbuf();  // throws nothing if the process ends while it is read
+  return out.str();
+}
+
+inline pid_t parent_of(pid_t process) {
+  const std::string status = read_proc_file(process, "status");
+  const auto at = status.find("\nPPid:\t");
+  return at == status.npos ? 0 : std::stoi(status.substr(at + 7));
+}
+
+// A command is killed 1 % of the ttl before its lease ends, and a stall of the machine can take longer. So after a
+// fault the ttl is doubled, until that margin is about a second. `run` returns what was wrong, or nothing.
+inline void expect_on_time(Millis ttl, const std::function<std::string(Millis)>& run) {
+  std::string fault = run(ttl);
+  while (!fault.empty() && ttl < Millis(60'000)) fault = run(ttl *= 2);
+  EXPECT_EQ(fault, "");
+}
+
+class ToolRun : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string>;
+
+  // run nightly <options> -- <command>
+  static Words run_arguments(const Words& options, const Words& command) {
+    Words out{"run", "nightly"};
+    out.insert(out.end(), options.begin(), options.end());
+    out.emplace_back("--");
+    out.insert(out.end(), command.begin(), command.end());
+    return out;
+  }
+  ToolSetup with_server(ToolSetup setup) const {
+    setup.url = server_.unix_url();
+    setup.env.emplace("D", server_.dir());
+    return setup;
+  }
+  ToolResult run(const Words& command, const Words& options = {}, const ToolSetup& setup = {}) const {
+    return run_tool(run_arguments(options, command), with_server(setup));
+  }
+  // A shell's script, in which $D is a directory for files.
+  ToolResult script(const std::string& text, const Words& options = {}, const ToolSetup& setup = {}) const {
+    return run({"sh", "-c", text}, options, setup);
+  }
+
+  std::string path_of(const std::string& name) const { return server_.dir() + "/" + name; }
+  std::string file_content(const std::string& name) const {
+    std::ifstream in(path_of(name), std::ios::binary);
+    return {std::istreambuf_iterator<char>(in), {}};
+  }
+  bool file_exists(const std::string& name) const { return ::access(path_of(name).c_str(), F_OK) == 0; }
+  // The process id that a script has written, once it has; 0 if it never does.
+  pid_t pid_in(const std::string& name, Millis limit = Millis(10'000)) const {
+    const bool written = eventually([&] { return file_content(name).ends_with('\n'); }, limit);
+    return written ? std::stoi(file_content(name)) : 0;
+  }
+
+  // Waits for a renewal. False if the lease ends instead.
+  bool is_renewed() {
+    auto before = raw_.pttl("nightly");
+    return eventually(
+        [&] {
+          const auto now = raw_.pttl("nightly");
+          return now > std::exchange(before, now);
+        },
+        10s);
+  }
+
+  RedisServer server_;
+  RawClient raw_{server_.unix_url()};
+};
+
+// A script running under the tool, which writes its own process id to $D/pid when it is ready.
+// NOLINTBEGIN(bugprone-macro-parentheses): options may be {}
+#define REDLEASE_RUNNING(tool, options, text)                             \
+  Tool tool(run_arguments(options, {"sh", "-c", text}), with_server({})); \
+  const pid_t child = pid_in("pid");                                      \
+  ASSERT_GT(child, 0) << tool.err()
+// NOLINTEND(bugprone-macro-parentheses)
+
+}  // namespace redlease::testing_support

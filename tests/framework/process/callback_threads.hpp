@@ -1,0 +1,21 @@
+#pragma once
+// For tests of what the program hands in: on which thread it is called, and where it ends.
+#include <pthread.h>
+
+#include <array>
+#include <string>
+
+namespace redlease::testing_support {
+
+inline std::string current_thread_name() {
+  std::array<char, 16> name{};
+  ::pthread_getname_np(::pthread_self(), name.data(), name.size());
+  return name.data();
+}
+inline bool on_renewal_thread() { return current_thread_name() == "redlease-renew"; }
+inline bool on_library_thread() { return current_thread_name().starts_with("redlease-"); }
+
+// Both ways to be notified of a loss.
+enum class NotifiedBy { stop_token, on_lost };
+
+}  // namespace redlease::testing_support

@@ -1,0 +1,278 @@
+#include "contest.hpp"
+
+#include <hiredis/hiredis.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <limits>
+#include <stdexcept>
+#include <thread>
+
+#include "framework/test_kit.hpp"
+#include "redlease/fenced.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+using std::chrono::microseconds;
+
+constexpr microseconds longest_work{150};
+constexpr microseconds longest_rest{1'500};
+
+unsigned seed_of(int id) { return static_cast<unsigned>(id * 1'000'003 + ::getpid()); }
+
+class Contender {
+ public:
+  Contender(const std::string& url, const ContestConfig& config, Board& board, int id)
+      : config_(config),
+        board_(board),
+        id_(id),
+        dice_(seed_of(id)),
+        client_(url, {.quarantine = config.quarantine, .acks = config.acks}),
+        witness_(config.witness.empty() ? url : config.witness, {.quarantine = config.quarantine}) {}
+
+  void run() {
+    while (board_.count(Board::stop_requested) == 0) try_once();
+  }
+
+ private:
+  void try_once() {
+    LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
+    const Millis wait(dice_.one_in(8) ? 20 : 0);
+    options.wait = wait;
+    const Deadline limit = deadline_in(wait + config_.op_timeout);
+    auto result = client_.try_acquire<Lease>(config_.key, options);
+    board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
+    std::move(result).match([this](Lease lease) { hold(lease); },
+                            [this](const Busy&) {
+                              board_.add(Board::busy);
+                              std::this_thread::sleep_for(dice_.up_to(longest_rest));
+                            },
+                            [this](const Unknown&) { board_.add(Board::unknown); },
+                            [this](const Unavailable&) { board_.add(Board::unavailable); });
+  }
+
+  void hold(Lease& lease) {
+    board_.enter(id_, lease.deadline());
+    const bool was_held = lease.held();
+    if (was_held) {
+      board_.page().enter();
+      work(lease);
+      if (dice_.one_in(4)) renew(lease);
+      write(lease);
+      work(lease);
+      board_.page().leave();
+    }
+    board_.leave(id_);
+    const Deadline until = lease.deadline();
+    const bool ours = lease.held();
+    const ReleaseOutcome outcome = lease.release();
+    if (ours && outcome == ReleaseOutcome::not_held && LeaseClock::now() < until) board_.add(Board::lost_early);
+    if (was_held) board_.add_done(id_);
+  }
+
+  void work(const Lease& lease) {
+    const Deadline end = deadline_in(dice_.up_to(longest_work));
+    while (LeaseClock::now() < end && lease.held()) {
+    }
+  }
+
+  void renew(Lease& lease) {
+    const Deadline until = lease.deadline();
+    const RenewOutcome outcome = lease.renew();
+    if (outcome == RenewOutcome::renewed) board_.still_inside(id_, lease.deadline());
+    if (outcome == RenewOutcome::lost && LeaseClock::now() < until) board_.add(Board::lost_early);
+  }
+
+  void write(const Lease& lease) {
+    if (config_.resource.empty()) return;
+    const Deadline until = lease.deadline();
+    const auto reply = fenced_set(witness_, config_.resource, lease.token().str(), *lease.fencing_token());
+    if (!reply.has_value() || reply.value().accepted) return;
+    board_.add(lease.held() && LeaseClock::now() < until ? Board::refused_in_time : Board::refused_late);
+  }
+
+  const ContestConfig& config_;
+  Board& board_;
+  const int id_;
+  Dice dice_;
+  Client client_, witness_;
+};
+
+class PlainRedis {
+ public:
+  explicit PlainRedis(const ServerAddress& server)
+      : context_(
+            server.path.empty() ? ::redisConnect("127.0.0.1", server.port) : ::redisConnectUnix(server.path.c_str()),
+            ::redisFree) {
+    if (!context_ || context_->err != 0) throw std::runtime_error("plain hiredis could not connect");
+  }
+
+  template <class... Args>
+  bool says_yes(const char* format, Args... args) {
+    const std::unique_ptr<redisReply, decltype(&::freeReplyObject)> reply(
+        static_cast<redisReply*>(::redisCommand(context_.get(), format, args...)), ::freeReplyObject);
+    if (!reply) throw std::runtime_error(std::string("plain hiredis: ") + context_->errstr);
+    if (reply->type == REDIS_REPLY_ERROR) throw std::runtime_error(std::string("plain hiredis: ") + reply->str);
+    return reply->type == REDIS_REPLY_STATUS || (reply->type == REDIS_REPLY_INTEGER && reply->integer == 1);
+  }
+
+ private:
+  std::unique_ptr<redisContext, decltype(&::redisFree)> context_;
+};
+
+}  // namespace
+
+Journal journal_of(const ContestConfig& config, Board& board, int id) {
+  return {config.journal, config.key + '/' + std::to_string(id), board.until(id)};
+}
+
+bool is_alive(pid_t process) {
+  std::ifstream stat("/proc/" + std::to_string(process) + "/stat");
+  std::string text;
+  if (!std::getline(stat, text)) return false;
+  const char state = text.at(text.rfind(')') + 2);  // the name before it may hold anything
+  return state != 'Z' && state != 'X';
+}
+
+std::int64_t Board::min_done(int contenders) {
+  std::int64_t minimum = std::numeric_limits<std::int64_t>::max();
+  for (int id = 0; id < contenders; ++id) minimum = std::min(minimum, done(id));
+  return minimum;
+}
+
+void Board::enter(int id, Deadline until) {
+  still_inside(id, until);
+  if (overlaps_another(id)) add(overlaps);
+}
+
+bool Board::inside(int id) {
+  if (until(id) <= LeaseClock::now()) return false;
+  const auto process = static_cast<pid_t>(life_of(id));
+  return process == 0 || is_alive(process);
+}
+
+bool Board::overlaps_another(int id) {
+  for (int other = 0; other < max_contenders; ++other) {
+    if (other == id || life_of(other) != 0) continue;
+    // The other first: had its time only come now, ours would be over.
+    if (inside(other) && inside(id)) return true;
+  }
+  return false;
+}
+
+void Board::leave(int id) { time_of(id) = 0; }
+
+void contend(const std::string& url, const ContestConfig& config, Board& board, int id) {
+  Contender(url, config, board, id).run();
+}
+
+void contend_in_plain_redis(const std::string& server, const ContestConfig& config, Board& board, int id) {
+  PlainRedis redis(server);
+  Journal journal = journal_of(config, board, id);
+  Dice dice(seed_of(id));
+  const long long ttl = config.ttl.count();
+  for (int i = 0; board.count(Board::stop_requested) == 0; ++i) {
+    const std::string token = "plain-" + std::to_string(::getpid()) + "-" + std::to_string(i);
+    journal.ask(config.key);
+    const Deadline until = deadline_in(config.ttl - Millis(2) - config.ttl / 100);
+    if (!redis.says_yes("SET %s %s NX PX %lld", config.key.c_str(), token.c_str(), ttl)) {
+      journal.note(Journal::refused);
+      board.add(Board::busy);
+      std::this_thread::sleep_for(dice.up_to(longest_rest));
+      continue;
+    }
+    board.enter(id, until);
+    journal.note(Journal::granted, until);
+    const bool was_held = LeaseClock::now() < until;
+    if (was_held) {
+      board.page().enter();
+      const Deadline end = std::min(until, deadline_in(dice.up_to(longest_work)));
+      while (LeaseClock::now() < end) {
+      }
+      board.page().leave();
+    }
+    const bool in_time = LeaseClock::now() < until;
+    journal.note(in_time ? Journal::releases : Journal::lost, until);
+    board.leave(id);
+    const bool deleted = redis.says_yes(
+        "EVAL %s 1 %s %s", "if redis.call('GET',KEYS[1])==ARGV[1] then return redis.call('DEL',KEYS[1]) end return 0",
+        config.key.c_str(), token.c_str());
+    if (in_time) journal.note(deleted ? Journal::released : Journal::unclear);
+    if (!deleted && LeaseClock::now() < until) board.add(Board::lost_early);
+    if (was_held) board.add_done(id);
+  }
+}
+
+Contest::Contest(int contenders, std::function<void(int)> contender, unsigned seed)
+    : contender_(std::move(contender)), processes_(static_cast<std::size_t>(contenders)), dice_(seed) {
+  for (int which = 0; which < contenders; ++which) start(which);
+}
+
+void Contest::start(int which) {
+  processes_[static_cast<std::size_t>(which)] =
+      std::make_unique<Children>(1, [this, which](int) { contender_(which); });
+}
+
+int Contest::await_somebody_inside(Board& board) {
+  int found = -1;
+  const bool somebody = eventually([&] {
+    const auto first = static_cast<int>(dice_.one_of(static_cast<unsigned>(processes_.size())));
+    for (int i = 0; i < static_cast<int>(processes_.size()) && found < 0; ++i) {
+      const int which = (first + i) % static_cast<int>(processes_.size());
+      if (board.inside(which)) found = which;
+    }
+    return found >= 0;
+  });
+  if (!somebody) throw std::runtime_error("nobody came in for seconds");
+  return found;
+}
+
+void Contest::stop(int which) {
+  const pid_t pid = processes_[static_cast<std::size_t>(which)]->pid(0);
+  ::kill(pid, SIGSTOP);
+  siginfo_t state{};
+  if (::waitid(P_PID, static_cast<id_t>(pid), &state, WSTOPPED | WEXITED | WNOWAIT) != 0) throw_errno("waitid");
+}
+
+void Contest::resume(int which) { ::kill(processes_[static_cast<std::size_t>(which)]->pid(0), SIGCONT); }
+
+Millis Contest::pause_inside(Board& board, Millis longest) {
+  const int which = await_somebody_inside(board);
+  stop(which);
+  const bool inside = board.inside(which);
+  const Millis length = dice_.up_to(longest);
+  std::this_thread::sleep_for(length);
+  resume(which);
+  return inside ? length : Millis(0);
+}
+
+bool Contest::kill(int which, Board& board) {
+  processes_[static_cast<std::size_t>(which)]->kill9(0);
+  const bool inside = board.inside(which);
+  start(which);
+  return inside;
+}
+
+bool Contest::anyone_ended() const {
+  return std::any_of(processes_.begin(), processes_.end(), [](const auto& process) {
+    siginfo_t state{};
+    ::waitid(P_PID, static_cast<id_t>(process->pid(0)), &state, WEXITED | WNOHANG | WNOWAIT);
+    return state.si_pid != 0;
+  });
+}
+
+std::string Contest::finish(Board& board) {
+  board.add(Board::stop_requested);
+  std::string failures;
+  for (std::size_t which = 0; which < processes_.size(); ++which) {
+    const int status = processes_[which]->wait()[0];
+    if (status != 0) failures += "contender " + std::to_string(which) + ": " + std::to_string(status) + "; ";
+  }
+  return failures;
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,37 @@
+#pragma once
+// Certificates made on the spot, as PEM files.
+#include <openssl/ossl_typ.h>
+
+#include <memory>
+#include <string>
+
+namespace redlease::inline v0 {
+
+class Identity {
+ public:
+  struct Wanted {
+    std::string name;  // the subject
+    std::string san;   // "DNS:localhost", "IP:127.0.0.1"; empty: none
+    long valid_days{1};
+    bool authority{false};
+  };
+
+  // Signed by `issuer`; by itself if there is none.
+  Identity(const std::string& stem, const Wanted& wanted, const Identity* issuer = nullptr);
+
+  void save_key_encrypted(const std::string& file, std::string password) const;
+
+  const std::string cert_file;
+  const std::string key_file;
+
+ private:
+  using Key = std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)>;
+
+  static Key make_key();
+  void add(const Identity& issuer, int nid, const std::string& value);
+
+  Key key_;
+  std::unique_ptr<X509, void (*)(X509*)> cert_;
+};
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,232 @@
+// The simulated Redis and a real one get the same bytes at the same times. Replies, messages and data must agree.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+
+#include "framework/servers/all_scripts.hpp"
+#include "framework/servers/server_comparison.hpp"
+#include "redlease/detail/backend/quorum/quorum_commands.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/base/key_names.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+#include "standalone.hpp"
+
+namespace redlease::sim {
+namespace {
+
+using namespace detail;
+using namespace testing_support;
+
+// The wording of errors differs between versions, so only their meaning to the library is compared.
+std::string describe(const Reply& reply) {
+  switch (reply.kind) {
+    case Reply::Kind::nil: return "nil";
+    case Reply::Kind::integer: return std::to_string(reply.integer);
+    case Reply::Kind::text: return fmt::format("'{}'", reply.text);
+    case Reply::Kind::status: return reply.text;
+    case Reply::Kind::error:
+      if (const std::optional<ScriptRefusal> refusal = script_refusal_in(reply))
+        return fmt::format("refused, in line {}: {}", refusal->line,
+                           static_cast<int>(classify_refusal(refusal->reason)));
+      return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
+    case Reply::Kind::array: break;
+  }
+  std::vector<std::string> elements;
+  for (const Reply& element : elements_of(reply)) elements.push_back(describe(element));
+  const bool lists_shares = !elements.empty() && elements.front().starts_with("['share'");
+  if (lists_shares) std::ranges::sort(elements);  // they come in no order
+  return fmt::format("[{}]", fmt::join(elements, ", "));
+}
+
+template <class Value>
+Value pick(Dice& dice, std::initializer_list<Value> values) {
+  return values.begin()[dice.one_of(values.size())];
+}
+
+class RedisModel {
+ public:
+  explicit RedisModel(std::uint64_t seed) : seed_(seed) {
+    simulated_.now = simulated_start_us;
+    for (const Script& script : all_scripts) simulated_.redis.command({"SCRIPT", "LOAD", std::string(script.source())});
+    for (const std::string& channel : channels()) out_.command({"SUBSCRIBE", channel});
+    simulated_.request(listener, std::exchange(frame_, {}));
+  }
+
+  static std::vector<std::string> channels() {
+    return {"redlease:notify:0", "redlease:notify:1", "redlease:notify:2", "redlease:notify:free:lease"};
+  }
+
+  ComparedStep step(FrozenClockServer& server, Dice dice) {
+    pass_time(dice);
+    server.move_clock(simulated_.now);
+    const auto at_both = [&](std::initializer_list<std::string_view> words) {
+      server.add(words);
+      out_.command(words);
+      simulated_.request(caller, std::exchange(frame_, {}));
+    };
+    const bool plain = seed_ % 4 == 0 && dice.chance(70), denied = dice.chance(10), full = dice.chance(4);
+    const char* const rule = pick(dice, {"-publish", "-pubsub", "-set", "-pexpire", "-zadd", "-zrem", "-del"});
+    if (denied) at_both({"ACL", "SETUSER", "default", rule});
+    if (full) at_both({"CONFIG", "SET", "maxmemory", "1"});
+
+    out_.by_text = dice.chance(2);
+    if (plain) {
+      encode_command(dice);
+    } else {
+      encode_script(dice);
+    }
+    ComparedStep compared;
+    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - simulated_start_us, denied ? rule : "",
+                                 full ? "OOM" : "", parse(frame_));
+    compared.expected = forward(server);
+
+    if (denied) at_both({"ACL", "SETUSER", "default", "+@all"});
+    if (full) at_both({"CONFIG", "SET", "maxmemory", "0"});
+    out_.command({"EVAL", dump_script, "4", key, names_.meta(), names_.queue(), names_.seen()});
+    compared.expected += "\n    " + forward(server);
+    server.mark();
+    reader_.feed(simulated_.request(listener, ""));
+    while (reader_.next() == ReplyReader::State::ready) compared.expected += "\n    " + reader_.reply().items[2].text;
+    compared.answered = [](FrozenClockServer& real) {
+      std::string text = describe(real.reply());
+      text += "\n    " + describe(real.reply());
+      for (const std::string& message : real.published()) text += "\n    " + message;
+      return text;
+    };
+    return compared;
+  }
+
+ private:
+  static constexpr ClientId caller = 1, listener = 2;
+  static constexpr std::string_view key = "lease", dump_script = R"lua(
+    local all = {}
+    for i, key in ipairs(KEYS) do
+      local value = redis.pcall('GET', key)
+      if type(value) == 'table' then value = redis.pcall('ZRANGE', key, 0, -1, 'WITHSCORES') end
+      if value and value.err then
+        value = {}
+        local fields = redis.call('HGETALL', key)
+        for k = 1, #fields, 2 do value[#value + 1] = fields[k] .. '=' .. fields[k + 1] end
+        table.sort(value)
+      end
+      all[i] = {redis.call('PTTL', key), value}
+    end
+    return all)lua";
+  static constexpr Millis ttl{50}, lifetime{200}, retention{100};
+
+  std::string parse(std::string_view bytes) {
+    reader_.feed(bytes);
+    return reader_.next() == ReplyReader::State::ready ? describe(reader_.reply()) : "nothing";
+  }
+
+  std::string forward(FrozenClockServer& server) {
+    server.forward(frame_);
+    const std::string request = std::exchange(frame_, {});
+    const std::size_t cut = seed_ % request.size();  // a command may arrive in pieces
+    simulated_.request(caller, request.substr(0, cut));
+    return parse(simulated_.request(caller, request.substr(cut)));
+  }
+
+  // Often to the moment when something ends, or nearly. Now and then backwards.
+  void pass_time(Dice& dice) {
+    int micros = dice.chance(70) ? static_cast<int>(dice.one_of(5'000)) : pick(dice, {0, 50'000, 100'000, 200'000});
+    if (dice.chance(50)) micros += pick(dice, {-1'000, -1, 1, 999, 1'000, 1'001});
+    simulated_.now += dice.chance(3) ? -micros : micros;
+  }
+
+  void encode_script(Dice& dice) {
+    const std::uint64_t number = dice.one_of(4);
+    const std::string channel = std::to_string(number);
+    constexpr std::array shares{"+r", "+1/2", "+1/3", "+2/3", ""};
+    const std::string token =
+        seed_ % 4 == 2 ? fmt::format("{:016}.{:032}{}", 0, number, shares[(seed_ + number) % shares.size()]) : channel;
+    const Deadline deadline{};
+    connection_.clock.on_sample(deadline, deadline, simulated_.now - (dice.chance(8) ? 10'000'000 : 0));
+    const FencingToken fence{pick<std::uint64_t>(dice, {0, 5, 1'887'436'800'100'000, 1'887'436'900'000'001})};
+    const auto min_hold = dice.chance(25) ? std::optional(ttl) : std::nullopt;
+    const bool flag = dice.chance(50);
+    AcquireRequest request{.key = key, .token = token, .ttl = ttl, .holder = "host:1"};
+    const std::string entry = QueueEntry::make(token, request, lifetime, channel);
+    if (dice.chance(5)) request.floor = fence;
+    using Action = QueueRequest::Action;
+    const QueueRequest queue{
+        pick(dice, {Action::try_once, Action::join, Action::join, Action::join_and_probe, Action::leave}), entry,
+        flag ? 0 : simulated_start_us, lifetime, dice.chance(80) ? std::string_view(channel) : "-"};
+    ScriptKind kind = pick(dice, {ScriptKind::uncontended, ScriptKind::queue, ScriptKind::queue, ScriptKind::shares});
+    if (is_share_token(token)) kind = dice.chance(25) ? ScriptKind::uncontended_share : ScriptKind::shares;
+
+    if (seed_ % 4 == 1) {
+      switch (dice.one_of(6)) {
+        case 0: return encode_quorum_raise(out_, key, token, fence);
+        case 1: return encode_quorum_renew(out_, retention, {key, token, ttl, flag}, {}, {fence, deadline}, deadline);
+        case 2:
+          return encode_quorum_release(
+              out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
+        case 3: return encode_quorum_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
+        default:
+          return encode_quorum_acquire(out_, retention, request, deadline,
+                                       simulated_.now + pick(dice, {-10'001, 0, 10'001}));
+      }
+    }
+    switch (dice.one_of(20)) {
+      case 0: return encode_renew(out_, retention, {key, token, ttl});
+      case 1: return out_.script(Scripts::exclusive_adopt, 2, {key, names_.meta(), channel, "50", "100"});
+      case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
+      case 3:
+        return seed_ % 4 == 2 ? encode_break(out_, retention, key, BreakMode::leases_only, fence)
+                              : encode_inspect(out_, key);  // shares have no order
+      case 4: {
+        const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
+        if (flag) return encode_fenced_set(out_, resource, token, fence);
+        return encode_fenced_get(out_, resource, to_integer(fence) % 2 == 0 ? std::optional(fence) : std::nullopt);
+      }
+      case 5:
+        if (flag) return out_.script(Scripts::keep_meta, 1, {names_.meta(), "250"});
+        return out_.script(is_share_token(token) ? Scripts::shares_free : Scripts::exclusive_free, 1, {key, token});
+      case 6: return encode_touch(out_, seed_ % 4 == 0 ? "missing" : key, token);
+      case 7: return encode_release(out_, kind, retention, {.key = key, .token = token, .fence = fence});
+      case 8:
+      case 9: return encode_release(out_, kind, retention, {key, token, ReleaseKind::release, min_hold, entry});
+      default: return encode_acquire(out_, kind, retention, request, deadline, queue);
+    }
+  }
+
+  // On the lease's own keys, so that the scripts also meet foreign values and wrong types.
+  void encode_command(Dice& dice) {
+    const std::string_view name = pick(dice, {key, names_.queue(), names_.seen()});
+    const std::string_view word = pick(dice, {"0", "1", "2"}), number = pick(dice, {"-1", "0", "1", "50", "x"});
+    switch (dice.one_of(12)) {
+      case 0: return out_.command({"SET", name, word, pick(dice, {"NX", "XX"}), "PX", number});
+      case 1: return out_.command({"SET", name, word, pick(dice, {"XX", "KEEPTTL"})});
+      case 2: return out_.command({"PEXPIRE", name, number});
+      case 3: return out_.command({"HSET", name, word, number});
+      case 4: return out_.command({"ZADD", name, number, word});
+      case 5: return out_.command({"ZRANGE", name, pick(dice, {"-5", "-1", "0", "1"}), pick(dice, {"-2", "0", "9"})});
+      case 6: return out_.command({"KEYS", "l?a*se"});
+      case 7:
+      case 8:
+        return out_.command({pick(dice, {"HGET", "HMGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
+      default: return out_.command({pick(dice, {"GET", "DEL", "EXISTS", "INCR", "PERSIST", "ZCARD", "ZPOPMIN"}), name});
+    }
+  }
+
+  const std::uint64_t seed_;  // modulo 4: with plain commands, a quorum's, with shares, exclusive
+  const HelperNames names_{key};
+  Standalone simulated_;
+  std::string frame_;
+  ConnectionState connection_;
+  Encoder out_{frame_, connection_};
+  ReplyReader reader_;
+};
+
+TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
+  ServerComparison<RedisModel>().run(600, {"['busy'", "['gone'", "['granted'", "['late'", "['queued'", "['released'",
+                                           "['taken'", "OK", "error", "nil", "refused"});
+}
+
+}  // namespace
+}  // namespace redlease::sim

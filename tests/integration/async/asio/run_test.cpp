@@ -1,0 +1,246 @@
+// AsioClient::async_run. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
+#include <atomic>
+#include <thread>
+#include <vector>
+
+#include "asio_fixture.hpp"
+#include "redlease/testing/manual_clock.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+struct AsioRun : AsioTest {
+  using Work = std::function<asio::awaitable<void>()>;
+
+  void start(const Work& work, const AsyncOptions& options = long_wait) {
+    leases.async_run(key, options, work, cancellable(into(completion)));
+  }
+  // Throws what the handler got.
+  void finish() {
+    run();
+    if (completion.value()) std::rethrow_exception(*completion);
+  }
+  void run_until_sleeps(int count) {
+    while (sleeps < count) ASSERT_EQ(io->run_one_for(120s), 1U);
+  }
+  asio::awaitable<void> await_cancellation() {
+    ++sleeps;
+    try {
+      co_await sleep(1h);
+    } catch (const std::runtime_error&) {
+      ++cancellations;
+    }
+  }
+  // Calls async_run, and notes in `destroyed` when the frames of the work and of this coroutine end.
+  asio::awaitable<void> traced_caller(const Work& work) {
+    const auto outer = trace("caller");
+    const Work traced_work = [&]() -> asio::awaitable<void> {
+      const auto inner = trace("work ");
+      co_await work();
+    };
+    co_await leases.async_run(key, long_wait, traced_work, asio::use_awaitable);
+  }
+  std::shared_ptr<void> trace(const char* name) {
+    return {nullptr, [this, name](void*) { destroyed += name; }};
+  }
+
+  std::string destroyed;
+  std::optional<std::exception_ptr> completion;
+  int sleeps{0}, cancellations{0};
+};
+
+TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
+  spawn([&]() -> asio::awaitable<void> {
+    const auto fence = co_await leases.async_run(
+        key + "", {.ttl = 1h, .op_timeout = 60s, .label = "for " + key},
+        [&](const AsyncGuard& guard) -> asio::awaitable<std::unique_ptr<FencingToken>> {
+          co_await sleep(1ms);
+          EXPECT_EQ(label(), "for " + key);
+          co_return std::make_unique<FencingToken>(guard.fencing_token());
+        },
+        asio::use_awaitable);
+    EXPECT_FALSE(info().held);
+    EXPECT_EQ(*fence, info().fence);
+  });
+  run();
+}
+
+TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
+  spawn([&]() -> asio::awaitable<void> {
+    const auto first =
+        co_await leases.async_try_acquire(semaphore(key + "1", {.limit = 2}), no_wait, asio::use_awaitable);
+    EXPECT_TRUE(first);
+    const auto slot_of = [](const Async<SemaphoreGuard>& permit) -> asio::awaitable<unsigned> {
+      co_return permit.slot()->index;
+    };
+    const unsigned slot =
+        co_await leases.async_run(semaphore(key + "1", {.limit = 2}), no_wait, slot_of, asio::use_awaitable);
+    EXPECT_EQ(slot, 1U);
+    const auto work = [&](const Async<MultiLeaseGuard>& both) {
+      (void)other.break_lease(both.grants().back().key);
+      return await_cancellation();
+    };
+    co_await leases.async_run(multi_lease(key + "2", key), {.ttl = 9s, .wait = 1h}, work, asio::use_awaitable);
+  });
+  EXPECT_THROW(run(), LeaseLost);
+  EXPECT_EQ(cancellations, 1);
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsioRun, BusyLeaseRunsNoWork) {
+  const LeaseGuard holder = occupy();
+  start([&] { return await_cancellation(); }, no_wait);
+  EXPECT_THROW(finish(), AcquireError);
+  EXPECT_EQ(sleeps, 0);
+}
+
+TEST_F(AsioRun, ExceptionOfTheWorkArrivesAfterTheRelease) {
+  start([]() -> asio::awaitable<void> { throw std::range_error("work"); });
+  EXPECT_THROW(finish(), std::range_error);
+  EXPECT_FALSE(info().held);
+}
+
+TEST_F(AsioRun, LossThatOnlyTheReleaseFindsNestsTheException) {
+  start([&]() -> asio::awaitable<void> {
+    (void)other.break_lease(key);
+    throw std::range_error("work");
+  });
+  try {
+    finish();
+    ADD_FAILURE();
+  } catch (const LeaseLost& loss) {
+    EXPECT_THROW(std::rethrow_if_nested(loss), std::range_error);
+  }
+}
+
+TEST_F(AsioRun, LossCancelsEvenTheCleanUpAndIsReportedThoughTheWorkReturns) {
+  ManualClock clock;
+  Client manual("memory:", {.clock = &clock});
+  leases = AsioClient(manual, *io);
+  start([&]() -> asio::awaitable<void> {
+    co_await await_cancellation();
+    co_await asio::this_coro::reset_cancellation_state();
+    co_await await_cancellation();
+  });
+  run_until_sleeps(1);
+  signal.emit(asio::cancellation_type::terminal);
+  run_until_sleeps(2);
+  clock.advance(2h);
+  EXPECT_THROW(finish(), LeaseLost);
+  EXPECT_EQ(cancellations, 2);
+  leases = AsioClient(*client, *io);
+}
+
+TEST_F(AsioRun, StopBeforeCountsAsLoss) {
+  start([] { return sleep(1h); }, {.ttl = 1h, .op_timeout = 60s, .max_hold = 10min + 1ms, .stop_before = 10min});
+  EXPECT_THROW(finish(), LeaseLost);
+  EXPECT_FALSE(info().held);
+}
+
+TEST_F(AsioRun, CancellationEndsTheWait) {
+  const LeaseGuard holder = occupy();
+  start([] { return sleep(1h); });
+  ASSERT_TRUE(queue_becomes(1));
+  signal.emit(asio::cancellation_type::terminal);
+  EXPECT_THROW(finish(), AcquireError);
+  EXPECT_TRUE(queue_becomes(0));
+}
+
+// The caller cancels when the grant has been posted, and in each further round one handler later.
+TEST_F(AsioRun, WorkDoesNotBeginAfterACancellationThatCrossesTheGrant) {
+  bool has_begun = false;
+  const Work work = [&] {
+    has_begun = true;
+    return sleep(1h);
+  };
+  for (int handlers = 0; !has_begun; ++handlers) {
+    completion.reset();
+    start(work, {.ttl = 1h, .op_timeout = 15min, .min_hold = 1h});
+    ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);  // is behind it
+    for (int i = 0; i < handlers; ++i) io->poll_one();
+    const bool is_in_time = !has_begun;
+    signal.emit(asio::cancellation_type::terminal);
+    try {
+      finish();
+      FAIL() << "the cancellation was lost";
+    } catch (const AcquireError& error) {
+      EXPECT_PRED1(is_cancellation, error.code());
+      EXPECT_FALSE(has_begun);
+      ASSERT_TRUE(becomes_free()) << "min_hold is for work that has begun";
+    } catch (const std::runtime_error&) {
+      EXPECT_FALSE(is_in_time) << "the work began after " << handlers << " handlers and a cancellation";
+    }
+  }
+}
+
+TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {
+  asio::steady_timer(*io).cancel();  // services shut down in the reverse order of their first use
+  const Work work = [&] { return await_cancellation(); };
+  asio::co_spawn(asio::make_strand(*io), traced_caller(work), asio::detached);
+  run_until_sleeps(1);
+  io.reset();
+  EXPECT_EQ(destroyed, "work caller");
+  EXPECT_TRUE(becomes_free());
+}
+
+// The caller runs on another context than its AsioClient's. In each round, that context stops one handler later.
+TEST_F(AsioRun, ContextsMayBeDestroyedInEitherOrderAtEachStep) {
+  const Work work = [] { return sleep(0ms); };
+  for (const bool clients_context_is_first : {false, true}) {
+    bool has_returned = false;
+    for (int handlers = 1; !has_returned; ++handlers) {
+      io = std::make_unique<asio::io_context>();
+      leases = AsioClient(*client, *io);
+      auto second = std::make_unique<asio::io_context>();
+      asio::steady_timer(*second).cancel();  // so that the work's timer shuts down after the caller's strand
+      destroyed.clear();
+      asio::co_spawn(asio::make_strand(*second), traced_caller(work),
+                     [&](const std::exception_ptr&) { has_returned = true; });
+      for (int i = 0; i < handlers; ++i) second->run_one_for(120s);
+      if (clients_context_is_first) io.reset();
+      second.reset();
+      io.reset();
+      EXPECT_TRUE(destroyed == "caller" || destroyed == "work caller") << destroyed;
+      ASSERT_TRUE(becomes_free());
+    }
+  }
+}
+
+// With this kind of strand, as with use_future, the work runs on the AsioClient's context, and the handler elsewhere.
+TEST_F(AsioRun, ContextOfTheWorkMayBeDestroyedWhileTheHandlerIsQueuedOnAnother) {
+  asio::io_context second;
+  const asio::io_context::strand strand(second);
+  const auto value = std::make_shared<int>();
+  const auto work = [value]() -> asio::awaitable<void> { co_return; };
+  leases.async_run(key, no_wait, work, asio::bind_executor(strand, into(completion)));
+  // The copy of the work is destroyed when the release begins. The next acquire waits for the release's reply, and
+  // handling that reply queues the handler.
+  while (value.use_count() > 2) ASSERT_EQ(io->run_one_for(120s), 1U);
+  ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key, long_wait)), AcquireOutcome::acquired);
+  io->poll();
+  io.reset();
+  second.run();
+  EXPECT_FALSE(completion);
+}
+
+TEST_F(AsioRun, ExcludesOnContextWithSeveralThreads) {
+  std::atomic<int> inside{0}, done{0};
+  const Work work = [&]() -> asio::awaitable<void> {
+    EXPECT_EQ(++inside, 1);
+    co_await sleep(0ms);
+    --inside;
+  };
+  for (int i = 0; i < 8; ++i) {
+    spawn([&]() -> asio::awaitable<void> {
+      for (int turn = 0; turn < 20; ++turn, ++done)
+        co_await leases.async_run(key, long_wait, work, asio::use_awaitable);
+    });
+  }
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& thread : threads) thread = std::jthread([&] { io->run(); });
+  threads.clear();
+  EXPECT_EQ(done, 160);
+}
+
+}  // namespace
+}  // namespace redlease::testing_support

@@ -1,0 +1,237 @@
+// Release 0.1.0 and this code contend for one name, as they do in a rollout. See docs/protocol.md.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <fstream>
+#include <future>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "framework/outcome.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/redlease.hpp"
+#include "redlease/testing/redis_server.hpp"
+
+namespace redlease::older_release_test {
+
+using namespace std::chrono_literals;
+using testing_support::outcome_of;
+using Words = std::vector<std::string>;
+
+const LeaseOptions one_try{.ttl = 1min, .op_timeout = 20s}, patient{.ttl = 1min, .wait = 1min, .op_timeout = 20s};
+
+// Reads a script, and the files that it includes, from the folder 0.1.0. That folder is a copy of src/lua as it was
+// released, and must never change.
+std::string old_script(const std::string& name) {
+  const std::string include = "-- include ";
+  std::ifstream file(REDLEASE_SOURCE_DIR "/tests/integration/compatibility/0.1.0/" + name);
+  if (!file) throw std::runtime_error("release 0.1.0 has no script " + name);
+  std::string text;
+  for (std::string line; std::getline(file, line);) {
+    text += line.starts_with(include) ? old_script(line.substr(include.size())) : line;
+    text += '\n';
+  }
+  return text;
+}
+
+// A process of release 0.1.0 that uses the name "job". It uses nothing of today's code, so that it stays as it was.
+class OldClient {
+ public:
+  // `share`: "+1/2" for a permit, or "+r" for a reader.
+  explicit OldClient(const RedisServer& server, const std::string& share = "")
+      : raw_(server.url()), token_("0123456789abcdef.0123456789abcdef0123456789abcdef" + share) {}
+
+  // Each returns the fence if the lease is granted.
+  std::optional<std::uint64_t> try_acquire() {
+    if (is_share()) return fence_in(ask("try"));
+    const RawReply reply = run("acquire.lua", keys_, {token_, "60000", "old:1 label", "0", never, "1260000"});
+    return fence_in(word_of(reply) == "waiters" ? ask("try") : reply);
+  }
+  std::optional<std::uint64_t> wait_in_queue() { return fence_in(ask("join")); }
+  std::optional<std::uint64_t> try_acquire_in_quorum() {
+    return fence_in(
+        run("quorum/acquire.lua", {"job", meta_}, {token_, "60000", "old:1 label", "0", never, "600000", "0"}));
+  }
+
+  bool renew() { return word_of(run("renew.lua", {"job"}, {token_, "60000"})) == "renewed"; }
+  bool release() {
+    if (is_share()) return word_of(run("shares/release.lua", keys_, {token_, "600000", ""})) == "released";
+    RawReply reply = run("release.lua", keys_, {token_, "keep"});
+    if (word_of(reply) == "waiters") reply = run("queue/release.lua", keys_, {token_, "600000", "", "none"});
+    return word_of(reply) == "released";
+  }
+  bool release_in_quorum() {
+    return word_of(run("quorum/release.lua", {"job", meta_}, {token_, "600000", "in_order", "silent", "none"})) ==
+           "released";
+  }
+  bool fenced_set(const std::string& fence, const std::string& value) {
+    return word_of(run("fenced/set.lua", {"stock"}, {fence, value})) == "written";
+  }
+  // Records that period `id` has succeeded.
+  void record_run(const std::string& id) {
+    run("common/record.lua", {"job", "job:{job}lease:once"},
+        {"", "v1 " + token_ + " " + id + " - 1 17 1800000000000 0 5 previous= - - old:1 label", "600000", ""});
+  }
+
+ private:
+  static constexpr const char* never = "9000000000000000";  // the time after which a request is too late
+
+  static std::string word_of(const RawReply& reply) {
+    return reply.elements.empty() ? reply.text : reply.elements[0].text;
+  }
+  static std::optional<std::uint64_t> fence_in(const RawReply& reply) {
+    if (word_of(reply) != "granted") return std::nullopt;
+    return static_cast<std::uint64_t>(reply.elements.at(1).integer);
+  }
+  bool is_share() const { return token_.find('+') != std::string::npos; }
+  RawReply ask(const std::string& action) {
+    const std::string entry = "v1 " + token_ + " 60000 60000 0 - old:1 label";
+    return run(is_share() ? "shares/acquire.lua" : "queue/acquire.lua", keys_,
+               {token_, "60000", "old:1 label", "0", never, "600000", action, entry, "0", "60000", "-"});
+  }
+  RawReply run(const std::string& script, const Words& keys, const Words& arguments) {
+    Words command{"EVAL", old_script(script), std::to_string(keys.size())};
+    command.insert(command.end(), keys.begin(), keys.end());
+    command.insert(command.end(), arguments.begin(), arguments.end());
+    return raw_.run_script(command);
+  }
+
+  RawClient raw_;
+  const std::string token_, meta_{"job:{job}lease:meta"};
+  const Words keys_{"job", meta_, "job:{job}lease:queue", "job:{job}lease:seen"};
+};
+
+class OlderRelease : public ::testing::Test {
+ protected:
+  RedisServer server;
+  OldClient old{server};
+  const Client client{server.url(), {.call_timeout = 20s}};
+};
+
+TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {
+  // A fence ahead of the clock grows only if each release reads the other's meta.
+  LeaseOptions ahead = one_try;
+  ahead.fence_floor = FencingToken{std::uint64_t{1} << 51};
+  auto first = client.try_acquire<Lease>("job", ahead);
+  EXPECT_FALSE(old.try_acquire());
+  EXPECT_FALSE(old.release());
+  ASSERT_EQ(first->release(), ReleaseOutcome::released);
+
+  const std::uint64_t second = old.try_acquire().value();
+  EXPECT_GT(second, to_integer(first->fencing_token().value()));
+  EXPECT_TRUE(old.renew());
+  const auto refused = client.try_acquire<Lease>("job", one_try);
+  ASSERT_NE(refused.busy(), nullptr);
+  EXPECT_EQ(refused.busy()->holder, "old:1 label");
+  ASSERT_TRUE(old.release());
+
+  const auto third = client.try_acquire<Lease>("job", one_try);
+  EXPECT_GT(to_integer(third->fencing_token().value()), second);
+}
+
+TEST_F(OlderRelease, ContendersNeverHoldAtOnce) {
+  constexpr int turns = 200;
+  std::atomic<int> inside{0};
+  std::uint64_t last_fence = 0;
+  const auto work = [&](std::uint64_t fence) {
+    ASSERT_EQ(++inside, 1);
+    EXPECT_GT(fence, std::exchange(last_fence, fence));
+    std::this_thread::yield();
+    --inside;
+  };
+  const std::jthread older([&] {
+    for (int turn = 0; turn < turns; ++turn) {
+      std::optional<std::uint64_t> fence;
+      ASSERT_TRUE(eventually([&] { return (fence = old.wait_in_queue()).has_value(); }, 1min));
+      work(*fence);
+      ASSERT_TRUE(old.release());
+    }
+  });
+  for (int turn = 0; turn < turns; ++turn) {
+    const LeaseGuard guard(client, "job", patient);
+    work(to_integer(guard.fencing_token()));
+  }
+}
+
+TEST_F(OlderRelease, EachHandsOverToTheOthersWaiter) {
+  ASSERT_TRUE(old.try_acquire());
+  auto waiter = std::async(std::launch::async, [&] { return client.try_acquire<Lease>("job", patient); });
+  ASSERT_TRUE(eventually([&] { return client.inspect("job").value().waiters == 1; }, 20s));
+  ASSERT_TRUE(old.release());
+  ASSERT_FALSE(old.wait_in_queue());
+  BasicAcquireResult<Lease> granted = waiter.get();
+
+  EXPECT_EQ(client.inspect("job").value().waiting.at(0).holder, "old:1");
+  ASSERT_EQ(granted->release(), ReleaseOutcome::released);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
+  EXPECT_GT(old.wait_in_queue().value(), to_integer(granted->fencing_token().value()));
+}
+
+TEST_F(OlderRelease, OurWaiterTakesItsGrantFromTheMessage) {
+  // A waiter distrusts a message that is slow, so this may take several rounds on a busy machine.
+  const auto is_served_without_a_request = [&] {
+    const auto metrics = std::make_shared<Metrics>();
+    const Client observed(server.url(), {.observer = metrics});
+    EXPECT_TRUE(old.try_acquire());
+    auto waiter = std::async(std::launch::async, [&] { return observed.try_acquire<Lease>("job", {.wait = 1min}); });
+    EXPECT_TRUE(eventually([&] { return client.inspect("job").value().waiters == 1; }, 20s));
+    EXPECT_TRUE(old.release());
+    EXPECT_EQ(outcome_of(waiter.get()), AcquireOutcome::acquired);
+    const MetricsSnapshot counted = metrics->snapshot();
+    return counted.wait_attempts == counted.busy;
+  };
+  EXPECT_TRUE(eventually(is_served_without_a_request, 20s));
+}
+
+TEST_F(OlderRelease, SemaphoreCountsThePermitsOfBoth) {
+  OldClient permit(server, "+1/2"), two_permits(server, "+2/2"), reader(server, "+r");
+  const auto target = semaphore("job", {.limit = 2});
+  ASSERT_TRUE(permit.try_acquire());
+  const auto ours = client.try_acquire(target, one_try);
+  ASSERT_EQ(ours.outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire(target, one_try)), AcquireOutcome::busy);
+  ASSERT_TRUE(permit.release());
+  EXPECT_FALSE(two_permits.try_acquire());
+  EXPECT_FALSE(reader.try_acquire());
+  EXPECT_FALSE(old.try_acquire());
+  EXPECT_TRUE(permit.try_acquire());
+}
+
+TEST_F(OlderRelease, QuorumHoldersExcludeEachOther) {
+  const RedisServer second, third;
+  OldClient at_second(second);
+  const Client quorum(fmt::format("quorum:{},{},{}", server.url(), second.url(), third.url()), {.quarantine = 0ms});
+  const std::uint64_t fence = old.try_acquire_in_quorum().value();
+  ASSERT_TRUE(at_second.try_acquire_in_quorum());
+  EXPECT_EQ(outcome_of(quorum.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
+  ASSERT_TRUE(old.release_in_quorum() && at_second.release_in_quorum());
+
+  const auto ours = quorum.try_acquire<Lease>("job", patient);
+  EXPECT_GT(to_integer(ours->fencing_token().value()), fence);
+  EXPECT_FALSE(old.try_acquire_in_quorum() && at_second.try_acquire_in_quorum());
+}
+
+TEST_F(OlderRelease, PeriodThatItHasRunIsNotRunAgain) {
+  old.record_run("2027-01-01");
+  const auto job = [](const LeaseGuard&, const RunRecord&) { return 0; };
+  EXPECT_EQ(run_once(client, "job", {.period_id = "2027-01-01"}, one_try, job).outcome, OnceOutcome::succeeded_earlier);
+}
+
+TEST_F(OlderRelease, FencedValueRefusesTheStaleWriterOfEither) {
+  ASSERT_TRUE(old.fenced_set("5", "old"));
+  EXPECT_EQ(fenced_get(client, "stock").value(), "old");
+  EXPECT_FALSE(fenced_set(client, "stock", "stale", FencingToken{4}).value().accepted);
+  EXPECT_TRUE(fenced_set(client, "stock", "new", FencingToken{6}).value().accepted);
+  EXPECT_FALSE(old.fenced_set("5", "stale"));
+}
+
+}  // namespace redlease::older_release_test

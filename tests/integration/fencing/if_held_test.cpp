@@ -1,0 +1,383 @@
+// if_held() at real servers: which commands run, what the reply is, and what is refused before anything is sent.
+#include <algorithm>
+#include <cstdlib>
+#include <future>
+#include <iterator>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/monitor.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "redlease/detail/lease/command_arity.hpp"
+#include "redlease/testing/manual_clock.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+using Words = std::vector<std::string>;
+
+const LeaseOptions patient{.wait = 20s, .op_timeout = 10s};
+
+RawReply send(RawClient& to, const GuardedCommand& command) { return to.command({command.begin(), command.end()}); }
+
+Words words_of(const std::string& text) {
+  std::istringstream words(text);
+  return {std::istream_iterator<std::string>(words), {}};
+}
+
+template <class Holder>
+::testing::AssertionResult is_refused(const Holder& holder, const std::vector<Words>& commands, const char* advice) {
+  try {
+    (void)if_held(holder, commands);
+  } catch (const std::invalid_argument& error) {
+    return ::testing::IsSubstring("advice", "what()", advice, error.what());
+  }
+  return ::testing::AssertionFailure() << "nothing was thrown";
+}
+
+template <class Holder>
+concept TakesOnePairOfBraces = requires(const Holder& holder) {
+  if_held(holder, {"INCR", "count"});
+};
+static_assert(!TakesOnePairOfBraces<LeaseGuard> && !TakesOnePairOfBraces<Lease>);
+
+class IfHeld : public ::testing::Test {
+ protected:
+  template <class Holder>
+  static GuardedCommand increment(const Holder& holder) {
+    return if_held(holder, {{"INCR", "count"}});
+  }
+  void expect_lost(const GuardedCommand& command) {
+    const auto before = data.get("count");
+    const RawReply reply = send(data, command);
+    EXPECT_EQ(reply.kind, RawReply::Kind::error);
+    EXPECT_TRUE(reply.text.starts_with("LEASELOST ")) << to_string(reply);
+    EXPECT_EQ(data.get("count"), before);
+  }
+
+  RedisServer server;
+  RawClient data{server.unix_url()};
+  const Client client{server.unix_url(), {.key_prefix = "app:", .call_timeout = 10s}};
+};
+
+TEST_F(IfHeld, ReplyHasTheReplyOfEachCommand) {
+  const auto lease = client.acquire("lock", patient);
+  const std::string bytes("a\0\r\n\xff", 5);
+  const RawReply reply =
+      send(data, if_held(lease, {{"SET", bytes, bytes}, {"GET", "missing"}, {"RPUSH", "log", "", "b"}}));
+  EXPECT_EQ(to_string(reply), "[OK, nil, 2]");
+  EXPECT_EQ(data.get(bytes), bytes) << "the application's keys get no prefix";
+  EXPECT_EQ(to_string(send(data, if_held(lease, {}))), "[]");
+}
+
+TEST_F(IfHeld, PartsMakeUpTheCommand) {
+  const auto lease = client.acquire("lock", patient);
+  const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});
+  Words words{"EVAL", write.script(), "6", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
+  EXPECT_EQ(Words(write.keys().begin(), write.keys().end()), Words(words.begin() + 3, words.end()));
+  words.insert(words.end(), write.arguments().begin(), write.arguments().end());
+  EXPECT_EQ(Words(write.begin(), write.end()), words);
+}
+
+TEST_F(IfHeld, FullKeyHoldsTheToken) {
+  const auto guard = client.acquire(multi_lease("a", "b"), patient);
+  const auto lease = client.acquire<Lease>("c", patient);
+  EXPECT_EQ(data.get(guard.full_key()), guard.token().str());
+  EXPECT_EQ(data.get(guard.grants().back().full_key), guard.grants().back().token.str());
+  EXPECT_EQ(data.get(lease.full_key()), lease.token().str());
+}
+
+TEST_F(IfHeld, NothingIsWrittenOnceTheKeyIsGoneOrTaken) {
+  for (const bool fenced : {true, false}) {
+    const auto lease = client.acquire<Lease>("lock", {.op_timeout = 10s, .fenced = fenced});
+    EXPECT_EQ(send(data, increment(lease)).kind, RawReply::Kind::array);
+    data.del("app:lock");
+    expect_lost(increment(lease));
+    for (const Target<Guard>& next : {Target<Guard>("lock"), Target<Guard>(shared_lease("lock"))}) {
+      const Guard successor = client.acquire(next, patient);
+      expect_lost(increment(lease));
+    }
+  }
+}
+
+TEST_F(IfHeld, EachOfSeveralNamesMustBeHeld) {
+  for (const char* const lost : {"app:a", "app:b", "app:c"}) {
+    const auto all = client.acquire(multi_lease("a", "b", "c"), patient);
+    const auto write = increment(all);
+    EXPECT_EQ(send(data, write).kind, RawReply::Kind::array);
+    data.del(lost);
+    expect_lost(write);
+  }
+}
+
+TEST_F(IfHeld, HandedOverAndAdoptedLeasesCanWrite) {
+  auto first = client.acquire<Lease>("lock", patient);
+  auto waiter = std::async(std::launch::async, [&] { return client.acquire<Lease>("lock", patient); });
+  ASSERT_TRUE(eventually([&] { return client.inspect("lock").value().waiters == 1; }, 20s));
+  first.release();
+  Lease second = waiter.get();
+  EXPECT_EQ(to_string(send(data, increment(second))), "[1]");
+  second.abandon();
+  Lease adopted = client.adopt("lock", second.token(), patient);
+  EXPECT_THROW((void)increment(adopted), LeaseLost);
+  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
+  EXPECT_EQ(to_string(send(data, increment(adopted))), "[2]");
+}
+
+TEST_F(IfHeld, WriteThatArrivesAfterTheReleaseIsRefusedDespiteMinHold) {
+  auto lease = client.acquire("lock", {.op_timeout = 10s, .min_hold = 1h});
+  const auto write = increment(lease);
+  ASSERT_EQ(lease.release(), ReleaseOutcome::released);
+  expect_lost(write);
+}
+
+// A copy of the acquire arrives late, as it may on a connection that the Client has given up, or from a proxy.
+TEST_F(IfHeld, TokenThatReturnsAfterAnotherHolderCannotWrite) {
+  client.acquire("connect", patient).release();
+  Monitor monitor(server.unix_url());
+  const auto lease = client.acquire<Lease>("lock", {.ttl = 1h, .op_timeout = 1min});
+  const Words acquire = monitor.lines().at(0).argv;
+  data.del("app:lock");
+  client.acquire("lock", patient).release();
+  data.command(acquire);
+  ASSERT_EQ(data.get("app:lock"), lease.token().str());
+  expect_lost(increment(lease));
+}
+
+TEST_F(IfHeld, HolderCanWriteAlthoughMetaWasEvicted) {
+  const auto lease = client.acquire("lock", patient);
+  ASSERT_TRUE(data.del(meta_key_of("app:lock")));
+  EXPECT_EQ(to_string(send(data, increment(lease))), "[1]");
+}
+
+TEST_F(IfHeld, WrongDatabaseFailsSafely) {
+  const auto lease = client.acquire("lock", patient);
+  data.command({"SELECT", "1"});
+  expect_lost(increment(lease));
+}
+
+TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
+  const auto lease = client.acquire("lock", patient);
+  data.command({"ACL", "SETUSER", "app", "on", ">secret", "~*", "+eval", "+incr"});
+  RawClient restricted(server.unix_url());
+  restricted.auth("app", "secret");
+  const RawReply reply = send(restricted, increment(lease));
+  EXPECT_EQ(reply.kind, RawReply::Kind::error);
+  EXPECT_FALSE(contains(reply.text, "LEASELOST")) << reply.text;
+  data.command({"ACL", "SETUSER", "app", "+get"});
+  EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
+
+  // The server takes each key of an EVAL for one that may be written. Redis 6 cannot tell reading from writing.
+  if (data.command({"ACL", "SETUSER", "app", "resetkeys", "~count", "%R~app:*"}).text != "OK") return;
+  EXPECT_TRUE(send(restricted, increment(lease)).text.starts_with("NOPERM"));
+}
+
+TEST_F(IfHeld, FailedCommandEndsTheScriptAndUndoesNothing) {
+  const auto lease = client.acquire("lock", patient);
+  const RawReply reply = send(data, if_held(lease, {{"SET", "a", "1"}, {"RPUSH", "a", "x"}, {"SET", "b", "2"}}));
+  EXPECT_TRUE(contains(reply.text, "WRONGTYPE")) << to_string(reply);
+  EXPECT_TRUE(data.exists("a"));
+  EXPECT_FALSE(data.exists("b"));
+}
+
+TEST_F(IfHeld, LongestCommandRuns) {
+  const auto lease = client.acquire("lock", patient);
+  Words push(7'990, "list");
+  push.front() = "RPUSH";
+  EXPECT_EQ(to_string(send(data, if_held(lease, {push, push}))), "[7988, 15976]");
+  push.emplace_back("more");
+  EXPECT_TRUE(is_refused(lease, {push}, "Split it"));
+}
+
+TEST_F(IfHeld, MistakesAreRefusedWithAdvice) {
+  const auto lease = client.acquire(multi_lease("a", "b"), patient);
+  EXPECT_TRUE(is_refused(lease, {{"INCR", "count"}, {}}, "a command is empty"));
+  EXPECT_TRUE(is_refused(lease, {{"SET", "app:b", "1"}}, "another name"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", "count", "app:a"}}, "another name"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", meta_key_of("app:a")}}, "another name"));
+  EXPECT_NO_THROW((void)if_held(lease, {{"SET", "a", "app:a"}}));
+  EXPECT_TRUE(is_refused(client.acquire(shared_lease("c"), patient), {{"INCR", "count"}}, "exclusive lease"));
+  EXPECT_TRUE(
+      is_refused(client.acquire<Lease>(semaphore("c", {.limit = 1}), patient), {{"INCR", "count"}}, "exclusive lease"));
+
+  QuorumServers servers(3);
+  const Client quorum(servers.url(), {.quarantine = 0ms});
+  EXPECT_TRUE(is_refused(quorum.acquire("lock", patient), {{"INCR", "count"}}, "fenced_set"));
+}
+
+TEST_F(IfHeld, WriteThatLacksWordsIsRefusedBeforeAnythingIsSent) {
+  const auto lease = client.acquire("lock", patient);
+  const auto between_writes = [](const Words& command) {
+    return std::vector<Words>{{"HSET", "from", "balance", "95"}, command, {"HSET", "to", "balance", "5"}};
+  };
+  for (const char* const text :
+       {"SADD k", "rpush k", "DEL", "SET k", "HSET k", "HSET k f 1 g", "MSET a 1 b", "MSETEX 2 a 1 b", "ZADD k NX CH",
+        "ZADD k inf a 1", "HEXPIRE k 5 FIELDS 0", "ZADD k 1 a 2", "ZADD k nx 1 a -2", "XADD k * f 1 g",
+        "XADD k MAXLEN ~ 100 *", "XADD k MINID 5 LIMIT 9 7-1 f"}) {
+    EXPECT_TRUE(is_refused(lease, between_writes(words_of(text)), "would run only the commands before it")) << text;
+  }
+  for (const char* const text :
+       {"SADD s a", "HSET h f 1 g 2", "MSET a 1 b 2", "ZADD z NX CH 1 a -inf b", "ZADD z inf c", "XADD x 1-1 f *",
+        "XADD x MAXLEN ~ 100 * f 1", "XADD x maxlen 5 * f 1 g 2"}) {
+    EXPECT_EQ(send(data, if_held(lease, between_writes(words_of(text)))).elements.size(), 3U) << text;
+  }
+  EXPECT_NO_THROW((void)if_held(lease, {words_of("XADD x NEWOPTION * f 1"), words_of("MSETEX 1 a 1 EX 5")}));
+}
+
+TEST_F(IfHeld, RepeatedWriteIsRefusedForThisAttemptOnly) {
+  auto lease = client.acquire("lock", patient);
+  const auto write = increment(lease);
+  send(data, write);
+  lease.release();
+  EXPECT_TRUE(send(data, write).text.ends_with("this attempt has written nothing"));
+  EXPECT_EQ(data.get("count"), "1");
+}
+
+TEST_F(IfHeld, CommandsAreGivenBack) {
+  const std::vector<Words> commands{{"SET", "2", ""}, {"TIME"}, {"RPUSH", "log", "1", std::string("a\0b", 3)}};
+  for (const Client& each : {client, Client("memory:")}) {
+    const auto lease = each.acquire(multi_lease("a", "b"), patient);
+    EXPECT_EQ(if_held(lease, commands).commands(), commands);
+    EXPECT_TRUE(if_held(lease, {}).commands().empty());
+  }
+}
+
+TEST_F(IfHeld, LeaseInMemoryIsCheckedThereAndItsCommandsRunAtAnyServer) {
+  const Client memory("memory:", {.key_prefix = "app:"});
+  const auto both = memory.acquire(multi_lease("a", "b"));
+  const auto lease = memory.acquire<Lease>("c", {.fenced = false});
+  EXPECT_EQ(to_string(send(data, increment(both))), "[1]");
+  EXPECT_EQ(to_string(send(data, increment(lease))), "[2]");
+  EXPECT_EQ(increment(both).keys().front(), "count");
+  EXPECT_TRUE(is_refused(both, {{"DEL", "app:a"}}, "another name"));
+
+  ASSERT_TRUE(memory.break_lease("b").value() && memory.break_lease("c").value());
+  const auto successor = memory.acquire("c");
+  ASSERT_TRUE(lease.held());
+  EXPECT_THROW((void)increment(both), LeaseLost);
+  EXPECT_THROW((void)increment(lease), LeaseLost);
+}
+
+TEST_F(IfHeld, KnownLossThrows) {
+  ManualClock clock;
+  const Client memory("memory:", {.clock = &clock});
+  const auto guard = memory.acquire("a");
+  const auto lease = memory.acquire<Lease>("b");
+  EXPECT_NO_THROW((void)increment(guard));
+  clock.advance(1min);
+  EXPECT_THROW((void)increment(guard), LeaseLost);
+  EXPECT_THROW((void)increment(lease), LeaseLost);
+}
+
+// Compares the tables of command_keys.hpp and command_arity.hpp with what the server says of its commands.
+class CommandTable : public IfHeld {
+ protected:
+  // One entry of the reply to COMMAND.
+  struct Entry {
+    explicit Entry(const RawReply& reply)
+        : name(reply.elements.at(0).text),
+          min_words(static_cast<std::size_t>(std::abs(reply.elements.at(1).integer))),
+          has_fixed_size(reply.elements.at(1).integer > 0) {
+      for (const RawReply& flag : reply.elements.at(2).elements) flags.insert(flag.text);
+    }
+    std::string name;
+    std::size_t min_words;
+    bool has_fixed_size;
+    std::set<std::string> flags;
+  };
+
+  std::vector<Entry> table_entries() {
+    const RawReply all = data.command({"COMMAND"});
+    return {all.elements.begin(), all.elements.end()};
+  }
+  void expect_same_keys(const Words& command) {
+    Words question{"COMMAND", "GETKEYS"};
+    question.insert(question.end(), command.begin(), command.end());
+    Words expected;
+    for (const RawReply& key : data.command(question).elements) expected.push_back(key.text);
+    const auto keys = detail::keys_in(command);
+    EXPECT_EQ(Words(keys.begin(), keys.end()), expected) << command.front();
+  }
+};
+
+TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
+  int known = 0;
+  for (const Entry& entry : table_entries()) {
+    const std::size_t ours = detail::min_words(detail::Keyword(entry.name));
+    if (ours == 1) continue;
+    EXPECT_EQ(ours, entry.min_words) << entry.name;
+    ++known;
+  }
+  EXPECT_GT(known, 60);
+}
+
+TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
+  // The keys of these commands depend on their other words.
+  const std::vector<Words> examples{words_of("msetex 2 a 1 b 2 EX 5"),
+                                    words_of("lmpop 2 a b LEFT"),
+                                    words_of("zmpop 2 a b MIN"),
+                                    words_of("blmpop 0 2 a b LEFT"),
+                                    words_of("bzmpop 0 2 a b MIN"),
+                                    words_of("sintercard 2 a b LIMIT 1"),
+                                    words_of("zdiff 2 a b WITHSCORES"),
+                                    words_of("zinter 2 a b WITHSCORES"),
+                                    words_of("zunion 2 a b WITHSCORES"),
+                                    words_of("zintercard 2 a b LIMIT 1"),
+                                    words_of("zdiffstore to 2 a b"),
+                                    words_of("zinterstore to 2 a b WEIGHTS 1 2"),
+                                    words_of("zunionstore to 2 a b WEIGHTS 1 2"),
+                                    words_of("sort a LIMIT 0 1"),
+                                    words_of("sort_ro a LIMIT 0 1"),
+                                    words_of("georadius a 1 1 1 km"),
+                                    words_of("georadiusbymember a m 1 km"),
+                                    words_of("georadius_ro a 1 1 1 km"),
+                                    words_of("georadiusbymember_ro a m 1 km"),
+                                    words_of("xgroup CREATE a g 0"),
+                                    words_of("xinfo STREAM a"),
+                                    words_of("object ENCODING a"),
+                                    words_of("memory USAGE a")};
+  // if_held finds none of the keys of these commands, or not all. They make no sense in a script, or are for operators.
+  const std::set<std::string> left_out{"xread", "xreadgroup", "migrate", "lolwut", "trimslots", "stralgo"};
+
+  int compared = 0;
+  for (const Entry& entry : table_entries()) {
+    const auto example = std::ranges::find(examples, entry.name, [](const Words& words) { return words.front(); });
+    if (example != examples.end()) {
+      expect_same_keys(*example);
+      continue;
+    }
+    const bool uses_data = entry.flags.contains("write") || entry.flags.contains("readonly");
+    if (!uses_data || entry.flags.contains("noscript") || left_out.contains(entry.name)) continue;
+    EXPECT_FALSE(entry.flags.contains("movablekeys")) << entry.name << " needs an example";
+    Words command{entry.name};
+    while (command.size() < entry.min_words + (entry.has_fixed_size ? 0 : 2))
+      command.push_back("word" + std::to_string(command.size()));
+    expect_same_keys(command);
+    ++compared;
+  }
+  EXPECT_GT(compared, 100);
+}
+
+TEST(IfHeldInCluster, KeysMustShareTheSlotOfTheLease) {
+  TestCluster cluster;
+  const Client client(cluster.url());
+  const auto lease = client.acquire("lock:{account:42}", patient);
+  const auto write = if_held(lease, {{"HSET", "account:42", "balance", "95"}, {"RPUSH", "log:{account:42}", "paid"}});
+  const std::size_t owner = cluster.owner("account:42");
+  RawClient right(cluster.node(owner).unix_url()), wrong(cluster.node((owner + 1) % 3).unix_url());
+  EXPECT_TRUE(send(wrong, write).text.starts_with("MOVED"));
+  EXPECT_EQ(to_string(send(right, write)), "[1, 1]");
+
+  EXPECT_TRUE(is_refused(lease, {{"INCR", "account:43"}}, "hash tag"));
+  EXPECT_TRUE(is_refused(lease, {{"DEL", "account:42", "account:43"}}, "hash tag"));
+  EXPECT_TRUE(is_refused(client.acquire(multi_lease("a", "b"), patient), {{"INCR", "{a}"}}, "hash tag"));
+}
+
+}  // namespace
+}  // namespace redlease

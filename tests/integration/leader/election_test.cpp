@@ -1,0 +1,168 @@
+// run_as_leader, and what followers see.
+#include <stop_token>
+#include <utility>
+
+#include "framework/fixtures/each_backend.hpp"
+#include "framework/servers/raw_client.hpp"
+
+namespace redlease::each_backend {
+namespace {
+
+struct Replicas {
+  std::jthread candidate(Client& client, const std::string& label) {
+    const auto work = [this, label](const LeaseGuard& guard) {
+      const FencingToken term = guard.fencing_token();
+      EXPECT_GT(term, std::exchange(last_term, term));
+      history += "+" + label;
+      while (!guard.stop_token().stop_requested()) sleep_for(10ms);
+      sleep_for(100ms);
+      history += "-" + label;
+    };
+    return settle(std::jthread([&client, label, work](const std::stop_token& stop) {
+      run_as_leader(client, "leader", {.ttl = 3s, .label = label}, stop, work);
+    }));
+  }
+  std::jthread follower(Client& client) {
+    return settle(std::jthread([this, &client](const std::stop_token& stop) {
+      watch_leader(client, "leader", stop, [this](const auto& leader) { seen += leader ? leader->label : "?"; });
+    }));
+  }
+  static std::jthread settle(std::jthread thread) {
+    sleep_for(510ms);
+    return thread;
+  }
+
+  std::string history, seen;
+  FencingToken last_term{};
+};
+
+struct Election : EachBackend, Replicas {};
+INSTANTIATE_TEST_SUITE_P(, Election, all_backends, backend_name);
+
+TEST_P(Election, NextLeadsAsSoonAsTheWorkHasEnded) {
+  const auto watcher = follower(other);
+  auto a = candidate(client, "a"), b = candidate(other, "b"), c = candidate(client, "c");
+  c = {};
+  a = {};
+  sleep_for(50ms);
+  EXPECT_EQ(history, "+a-a+b");
+  EXPECT_EQ(current_leader(client, "leader").value().value().term, last_term);
+  sleep_for(1s);
+  b = {};
+  sleep_for(1s);
+  EXPECT_EQ(seen, "?ab?");
+}
+
+TEST_P(Election, StopReachesTheWork) {
+  std::stop_source resign;
+  run_as_leader(client, "leader", {}, resign.get_token(), [&](const LeaseGuard& guard) {
+    EXPECT_FALSE(guard.stop_token().stop_requested());
+    resign.request_stop();
+    EXPECT_TRUE(guard.stop_token().stop_requested());
+  });
+}
+
+TEST_P(Election, LeaderStandsAgainAfterALoss) {
+  const auto a = candidate(client, "a");
+  break_lease("leader");
+  sleep_for(4s);
+  EXPECT_EQ(history, "+a-a+a");
+}
+
+struct ElectionAtServer : OneServer, Replicas {};
+
+TEST_F(ElectionAtServer, OutageEndsTheTermButNotTheCandidacy) {
+  const auto a = candidate(client, "a"), watcher = follower(other);
+  servers.primary().kill();
+  sleep_for(1s);
+  EXPECT_EQ(history, "+a");
+  EXPECT_EQ(seen, "a");
+  sleep_for(9s);
+  EXPECT_EQ(history, "+a-a");
+  EXPECT_EQ(seen, "a?");
+  servers.primary().restart(sim::Node::Data::lost, 1s);
+  sleep_for(5s);
+  EXPECT_EQ(history, "+a-a+a");
+  EXPECT_EQ(seen, "a?a");
+}
+
+TEST_F(ElectionAtServer, HangEndsTheTermButNotTheCandidacy) {
+  const auto a = candidate(client, "a");
+  servers.primary().host().pause();
+  sleep_for(10s);
+  EXPECT_EQ(history, "+a-a");
+  servers.primary().host().resume();
+  sleep_for(5s);
+  EXPECT_EQ(history, "+a-a+a");
+}
+
+TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
+  int terms = 0;
+  const auto begin = sim::now();
+  run_as_leader(client, "leader", {}, {}, [&](auto&&...) {
+    if (++terms == 1) throw LeaseLost({Errc::lost, "the resource refused the fence"});
+    if (terms == 2) break_lease("leader");
+  });
+  EXPECT_EQ(terms, 3);
+  EXPECT_GE(sim::now() - begin, 200ms);
+  const auto fail = [](auto&&...) { throw std::range_error("work"); };
+  EXPECT_THROW(run_as_leader(client, "leader", {}, {}, fail), std::range_error);
+  EXPECT_FALSE(current_leader(client, "leader").value());
+
+  RawClient(url).set("leader", "another library's token");
+  EXPECT_EQ(current_leader(client, "leader").value(), Leader{});
+  EXPECT_THROW(run_as_leader(client, "leader", {.wait = 1s}, {}, fail), AcquireError);
+}
+
+// After the pause, the stop token stops only when another thread has run. held() is false at once.
+TEST_F(ElectionAtServer, PausedLeaderBeginsNoStepUnderItsSuccessor) {
+  sim::Host& host = sim::Host::add("10.9.0.1");
+  for (int round = 0; round < 10; ++round) {
+    int steps = 0;
+    std::stop_source resign;
+    std::jthread leader = host.spawn([&] {
+      run_as_leader(Client(url), "leader", {.ttl = 3s}, resign.get_token(), [&](const LeaseGuard& guard) {
+        for (; guard.held(); sleep_for(100ms)) ++steps;
+        resign.request_stop();
+      });
+    });
+    sleep_for(550ms);
+    host.pause();
+    const int before = steps;
+    EXPECT_GT(before, 0);
+    const LeaseGuard successor{other, "leader", {.wait = 10s}};
+    host.resume();
+    leader.join();
+    EXPECT_EQ(steps, before);
+  }
+}
+
+TEST_F(ElectionAtServer, WaitThatIsOverAlreadyIsOneTry) {
+  int terms = 0;
+  const auto lead = [&] { run_as_leader(client, "leader", {.wait = -1ms}, {}, [&](const LeaseGuard&) { ++terms; }); };
+  lead();
+  const LeaseGuard holder{other, "leader"};
+  EXPECT_EQ(thrown_by(lead).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(terms, 1);
+  EXPECT_EQ(metrics->snapshot().busy, 1U);
+}
+
+TEST_F(ElectionAtServer, TermThatEndsBeforeItsWorkCallsNoWorkAndWaivesMinHold) {
+  std::stop_source resign;
+  const auto resign_at_grant = [&](Logger::Level, std::string_view line) {
+    if (line.find("acquired") != std::string_view::npos) resign.request_stop();
+  };
+  const Client logged(url, {.observer = std::make_shared<Logger>(resign_at_grant, Logger::Level::debug)});
+  run_as_leader(logged, "leader", {.min_hold = 60s}, resign.get_token(), [](auto&&...) { ADD_FAILURE(); });
+  EXPECT_TRUE(client.inspect("leader").value().holders.empty());
+}
+
+TEST_F(ElectionAtServer, WrongPasswordIsThrown) {
+  Client denied(servers.urls("nobody:wrong@").front());
+  const auto never = [](auto&&...) { ADD_FAILURE(); };
+  EXPECT_EQ(thrown_by([&] { run_as_leader(denied, "leader", {}, {}, never); }).code(), Errc::denied);
+  EXPECT_THROW(watch_leader(denied, "leader", {}, never), std::system_error);
+}
+
+}  // namespace
+}  // namespace redlease::each_backend

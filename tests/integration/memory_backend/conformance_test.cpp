@@ -1,0 +1,317 @@
+// The backend of `memory:` keeps the rules of a server: each call has the same outcome, and leaves the same behind.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "framework/clients/blocking_waiter.hpp"
+#include "framework/servers/server_comparison.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
+#include "redlease/testing/manual_clock.hpp"
+
+namespace redlease {
+using namespace detail;
+namespace {
+
+using namespace testing_support;
+
+constexpr Millis default_retention{600'000};
+
+constexpr std::array<std::string_view, 2> names{"lease", "lease or resource"};
+
+Cancellation generous_timeout() { return {deadline_in(Millis(60'000)), {}}; }
+
+// Fences follow the clock of this machine on one side, and that of the server on the other: only their order is the
+// same.
+class Fences {
+ public:
+  std::string text_of(FencingToken fence) {
+    const auto number = static_cast<std::uint64_t>(fence), before = std::exchange(latest_, number);
+    return number > before ? "a new fence" : number == before ? "the same fence" : "an old fence";
+  }
+
+ private:
+  std::uint64_t latest_{0};
+};
+
+class MemoryModel {
+ public:
+  explicit MemoryModel(std::uint64_t seed) : has_shares_(seed % 2 == 1) {
+    Dice dice(~seed);
+    for (std::size_t i = 0; i < askers_.size(); ++i) {
+      Asker& asker = askers_[i];
+      asker.label = "asker" + std::to_string(i);
+      asker.name = seed % 2 == 0 ? i / 3 : 0;
+      asker.ttl = odd(dice, 30);
+      if (has_shares_ && dice.chance(80)) {
+        asker.share = random_share(dice);
+      } else if (dice.chance(30)) {
+        asker.min_hold = odd(dice, 30);
+      }
+      begin(asker);
+    }
+  }
+
+  static std::vector<std::string> channels() { return {"redlease:notify:all"}; }
+
+  ComparedStep step(FrozenClockServer& server, Dice dice) {
+    pass(Millis(10 + 10 * dice.one_of(dice.chance(20) ? 60 : 4)));
+    server.move_clock(now_);
+    Asker* asker = &askers_[dice.one_of(askers_.size())];
+    std::uint64_t what = dice.one_of(100);
+    // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this backend also does so at
+    // other calls.
+    const Result<LeaseInfo> info = backend_.inspect(names[asker->name], generous_timeout());
+    if (info.has_value() && first_waiter_fits(info.value())) {
+      const std::string& first = info.value().waiting.front().label;
+      asker = &*std::ranges::find(askers_, first, &Asker::label);
+      what = 30;
+    }
+    ComparedStep compared = what < 25   ? acquire(server, *asker)
+                            : what < 55 ? ask(server, *asker, what < 50 ? QueueMode::queue : QueueMode::last)
+                            : what < 75 ? release(server, *asker)
+                            : what < 90 ? renew(server, *asker, dice.chance(50))
+                            : what < 95 || asker->name == 0 ? take(server, names[asker->name])
+                                                            : write(server, dice);
+    compared.asked = std::to_string((now_ - simulated_start_us) / 1'000) + " ms: " + compared.asked;
+    if (asker->name == 1) compared = with_value(server, std::move(compared));
+    return with_state(server, asker->name, std::move(compared));
+  }
+
+ private:
+  struct Asker {
+    std::string label, token, entry;
+    std::size_t name{};
+    Share share{};
+    Millis ttl{}, min_hold{};
+    std::int64_t arrival{};
+    bool served{false};  // its wait is over
+    std::unique_ptr<BlockingWaiter> waits;
+  };
+
+  static constexpr Millis lifetime{1'000'000};
+
+  // Everything happens at multiples of 10 ms, and no time ends there, because a server keeps what expires for up to a
+  // millisecond longer.
+  static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
+  static Share random_share(Dice& dice) {
+    if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_limit};
+    return {Share::Kind::semaphore, dice.chance(25) ? 2U : 1U, static_cast<std::uint32_t>(2 + dice.one_of(3))};
+  }
+
+  static bool first_waiter_fits(const LeaseInfo& info) {
+    if (info.waiting.empty()) return false;
+    Share all = info.waiting.front().share;
+    for (const LeaseInfo::Holder& each : info.holders) {
+      if (each.share.kind != all.kind) return false;
+      all.permits += each.share.permits;
+      all.limit = std::min(all.limit, each.share.limit);
+    }
+    return all.permits <= all.limit;
+  }
+
+  void pass(Millis time) {
+    clock_->advance(time);
+    now_ += time.count() * 1'000;
+  }
+
+  AcquireRequest request_of(const Asker& asker) const {
+    return {.key = names[asker.name],
+            .token = asker.token,
+            .ttl = std::max(asker.ttl, asker.min_hold),
+            .holder = "host:1",
+            .label = asker.label};
+  }
+  // It waits again, with another token.
+  void begin(Asker& asker) {
+    asker.waits = std::make_unique<BlockingWaiter>(backend_, request_of(asker), asker.share);
+    asker.token = asker.waits->token().str();
+    asker.arrival = 0;
+    asker.served = false;
+    asker.entry.clear();
+  }
+
+  static std::string text_of(const Acquisition& reply) {
+    if (const auto* granted = std::get_if<Granted>(&reply)) return fmt::format("granted, slot {}", granted->slot);
+    return std::holds_alternative<Busy>(reply) ? "busy" : "refused";
+  }
+  static std::string explained(const Acquisition& reply) {
+    const auto* busy = std::get_if<Busy>(&reply);
+    if (busy == nullptr || busy->shares == 0) return text_of(reply);
+    return fmt::format("busy, {} hold {} of {} by {}, for {}", busy->shares, busy->permits_held, busy->limit,
+                       busy->holder, ms(busy->remaining));
+  }
+  static std::string text_of(const WaitReply& reply) {
+    return reply.position ? text_of(*reply.position) : text_of(reply.outcome);
+  }
+  static std::string text_of(const QueuePosition& position) {
+    return "queued, behind " + std::to_string(position.ahead) + ", busy for " + ms(position.remaining);
+  }
+
+  // All requests are sent before any reply is read, so each goes to a script that can deal with all that it may find.
+  ScriptKind script_kind() const { return has_shares_ ? ScriptKind::shares : ScriptKind::queue; }
+  void add_acquire(FrozenClockServer& server, const Asker& asker, const QueueRequest& queue) {
+    encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), FrozenClockServer::deadline,
+                   queue);
+  }
+
+  ComparedStep acquire(FrozenClockServer& server, Asker& asker) {
+    add_acquire(server, asker, {});
+    return {asker.label + " tries", explained(backend_.acquire(request_of(asker), generous_timeout())),
+            [token = asker.token](FrozenClockServer& at) {
+              return explained(decode_acquire(at.response(), token).outcome);
+            }};
+  }
+
+  ComparedStep ask(FrozenClockServer& server, Asker& asker, QueueMode how) {
+    if (asker.served) begin(asker);
+    const WaitReply reply = asker.waits->request(how, lifetime, generous_timeout());
+    asker.entry = QueueEntry::make(asker.token, request_of(asker), lifetime, "all");
+    const auto action = how == QueueMode::last ? QueueRequest::Action::leave : QueueRequest::Action::join;
+    add_acquire(server, asker, {action, asker.entry, asker.arrival, lifetime, "all"});
+    asker.served = !reply.position;
+    if (!asker.served && asker.arrival == 0) asker.arrival = now_;
+    return {asker.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"), text_of(reply),
+            [token = asker.token](FrozenClockServer& at) {
+              const AcquireReply real = decode_acquire(at.response(), token);
+              return real.position ? text_of(*real.position) : text_of(real.outcome);
+            }};
+  }
+
+  static std::string text_of(const Released& reply) {
+    if (reply.outcome == ReleaseOutcome::released) return "released";
+    return reply.cause == LossCause::gone ? "not held, gone" : "not held, taken";
+  }
+  ComparedStep release(FrozenClockServer& server, Asker& asker) {
+    std::optional<Millis> min_hold;
+    if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
+    const std::string token = asker.token, entry = asker.entry;
+    const std::string_view name = names[asker.name];
+    const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(generous_timeout())
+                           : min_hold ? backend_.release_after(name, asker.token, *min_hold, generous_timeout())
+                                      : backend_.release(name, asker.token, generous_timeout());
+    begin(asker);
+
+    // Only the queue's script knows min_hold. It leaves the rest to that of the shares, unless the key remains.
+    const Result<LeaseInfo> info = backend_.inspect(name, generous_timeout());
+    const bool remains = info.has_value() && info.value().released;
+    const bool sends_both = has_shares_ && min_hold && !remains;
+    const ReleaseRequest request{name, token, ReleaseKind::release, min_hold, entry};
+    encode_release(server.script(), min_hold ? ScriptKind::queue : script_kind(), default_retention, request);
+    if (sends_both) encode_release(server.script(), ScriptKind::shares, default_retention, request);
+    const auto answered = [sends_both](FrozenClockServer& at) {
+      Response first = at.response();
+      if (!sends_both) return text_of(decode_release(first, ReleaseKind::release));
+      Response& second = at.response();
+      return text_of(
+          decode_release(next_release_script(ScriptKind::queue, first) ? second : first, ReleaseKind::release));
+    };
+    return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
+            answered};
+  }
+
+  // A renewal does not look at other shares, so the server may call a name taken whose shares have all expired.
+  static std::string text_of(const Renewal& reply, bool is_vague) {
+    if (reply.outcome == RenewOutcome::renewed) return "renewed";
+    if (is_vague) return "lost";
+    return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
+  }
+  // A lease with a min_hold is renewed by adopt, which knows what was released.
+  ComparedStep renew(FrozenClockServer& server, Asker& asker, bool adopts) {
+    // A share is adopted by a renewal, with a script in front that only extends meta.
+    adopts = (adopts || asker.min_hold > Millis(0)) && asker.share.kind == Share::Kind::exclusive;
+    const std::string_view name = names[asker.name];
+    const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
+    if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
+    if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl});
+    const Renewal reply = adopts ? backend_.adopt(name, asker.token, asker.ttl, generous_timeout())
+                                 : backend_.renew(name, asker.token, asker.ttl, generous_timeout());
+    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague),
+            [adopts, vague](FrozenClockServer& at) {
+              return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()), vague);
+            }};
+  }
+
+  static std::string text_of(const Result<bool>& reply) {
+    return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
+  }
+  ComparedStep take(FrozenClockServer& server, std::string_view name) {
+    encode_break(server.script(), default_retention, name, BreakMode::force);
+    return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, generous_timeout())),
+            [](FrozenClockServer& at) { return text_of(decode_break(at.response())); }};
+  }
+
+  static std::string text_of(const Result<Fenced>& reply) {
+    if (!reply.has_value()) return "refused";
+    return (reply.value().accepted ? "written, " : "not written, ") +
+           std::to_string(static_cast<std::uint64_t>(reply.value().highest_seen));
+  }
+  ComparedStep write(FrozenClockServer& server, Dice& dice) {
+    const FencingToken fence{1 + dice.one_of(5)};
+    const std::string value = "value " + std::to_string(dice.one_of(100));
+    encode_fenced_set(server.script(), names[1], value, fence);
+    return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
+            text_of(backend_.fenced_set(names[1], value, fence, generous_timeout())),
+            [](FrozenClockServer& at) { return text_of(decode_fenced_set(at.response())); }};
+  }
+
+  static std::string text_of(const Result<std::optional<std::string>>& reply) {
+    if (!reply.has_value()) return "\n    no fenced value";
+    return "\n    " + reply.value().value_or("nothing to read");
+  }
+  ComparedStep with_value(FrozenClockServer& server, ComparedStep compared) {
+    encode_fenced_get(server.script(), names[1], std::nullopt);
+    compared.expected += text_of(backend_.fenced_get(names[1], generous_timeout()));
+    compared.answered = [answered = std::move(compared.answered)](FrozenClockServer& at) {
+      std::string real = answered(at);
+      return real + text_of(decode_fenced_get(at.response(), /*stores_fence=*/false));
+    };
+    return compared;
+  }
+
+  static std::string text_of(const Result<LeaseInfo>& reply, Fences& fences) {
+    if (!reply.has_value()) return "\n    no lease";
+    const LeaseInfo& info = reply.value();
+    std::string text =
+        info.held ? "\n    held for " + ms(info.remaining) + (info.released ? ", released" : "") : "\n    free";
+    for (const LeaseInfo::Holder& each : info.holders) {
+      text += fmt::format(" [{}: {} of {}, slot {}, for {}, since {}{}]", each.label, each.share.permits,
+                          each.share.limit, each.slot ? std::to_string(*each.slot) : "none", ms(each.remaining),
+                          ms(each.held_for), each.fence == info.fence ? ", last grant" : "");
+    }
+    text += ", " + fences.text_of(info.fence) + ", waiting:";
+    for (const LeaseInfo::Waiter& waiter : info.waiting) text += " " + waiter.label + " for " + ms(waiter.waited);
+    return text;
+  }
+  ComparedStep with_state(FrozenClockServer& server, std::size_t which, ComparedStep compared) {
+    encode_inspect(server.script(), names[which]);
+    compared.expected += text_of(backend_.inspect(names[which], generous_timeout()), fences_[which]);
+    compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](FrozenClockServer& at) {
+      std::string real = answered(at);
+      return real + text_of(decode_inspect(at.response()), (*fences)[which]);
+    };
+    return compared;
+  }
+
+  const bool has_shares_;
+  std::unique_ptr<ManualClock> clock_{std::make_unique<ManualClock>()};
+  BlockingBackend backend_{"memory:", {.clock = clock_.get()}};
+  std::array<Asker, 5> askers_;
+  std::array<Fences, names.size()> fences_;
+  std::shared_ptr<std::array<Fences, names.size()>> at_server_{std::make_shared<std::array<Fences, names.size()>>()};
+  std::int64_t now_{simulated_start_us};
+};
+
+TEST(ServerConformance, TheMemoryBackendKeepsTheRulesOfAServer) {
+  ServerComparison<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
+                                              "queued", "refused", "released", "renewed", "written"});
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,76 @@
+// A machine that is suspended while leases are kept: LeaseClock leaps, and the clock of timeouts stays behind.
+#include "framework/fixtures/renewal.hpp"
+#include "framework/sim/kernel/kernel.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+using std::chrono::steady_clock;
+
+class HostSuspend : public OnItsOwnServer {
+ protected:
+  static void suspend(std::chrono::seconds time) { sim::Host::current().time_suspended += time; }
+};
+
+TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
+  constexpr Millis ttl = 60s;  // whose next renewal is far away
+  Client client(server.url(), {.observer = events});
+  LossRecorder loss;
+  LeaseOptions options = with_ttl(ttl);
+  options.on_lost = loss.recorder();
+  LeaseGuard guard = acquire_guard(client, key, options);
+  const StopTime stop(guard.stop_token());
+  sleep_for(200ms);  // its Renewer sleeps
+  ASSERT_TRUE(guard.held());
+
+  suspend(61s);
+  const auto resumed = steady_clock::now();
+  EXPECT_FALSE(guard.held());
+  EXPECT_THROW(guard.ensure_held(), LeaseLost);
+  EXPECT_TRUE(eventually([&] { return stop.stopped() && loss.times == 1; }));
+  EXPECT_LE(steady_clock::now() - resumed, 1'010ms);
+  EXPECT_EQ(guard.loss(), LossCause::deadline);
+  EXPECT_EQ(loss.cause, LossCause::deadline);
+
+  // The server's time did not leap with it: what it still keeps is released.
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
+  const LeaseGuard next = acquire_guard(client, key, options);
+  EXPECT_TRUE(next.held());
+}
+
+TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
+  constexpr Millis ttl = 60s;
+  Client client(server.url(), {.observer = events});
+  LeaseGuard guard = acquire_guard(client, key, with_ttl(ttl));
+  sleep_for(200ms);
+  const int before = events->renewals;
+  suspend(40s);
+  const auto resumed = steady_clock::now();
+  EXPECT_TRUE(guard.held());
+  EXPECT_TRUE(eventually([&] { return events->renewals > before; }));
+  EXPECT_LE(steady_clock::now() - resumed, 1'010ms);
+  EXPECT_TRUE(guard.held());
+  EXPECT_FALSE(guard.stop_token().stop_requested());
+  EXPECT_GT(guard.deadline() - LeaseClock::now(), 50s);
+}
+
+TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
+  raw.set(key, "another's");
+  Client client(server.url());
+  std::atomic<bool> over{false};
+  std::jthread waiter([&] {
+    const auto result = client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 60s});
+    EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
+    over = true;
+  });
+  ASSERT_TRUE(eventually([&] { return raw.exists(queue_key_of(key)); }));
+  suspend(61s);
+  const auto resumed = steady_clock::now();
+  EXPECT_TRUE(eventually([&] { return over.load(); }, 20s));
+  EXPECT_LE(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
+  EXPECT_FALSE(raw.exists(queue_key_of(key)));
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,422 @@
+#include "arena.hpp"
+
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <optional>
+#include <stdexcept>
+#include <stop_token>
+#include <thread>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "counter.hpp"
+#include "framework/clients/event_loop.hpp"
+#include "framework/process/machine_delay.hpp"
+#include "framework/process/resources.hpp"
+#include "framework/stopwatch.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/client.hpp"
+#include "redlease/fenced.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+using std::chrono::duration_cast;
+using std::chrono::microseconds;
+
+constexpr microseconds look_around{500};
+
+constexpr Millis warm_up{30'000};  // for buffers, pools and the allocator to find their size
+
+struct Size {
+  std::int64_t memory{resident_kib()};
+  std::int64_t files{count_entries("/proc/self/fd")};
+  std::int64_t threads{count_entries("/proc/self/task")};
+};
+
+// What the threads of a process share.
+struct Process {
+  Client client, witness;
+  const MachineDelay delay{Millis(1)};  // a long wait would hide much if each tick counted
+};
+
+// An AsyncGuard with the members of a LeaseGuard that a Player uses.
+class AsyncHolding : public AsyncGuard {
+ public:
+  AsyncHolding(AsyncGuard guard, testing_support::AsyncCaller& caller)
+      : AsyncGuard(std::move(guard)), caller_(caller) {}
+
+  ReleaseOutcome release() {
+    const Deadline end = deadline();
+    loss_ = AsyncGuard::loss();
+    const ReleaseOutcome outcome = caller_.release(static_cast<AsyncGuard&&>(*this));
+    if (!loss_ && outcome == ReleaseOutcome::not_held)
+      loss_ = LeaseClock::now() < end ? LossCause::gone : LossCause::deadline;
+    return outcome;
+  }
+  std::optional<LossCause> loss() const { return loss_; }  // after release()
+
+ private:
+  testing_support::AsyncCaller& caller_;
+  std::optional<LossCause> loss_;
+};
+
+// A guard with await_release = false, whose release() is its destructor. The outcome is therefore not known.
+class QueuedHolding : public LeaseGuard {
+ public:
+  using LeaseGuard::LeaseGuard;
+
+  ReleaseOutcome release() {
+    loss_ = LeaseGuard::loss();
+    const LeaseGuard ending(static_cast<LeaseGuard&&>(*this));
+    return ReleaseOutcome::unknown;
+  }
+  std::optional<LossCause> loss() const { return loss_; }  // after release()
+
+ private:
+  std::optional<LossCause> loss_;
+};
+
+class Player {
+ public:
+  Player(Process& process, Arena& arena, int id, unsigned seed)
+      : arena_(arena),
+        config_(arena.config),
+        role_(arena.roles.at(static_cast<std::size_t>(id))),
+        id_(id),
+        dice_(seed),
+        journal_(journal_of(config_, arena.board, id)),
+        client_(process.client),
+        witness_(process.witness),
+        delay_(process.delay),
+        counter_(arena.counter_servers, config_.key, config_.op_timeout) {}
+
+  void step() {
+    if (dice_.one_in(3)) visit();
+    take_a_turn();
+  }
+
+  void run() {
+    const Stopwatch life;
+    std::optional<Size> settled;
+    while (arena_.board.count(Board::stop_requested) == 0) {
+      step();
+      if (!settled && life.elapsed() > warm_up) settled.emplace();
+    }
+    if (life.elapsed() < 2 * warm_up) return;  // too short to show whether it grows
+    const Size now;
+    ++arena_[Arena::measured];
+    arena_.raise(Arena::growth, now.memory - settled->memory);
+    arena_.raise(Arena::more_files, now.files - settled->files);
+    arena_.raise(Arena::more_threads, now.threads - settled->threads);
+  }
+
+ private:
+  struct Write {
+    std::string token;
+    FencingToken fence;
+  };
+
+  // One of very many names, for which nobody contends.
+  void visit() {
+    const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
+    const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
+    journal_.ask(key);
+    auto result = timed("try_acquire", config_.op_timeout, [&] { return client_.try_acquire<Lease>(key, options); });
+    const bool unclear = result.outcome() == AcquireOutcome::unknown;
+    if (auto lease = std::move(result).lease()) {
+      journal_.note(Journal::granted, lease->deadline(), key, fence_of(*lease));
+      release(*lease);
+    } else {
+      journal_.note(unclear ? Journal::unclear : Journal::refused);
+    }
+  }
+
+  void take_a_turn() {
+    if (dice_.one_in(8)) write_late();
+    if (late_update_) update_counter(*std::exchange(late_update_, std::nullopt));
+    if (role_ == Role::async) return take_an_async_turn();
+    LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
+    if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
+    const std::int64_t known = arena_[Arena::highest_fence];
+    journal_.ask(config_.key);
+    timed("acquire", time_to_acquire(options.wait), [&] { return client_.try_acquire<Lease>(config_.key, options); })
+        .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
+               [&](const Unknown&) { unknown(); }, [&](const Unavailable& why) { unavailable(why); });
+  }
+
+  void take_an_async_turn() {
+    testing_support::AsyncCaller caller(client_);
+    const AsyncOptions options{
+        .ttl = config_.ttl, .wait = dice_.up_to(3 * config_.ttl), .op_timeout = config_.op_timeout};
+    const std::int64_t known = arena_[Arena::highest_fence];
+    std::optional<AsyncResult> result;
+    std::stop_source stop;
+    journal_.ask(config_.key);
+    caller.leases->try_acquire(config_.key, options, stop.get_token(), testing_support::into(result));
+    if (dice_.one_in(4)) {
+      caller.loop.has_work(dice_.up_to(Millis(30)));
+      if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // the loop ends, perhaps with a grant in it
+      stop.request_stop();
+    }
+    timed("asynchronous acquire", time_to_acquire(options.wait), [&] { return caller.loop.await(result); })
+        .match(
+            [&](AsyncGuard guard) {
+              AsyncHolding holding(std::move(guard), caller);
+              late_ = on_grant(holding, holding.fencing_token(), known);
+              stay(holding, *late_);
+            },
+            [&](const Busy&) { refused(Board::busy); }, [&](const Unknown&) { unknown(); },
+            [&](const Unavailable& why) { unavailable(why); });
+  }
+
+  // A single try ends within its op_timeout. When a wait is over, a request may still be in flight. The last request
+  // follows it, and may have to be withdrawn. On a slow network, each of the three can take an op_timeout.
+  Millis time_to_acquire(std::chrono::duration<double, std::milli> wait) const {
+    if (wait == Millis(0)) return config_.op_timeout;
+    return std::chrono::ceil<Millis>(wait) + 3 * config_.op_timeout;
+  }
+
+  void unknown() {
+    journal_.note(Journal::unclear);
+    arena_.board.add(Board::unknown);
+  }
+
+  void unavailable(const Unavailable& why) {
+    if (why.error.code == Errc::unsupported) {
+      ++arena_[Arena::no_reason];
+      fmt::print(stderr, "{}: {}\n", config_.key, why.error.detail);
+    }
+    refused(Board::unavailable);
+  }
+
+  void refused(Board::Count why) {
+    journal_.note(Journal::refused);
+    arena_.board.add(why);
+    std::this_thread::sleep_for(dice_.up_to(Millis(10)));
+  }
+
+  // Less the time for which this process stood still since `before`: the machine is busy, and the parent stops it. It
+  // counts twice, since a busy machine delays this thread as well as the one that measures it.
+  Millis own(LeaseClock::duration excess, LeaseClock::duration before) {
+    const auto rest = [&] { return duration_cast<Millis>(excess - 2 * (delay_.total() - before)); };
+    // The thread that measures the delay may wake later than this one.
+    eventually([&] { return rest() <= Millis(5); }, Millis(100));
+    return rest();
+  }
+
+  // Tells the board how much longer than its limit the call took.
+  template <class Call>
+  std::invoke_result_t<Call> timed(const char* what, Millis limit, Call call) {
+    const auto before = delay_.total();
+    const Stopwatch watch;
+    auto result = call();
+    const Millis late = own(watch.elapsed() - limit, before);
+    arena_.board.record_excess(late);
+    if (late > tolerated_delay) {
+      ++arena_[Arena::late];
+      fmt::print(stderr, "{}: {} was to end after {} ms and took {} ms more\n", config_.key, what, limit.count(),
+                 late.count());
+    }
+    return result;
+  }
+
+  static std::uint64_t fence_of(const Lease& lease) { return to_integer(*lease.fencing_token()); }
+
+  template <class Holding>
+  Write on_grant(const Holding& holding, FencingToken fence, std::int64_t known) {
+    const auto number = static_cast<std::int64_t>(to_integer(fence));
+    arena_.board.still_inside(id_, holding.deadline());
+    journal_.note(Journal::granted, holding.deadline(), config_.key, to_integer(fence));
+    if (number <= known - std::chrono::microseconds(config_.fence_error).count()) ++arena_[Arena::stale_fences];
+    arena_.raise(Arena::highest_fence, number);
+    return {holding.token().str(), fence};
+  }
+
+  // `known`: the highest fence before the lease was first asked for.
+  void hold(Lease lease, std::int64_t known) {
+    const Write mine = on_grant(lease, *lease.fencing_token(), known);
+    if (role_ != Role::guard) {
+      stay(lease, mine);
+    } else {
+      const Deadline deadline = lease.deadline();
+      try {
+        if (dice_.one_in(2)) {
+          LeaseGuard guard(client_, std::move(lease));
+          stay(guard, mine);
+        } else {
+          QueuedHolding guard(client_, std::move(lease),
+                              {.ttl = config_.ttl, .op_timeout = config_.op_timeout, .await_release = false});
+          stay(guard, mine);
+        }
+      } catch (const LeaseLost&) {  // this process was stopped between the grant and the guard
+        if (LeaseClock::now() < deadline) throw;
+        journal_.note(Journal::lost, deadline);
+        arena_.board.leave(id_);
+        ++arena_[Arena::lost];
+      }
+    }
+    late_ = mine;
+  }
+
+  // Whoever meets another inside tells it once.
+  template <class Holding>
+  void stay(Holding& holding, const Write& mine) {
+    Board& board = arena_.board;
+    // Most are short; the long ones are renewed, or lost.
+    const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? config_.ttl : Millis(3)));
+    bool met = false;
+    const auto look = [&] {
+      board.still_inside(id_, holding.deadline());
+      if (!holding.held()) return false;
+      if (!met && board.overlaps_another(id_)) {
+        met = true;
+        board.add(Board::overlaps);
+      }
+      return true;
+    };
+    const bool was_held = look();
+    if (was_held) write(holding, mine);
+    std::optional<Counter::Update> update = counter_.prepare(holding);
+    while (look() && LeaseClock::now() < end) {
+      if constexpr (std::is_same_v<Holding, Lease>) {
+        if (holding.remaining() < config_.ttl / 2) renew(holding, mine.fence);
+      }
+      std::this_thread::sleep_for(look_around);
+    }
+    if constexpr (!std::is_same_v<Holding, Lease>) {
+      if (!holding.held()) await_signal(holding);
+    }
+    // The update is sent whether or not the lease is still held, and sometimes only after the release.
+    if (dice_.one_in(8)) {
+      late_update_ = std::move(update);
+    } else if (update) {
+      update_counter(*update);
+    }
+    release(holding);
+    if (was_held) board.add_done(id_);
+    if (const auto loss = holding.loss()) {
+      ++arena_[Arena::lost];
+      if (*loss != LossCause::deadline) board.add(Board::lost_early);
+    }
+  }
+
+  template <class Holding>
+  void release(Holding& holding) {
+    const Deadline now = LeaseClock::now();
+    const bool held = holding.held();
+    journal_.note(held ? Journal::releases : Journal::lost, held ? now : std::min(now, holding.deadline()));
+    arena_.board.leave(id_);
+    const ReleaseOutcome outcome = timed("release", config_.op_timeout, [&] { return holding.release(); });
+    if (held) journal_.note(outcome == ReleaseOutcome::released ? Journal::released : Journal::unclear);
+  }
+
+  void renew(Lease& lease, FencingToken fence) {
+    const std::int64_t newest = arena_[Arena::highest_fence];
+    const RenewOutcome outcome = timed("renew", config_.op_timeout, [&] { return lease.renew(); });
+    const bool newer = newest > static_cast<std::int64_t>(to_integer(fence));
+    if (newer && outcome == RenewOutcome::renewed) {
+      ++arena_[Arena::revived];
+      fmt::print(stderr, "{}: fence {} was renewed after {} had been granted\n", config_.key, to_integer(fence),
+                 newest);
+    }
+  }
+
+  void await_signal(const Guard& guard) {
+    const auto before = delay_.total();
+    const Stopwatch watch;
+    const std::stop_token stop_token = guard.stop_token();
+    eventually([&] { return stop_token.stop_requested(); });
+    const Millis late = own(watch.elapsed(), before);
+    arena_.raise(Arena::latest_signal, late.count());
+    if (late > tolerated_delay) ++arena_[Arena::late];
+  }
+
+  bool accepted(const Write& write) {
+    const auto reply = fenced_set(witness_, config_.resource, write.token, write.fence);
+    return reply.has_value() && reply.value().accepted;
+  }
+
+  template <class Holding>
+  void write(const Holding& holding, const Write& mine) {
+    const auto reply = fenced_set(witness_, config_.resource, mine.token, mine.fence);
+    if (!reply.has_value()) return;
+    if (reply.value().accepted) {
+      arena_.raise(Arena::highest_written, static_cast<std::int64_t>(to_integer(mine.fence)));
+    } else {
+      arena_.board.add(holding.held() ? Board::refused_in_time : Board::refused_late);
+    }
+  }
+
+  void update_counter(const Counter::Update& update) {
+    switch (counter_.write(update)) {
+      case Counter::Outcome::accepted: ++arena_[Arena::updates]; break;
+      case Counter::Outcome::refused: ++arena_[Arena::refused_updates]; break;
+      case Counter::Outcome::overwrote: ++arena_[Arena::lost_updates]; break;
+      case Counter::Outcome::failed: break;
+    }
+  }
+
+  // As if it had been on its way since the lease ended.
+  void write_late() {
+    if (!late_ || arena_[Arena::highest_written] <= static_cast<std::int64_t>(to_integer(late_->fence))) return;
+    if (accepted(*late_)) {
+      ++arena_[Arena::stale_writes];
+    } else {
+      arena_.board.add(Board::refused_late);
+    }
+  }
+
+  Arena& arena_;
+  const ContestConfig& config_;
+  const Role role_;
+  const int id_;
+  Dice dice_;
+  Journal journal_;
+  Client& client_;
+  Client& witness_;
+  const MachineDelay& delay_;
+  std::optional<Write> late_;
+  Counter counter_;
+  std::optional<Counter::Update> late_update_;
+};
+
+void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {
+  const ContestConfig& config = arena.config;
+  Process process{Client(url, {.quarantine = config.quarantine, .acks = config.acks}), Client(config.witness)};
+  std::vector<std::jthread> threads;
+  if (id == Arena::threaded_id) {
+    for (auto other = static_cast<unsigned>(arena.processes); other < arena.roles.size(); ++other) {
+      threads.emplace_back([&, other](const std::stop_token& stop) {
+        Player player(process, arena, static_cast<int>(other), seed * Board::max_contenders + other);
+        while (!stop.stop_requested()) player.step();
+      });
+    }
+  }
+  Player(process, arena, id, seed).run();
+  for (std::jthread& thread : threads) thread.request_stop();
+}
+
+}  // namespace
+
+void run_client(const std::string& url, const std::string& server, Arena& arena, int id, unsigned seed) {
+  // What the parent has open: as long as it is open here, its other end does not learn that the parent has closed it.
+  for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
+  const Role role = arena.roles.at(static_cast<std::size_t>(id));
+  if (role == Role::tool) return run_the_tool(url, arena, id, seed);
+  if (role != Role::plain) return run_players(url, arena, id, seed);
+  std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
+  while (arena.board.count(Board::stop_requested) == 0) {
+    try {
+      contend_in_plain_redis(server, arena.config, arena.board, id);
+    } catch (const std::runtime_error&) {
+      std::this_thread::sleep_for(Millis(10));  // the server is away, or refuses
+    }
+  }
+}
+
+}  // namespace redlease::inline v0

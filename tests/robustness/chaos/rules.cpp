@@ -1,0 +1,47 @@
+// What must hold of a lease, as far as its clients have seen it.
+#include <string>
+#include <vector>
+
+#include "arena.hpp"
+
+namespace redlease::inline v0 {
+
+std::int64_t Arena::sections() {
+  std::int64_t sum = 0;
+  for (int id = 0; id < Board::max_contenders; ++id) sum += board.done(id);
+  return sum;
+}
+
+std::vector<std::string> Arena::violations(const Guarantees& promised, Millis age) {
+  std::vector<std::string> found;
+  const auto at_most = [&](std::int64_t maximum, std::int64_t count, const char* what) {
+    if (count > maximum) found.push_back(std::string(what) + ": " + std::to_string(count));
+  };
+  at_most(0, (*this)[stale_fences], "grants whose fence was not higher than one before");
+  at_most(0, (*this)[stale_writes], "late writes that the witness took");
+  at_most(0, (*this)[lost_updates], "updates of the counter that were lost despite if_held");
+  at_most(0, (*this)[no_reason], "acquires that ended because something is not supported");
+  if (promised.no_revival) {
+    at_most(0, (*this)[revived], "leases that were renewed although a newer one had been granted");
+  }
+  if (promised.exclusion) {
+    at_most(0, board.count(Board::overlaps), "two holders at once");
+    at_most(0, board.count(Board::lost_early), "leases that were gone before their deadlines");
+    at_most(0, board.count(Board::refused_in_time), "writes of the holder that the witness refused");
+  }
+  // A busy machine makes a few late, a fault of the library makes many so.
+  at_most(2 + sections() / 1'000, (*this)[late], "calls or signals of losses that were late");
+  at_most(4'096, (*this)[growth], "KiB by which a client grew");
+  at_most(16, (*this)[more_files], "more files that a client has open");
+  at_most(16, (*this)[more_threads], "more threads in a client");
+  for (std::size_t id = 0; id < roles.size() && age > time_for_all; ++id) {
+    // Who does not wait gets no turn as long as others do.
+    const bool waits = roles[id] != Role::tries && roles[id] != Role::plain;
+    if (waits && board.done(static_cast<int>(id)) == 0) {
+      found.push_back("client " + std::to_string(id) + " never held the lease");
+    }
+  }
+  return found;
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,63 @@
+// The texts that clients and scripts leave for each other: grants and entries of the queue.
+// The lines of the input are a token, a key, a holder, a label, a channel ID, a number, and then such a text from a
+// stranger.
+#include <algorithm>
+#include <string>
+
+#include "framework/servers/grant_message.hpp"
+#include "fuzz.hpp"
+#include "redlease/detail/backend/redis/holders.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+
+using namespace redlease;
+using namespace redlease::detail;
+using fuzz::check;
+
+namespace {
+
+// A word as redlease writes it: not empty, and without a space.
+std::string word(std::string_view line) {
+  std::string word(line.empty() ? "-" : line);
+  std::ranges::replace(word, ' ', '_');
+  return word;
+}
+
+void read_a_strangers(const std::string& text, std::string_view token, std::string_view key) {
+  check(!GrantMessage::read(text, key, token), "a stranger cannot prove a grant", text);
+  const auto grant = GrantMessage::read(grant_message(text, key, token), key, token);
+  check(!grant || grant->fence <= FencingToken{std::uint64_t{1} << 53}, "no fence is higher than the scripts count",
+        text);
+  check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '), "an entry ends with its holder", text);
+  check(!read_owner(token, text).granted_us || text.find(token) != text.npos, "meta names its token", text);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
+  std::string_view lines = fuzz::text_of(data, size);
+  const std::string token = word(fuzz::take_line(lines));
+  const std::string key(fuzz::take_line(lines));
+  constexpr std::size_t longest = 256;  // no host has a longer name, and a longer label is refused
+  const std::string holder = word(fuzz::take_line(lines).substr(0, longest));
+  const std::string label(fuzz::take_line(lines).substr(0, longest));
+  const std::string channel_id = word(fuzz::take_line(lines));
+  const std::int64_t number = std::clamp<std::int64_t>(to_number(fuzz::take_line(lines)), 1, (1LL << 53) - 2);
+  read_a_strangers(std::string(lines), token, key);
+
+  const std::string figure(std::string_view{Decimal(number)});
+  const std::string message = grant_message(figure + " " + figure, key, token);
+  const auto grant = GrantMessage::read(message, key, token);
+  check(grant && grant->fence == static_cast<FencingToken>(number) && grant->server_time == number,
+        "a grant can be read", message);
+  check(!GrantMessage::read(message, key + "x", token), "a grant of another key is none", message);
+  check(!GrantMessage::read(message, key, token + "x"), "a grant to another token is none", message);
+
+  const AcquireRequest request{
+      .key = key, .token = token, .ttl = Millis(number), .floor = FencingToken{7}, .holder = holder, .label = label};
+  const std::string who = label.empty() ? holder : holder + " " + label;
+  const std::string entry = QueueEntry::make(token, request, Millis(number), channel_id);
+  check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
+  const std::string meta = "v1 7 " + token + " " + figure + " " + std::string(RequesterText(request));
+  check(read_owner(token, meta).holder_name == who, "a holder can be read", meta);
+  return 0;
+}

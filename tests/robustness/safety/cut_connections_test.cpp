@@ -1,0 +1,95 @@
+// Exclusion while connections are cut at any byte.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <random>
+#include <string>
+
+#include "framework/safety/aof_history.hpp"
+#include "framework/safety/contest.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "redlease/testing/redis_server.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+constexpr int clients = 6;
+
+unsigned seed() {
+  const char* wanted = std::getenv("REDLEASE_TEST_SEED");
+  return wanted != nullptr ? static_cast<unsigned>(std::stoul(wanted)) : std::random_device{}();
+}
+
+// Somewhere in the handshake, a request or a reply, or never.
+Faults random_faults(std::minstd_rand& random) {
+  Faults faults;
+  switch (random() % 4) {
+    case 0: break;
+    case 1: faults.up.cut_after = 1 + random() % 3'000; break;
+    case 2: faults.down.cut_after = 1 + random() % 600; break;
+    case 3:
+      faults.up.cut_after = 1 + random() % 3'000;
+      faults.down.delay = Millis(random() % 12);
+      break;
+  }
+  return faults;
+}
+
+TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
+  const unsigned start = seed();
+  SCOPED_TRACE("REDLEASE_TEST_SEED=" + std::to_string(start));
+  std::minstd_rand random(start);
+  RedisServer server(aof_config());
+  Board board;
+  ContestConfig config;
+  config.ttl = Millis(120);
+  config.op_timeout = Millis(30);
+  config.resource = "ledger";
+  FaultProxy proxy(server.url());
+  proxy.on_new(random_faults(random));
+  Contest contest(clients, [&](int id) { contend(proxy.url(), config, board, id); });
+
+  const int wanted = sections / 5;
+  int cuts = 0;
+  const bool done = eventually(
+      [&] {
+        proxy.on_new(random_faults(random));
+        if (random() % 8 == 0) {
+          proxy.cut_all();
+          ++cuts;
+        }
+        const bool enough = board.min_done(clients) >= wanted && board.count(Board::unknown) >= 20 && cuts >= 20;
+        return enough || contest.anyone_ended();
+      },
+      contest_timeout);
+  EXPECT_EQ(contest.finish(board), "");
+  EXPECT_TRUE(done && board.min_done(clients) >= wanted)
+      << "done: " << board.min_done(clients) << ", unknown: " << board.count(Board::unknown);
+
+  EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
+  EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
+  EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
+  EXPECT_GT(board.count(Board::busy), 0) << "there was no contention";
+  EXPECT_GT(proxy.connections(), static_cast<std::size_t>(2 * clients));
+  EXPECT_TRUE(proxy.settled());
+
+  // A contender may have ended just after its withdrawal was cut. It then leaves its entry in the queue, as a process
+  // that crashes does. So whatever is left must expire, and the next caller must get past it and remove it.
+  RawClient raw(server.unix_url());
+  for (const std::string& key : raw.keys("contest*")) EXPECT_NE(raw.pttl(key), -1) << key << " never expires";
+  Client next_caller(server.url());
+  EXPECT_EQ(next_caller.acquire<Lease>(config.key, {.wait = Millis(20'000)}).release(), ReleaseOutcome::released);
+  EXPECT_EQ(raw.keys(), (std::vector<std::string>{"contest:{contest}lease:meta", "ledger"}));
+  EXPECT_GT(raw.pttl("contest:{contest}lease:meta"), 0);
+  server.shut_down();
+  const History history = check_history(read_history(server.dir()), config.key, config.resource);
+  EXPECT_TRUE(history.violations.empty())
+      << history.violations.size() << " violations, the first: " << history.violations[0];
+  EXPECT_EQ(history.ours, history.grants);
+  EXPECT_GE(history.grants, static_cast<std::size_t>(wanted * clients));
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

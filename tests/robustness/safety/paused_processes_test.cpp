@@ -1,0 +1,104 @@
+// Exclusion among processes, by the clock they share and by the server's own order.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "framework/safety/aof_history.hpp"
+#include "framework/safety/contest.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/testing/redis_server.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+constexpr int contenders = 8;
+
+std::string joined(const std::vector<std::string>& violations) {
+  std::string text;
+  for (std::size_t i = 0; i < violations.size() && i < 10; ++i) text += violations[i] + '\n';
+  return text;
+}
+
+class SafetyAmongProcesses : public ::testing::Test {
+ protected:
+  // The first contenders use this library, and the others plain SET NX PX.
+  Contest start(int ours) {
+    return Contest(contenders, [this, ours](int id) {
+      if (id < ours) {
+        contend(server.unix_url(), config, board, id);
+      } else {
+        contend_in_plain_redis(server.unix_url(), config, board, id);
+      }
+    });
+  }
+
+  bool all_did(int wanted) { return board.min_done(contenders) >= wanted; }
+
+  void expect_exclusion(Contest& contest) {
+    EXPECT_EQ(contest.finish(board), "");
+    EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
+    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
+    EXPECT_GT(board.count(Board::busy), contenders) << "there was no contention";
+
+    RawClient raw(server.unix_url());
+    EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, Millis(10'000))) << "left behind";
+    server.shut_down();
+    history = check_history(read_history(server.dir()), config.key, config.resource);
+    EXPECT_TRUE(history.violations.empty()) << history.violations.size() << " violations:\n"
+                                            << joined(history.violations);
+    EXPECT_GE(history.grants, total_done());
+    EXPECT_GE(history.removals + history.handed_over + 1, history.grants);
+  }
+
+  std::size_t total_done() {
+    std::size_t total = 0;
+    for (int id = 0; id < contenders; ++id) total += static_cast<std::size_t>(board.done(id));
+    return total;
+  }
+
+  // Until each process has made its sections and enough harm was done where it matters.
+  void storm(Contest& contest, int wanted) {
+    const Deadline limit = deadline_in(contest_timeout);
+    while (!all_did(wanted) || stale_pauses < 5 || kills < 10 ||
+           (!config.resource.empty() && board.count(Board::refused_late) == 0)) {
+      ASSERT_LT(LeaseClock::now(), limit)
+          << "done: " << board.min_done(contenders) << ", paused beyond the ttl: " << stale_pauses
+          << ", killed: " << kills << ", stale writes refused: " << board.count(Board::refused_late);
+      if (contest.pause_inside(board, 2 * config.ttl) > config.ttl) ++stale_pauses;
+      kills += contest.kill_inside(board) ? 1 : 0;
+      const auto goal = board.min_done(contenders) + wanted / 50;
+      eventually([&] { return all_did(wanted) || board.min_done(contenders) >= goal; }, Millis(200));
+    }
+  }
+
+  RedisServer server{aof_config()};
+  Board board;
+  ContestConfig config;
+  History history;
+  int stale_pauses{0};
+  int kills{0};
+};
+
+TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
+  config.resource = "ledger";
+  Contest contest = start(contenders);
+  storm(contest, sections);
+  expect_exclusion(contest);
+  EXPECT_GT(board.count(Board::refused_late), 0);
+  EXPECT_GT(history.renewals, 0U);
+  EXPECT_GT(history.writes, 0U);
+  EXPECT_EQ(history.ours, history.grants);
+}
+
+TEST_F(SafetyAmongProcesses, PlainLocksAndLeasesExcludeEachOtherDespitePausesAndKills) {
+  Contest contest = start(contenders / 2);
+  storm(contest, sections / 2);
+  expect_exclusion(contest);
+  EXPECT_GT(history.ours, 0U);
+  EXPECT_GT(history.grants, history.ours);
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

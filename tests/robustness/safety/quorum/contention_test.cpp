@@ -1,0 +1,127 @@
+// Processes that contend for a lease of five servers, which stop, die and come back meanwhile.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <iostream>
+#include <random>
+#include <regex>
+#include <string>
+
+#include "framework/safety/aof_history.hpp"
+#include "framework/safety/contest.hpp"
+#include "framework/servers/quorum_servers.hpp"
+#include "framework/test_kit.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+constexpr int contenders = 8;
+constexpr Millis interval{300};
+constexpr Millis duration{20'000};
+
+// What is a violation at a single server only. A token whose request may still arrive is marked as released before it
+// has come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
+bool is_usual_in_a_quorum(const std::string& violation) {
+  static const std::regex same_fence("fence (\\d+) does not grow: \\1 was before it");
+  return violation.ends_with("which did not hold it") || std::regex_search(violation, same_fence);
+}
+
+class QuorumContention : public ::testing::Test {
+ protected:
+  Contest start() {
+    config.ttl = Millis(900);
+    config.op_timeout = Millis(300);
+    config.resource = "ledger";
+    config.witness = witness.unix_url();
+    return Contest(contenders, [this](int id) { contend(servers.url(), config, board, id); });
+  }
+
+  void expect_exclusion(Contest& contest) {
+    EXPECT_TRUE(eventually([&] { return board.min_done(contenders) >= 5; }, Millis(60'000)));
+    EXPECT_FALSE(contest.anyone_ended());
+    EXPECT_EQ(contest.finish(board), "");
+    std::int64_t total = 0;
+    for (int id = 0; id < contenders; ++id) total += board.done(id);
+    std::cout << "sections: " << total << ", the least of a process: " << board.min_done(contenders)
+              << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
+              << ", unavailable: " << board.count(Board::unavailable)
+              << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
+    EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
+    EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
+    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
+    EXPECT_LE(Millis(board.count(Board::longest_excess)), Millis(5'000)) << "an acquire did not end";
+    EXPECT_TRUE(eventually([&] { return servers.holding(config.key, "") == servers.size(); }, Millis(10'000)))
+        << "left behind";
+    witness.shut_down();
+    const History written = check_history(read_history(witness.dir()), config.key, config.resource);
+    for (const std::string& violation : written.violations) ADD_FAILURE() << violation;
+    EXPECT_GE(written.writes, static_cast<std::size_t>(total) / 2);
+  }
+
+  // Harms one or two servers at a time, until the time is over.
+  void storm(const Contest& contest, const std::function<void(RedisServer&)>& harm,
+             const std::function<void(RedisServer&)>& fix) {
+    std::minstd_rand random(11);
+    const Deadline end = deadline_in(duration);
+    while (LeaseClock::now() < end && !contest.anyone_ended()) {
+      const std::size_t one = random() % servers.size();
+      const std::size_t other = random() % servers.size();
+      harm(servers[one]);
+      if (other != one) harm(servers[other]);
+      std::this_thread::sleep_for(interval);
+      fix(servers[one]);
+      if (other != one) fix(servers[other]);
+      std::this_thread::sleep_for(interval / 3);
+    }
+  }
+
+  QuorumServers servers{5, aof_config()};
+  RedisServer witness{aof_config()};
+  Board board;
+  ContestConfig config;
+};
+
+TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
+  Contest contest = start();
+  eventually([&] { return board.min_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
+  expect_exclusion(contest);
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    servers[i].shut_down();
+    const History history = check_history(read_history(servers[i].dir()), config.key);
+    for (const std::string& violation : history.violations) {
+      if (!is_usual_in_a_quorum(violation)) ADD_FAILURE() << "server " << i << ": " << violation;
+    }
+    EXPECT_GT(history.grants, 0U);
+  }
+}
+
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingHangs) {
+  Contest contest = start();
+  storm(
+      contest, [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); });
+  expect_exclusion(contest);
+}
+
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingRestarts) {
+  Contest contest = start();
+  storm(
+      contest, [](RedisServer& s) { s.shut_down(); }, [](RedisServer& s) { s.restart_with_data(); });
+  expect_exclusion(contest);
+}
+
+// What they forget is protected by the quarantine, as long as no majority is in it.
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingEmptyRestarts) {
+  config.quarantine = Millis(1'000);
+  std::this_thread::sleep_for(config.quarantine);
+  Contest contest = start();
+  const Deadline end = deadline_in(duration / 2);
+  for (std::size_t i = 0; LeaseClock::now() < end && !contest.anyone_ended(); ++i) {
+    servers[(2 * i) % servers.size()].restart();
+    std::this_thread::sleep_for(config.quarantine * 2 / 3);
+  }
+  expect_exclusion(contest);
+}
+
+}  // namespace
+}  // namespace redlease::inline v0
