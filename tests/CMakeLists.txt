@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-if(CMAKE_UNITY_BUILD)  # a group has the names of several tests
+# A unity build compiles several test files together, so a local name in one may shadow a global name of another.
+if(CMAKE_UNITY_BUILD)
   add_compile_options(-Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
 endif()
 find_package(GTest REQUIRED)
@@ -7,7 +8,8 @@ if(NOT tls_libraries)
   message(FATAL_ERROR "redlease's tests need OpenSSL. Install it, or set REDLEASE_BUILD_TESTS=OFF.")
 endif()
 include(GoogleTest)
-# The default linker took a tenth of the build's time. Sanitizers keep the one that their compiler expects.
+# Use a faster linker if there is one, because the default linker takes a tenth of the build's time. Builds with a sanitizer keep
+# the linker that their compiler expects.
 include(CheckLinkerFlag)
 foreach(linker mold lld gold)
   check_linker_flag(CXX -fuse-ld=${linker} REDLEASE_HAS_${linker})
@@ -27,13 +29,14 @@ if(REDLEASE_BUILD_TOOL AND NOT TARGET redlease_tool)
 endif()
 file(WRITE ${PROJECT_BINARY_DIR}/CTestCustom.cmake "set(CTEST_CUSTOM_POST_TEST [[echo \"${left_out}\"]])\n")
 
-# Tests reach behind the public names, which is all that a shared library shows: then they get one of their own that shows
-# everything. It is shared too, so that `scripts/mutants --io` can change a part of it without linking the tests again.
+# The tests use internal symbols, which the shared library does not export. So in a shared build they link their own copy of the
+# library, which exports everything. That copy is shared too, so that `scripts/mutants --io` can rebuild a part of it without
+# linking the tests again.
 get_target_property(library_type redlease TYPE)
 if(library_type STREQUAL "SHARED_LIBRARY")
-  # From the single sources, in small groups, so that a mutant is quick to compile.
+  # Compile the .ipp files directly, in small unity groups, so that little is recompiled when a mutant changes one of them.
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/redlease/detail/*.ipp)
-  list(FILTER sources EXCLUDE REGEX "/detail/([a-z]+|backend/redis|backend/quorum)\\.ipp$")  # the lists of sources
+  list(FILTER sources EXCLUDE REGEX "/detail/([a-z]+|backend/redis|backend/quorum)\\.ipp$")  # these only include other .ipp files
   set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
   add_library(redlease_whole SHARED ${sources})
   target_include_directories(redlease_whole PUBLIC ${PROJECT_SOURCE_DIR}/include)

@@ -1,6 +1,6 @@
-# g++ 12 miscompiles some coroutines into a double free, which a sanitizer build by clang++ cannot show. So these programs,
-# which cover every topology, link a copy of the library that has AddressSanitizer. No test is compiled or run twice.
-# Their own sources have no sanitizer, so `sanitized` in framework/process/sanitized.hpp is false in them.
+# Links the test programs below, which cover every topology, with a copy of the library that is built with AddressSanitizer. g++
+# 12 miscompiles some coroutines into a double free, and a sanitizer build with clang++ cannot reveal that. Only the library is
+# compiled twice. The tests' own sources get no sanitizer, so `sanitized` in framework/process/sanitized.hpp is false in them.
 set(asan_programs
   async_test async_virtual_test async_asio_test async_asio_boost_test async_contract_test
   cluster_nodes_test cluster_virtual_test compatibility_test compatibility_virtual_test
@@ -19,7 +19,8 @@ set_target_properties(redlease_asan PROPERTIES UNITY_BUILD ON)
 target_compile_features(redlease_asan PRIVATE cxx_std_20)
 target_compile_options(redlease_asan PRIVATE -fsanitize=address -fno-omit-frame-pointer)
 target_link_libraries(redlease_asan PRIVATE fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
-# Options come before a program's objects, and the linker keeps the first copy of an inline function: the instrumented one.
+# The linker keeps the first copy of an inline function that it sees. Link options come before a program's object files, so naming
+# the archive here makes it keep the instrumented copy.
 target_link_options(redlease_asan INTERFACE
   -fsanitize=address LINKER:--whole-archive $<TARGET_FILE:redlease_asan> LINKER:--no-whole-archive)
 
@@ -29,9 +30,9 @@ foreach(program IN LISTS asan_programs)
   endif()
 endforeach()
 
-# The asynchronous front is partly compiled into its users' coroutines, so these tests are compiled with the sanitizer too.
+# Parts of the asynchronous API are templates that are compiled into the caller's code, so these tests get the sanitizer too.
 foreach(target async_objects async_asio_test async_asio_boost_test)
-  if(TARGET ${target} OR REDLEASE_TEST_ALL)  # then a missing Asio is an error
+  if(TARGET ${target} OR REDLEASE_TEST_ALL)  # with REDLEASE_TEST_ALL, a missing Asio target is an error
     target_compile_options(${target} PRIVATE -fsanitize=address -fno-omit-frame-pointer)
     set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()

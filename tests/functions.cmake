@@ -1,4 +1,4 @@
-# The functions with which each folder of tests describes itself. docs/internals/testing.md shows how to use them.
+# Provides the functions that the CMakeLists.txt of each test folder calls. docs/internals/testing.md shows how to use them.
 
 # Builds all .cpp files of the current folder as GoogleTest tests, and adds its subfolders.
 #

@@ -1,8 +1,8 @@
-# Labels of GoogleTest tests. CTest includes this file when it has discovered the tests of a program.
+# Assigns labels to GoogleTest tests. CTest includes this file when it has discovered the tests of a program.
 
-# Optional tests, by their names. They run only with REDLEASE_TEST_ALL.
+# These patterns match the names of the optional tests, which run only with REDLEASE_TEST_ALL.
 set(label_dashboard "^Promtool\\.")
-set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
+set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # need tmux or zsh
 string(JOIN "|" label_long
   "^Safety(AmongProcesses|OnABadNetwork)\\." "^PowerCuts\\." "^HungLeader\\." "^(Quorum|Sentinel)Contention\\."
   "^ServerConformance\\." "^SimulatedReplies\\." "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"

@@ -1,5 +1,5 @@
-# The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
-# A test includes what it uses all the same.
+# This target also precompiles the headers that most tests include, because parsing them took a third of the tests' build time.
+# Each test must still include the headers that it uses.
 add_library(redlease_test_main OBJECT main.cpp)
 target_link_libraries(redlease_test_main PRIVATE redlease::under_test fmt::fmt GTest::gtest)
 target_precompile_headers(redlease_test_main PRIVATE
@@ -29,9 +29,10 @@ if(TARGET redlease_tool)
   add_dependencies(redlease_tool_support redlease_tool)
 endif()
 
-# Loaded into servers, which may have another libc, and know no sanitizer.
+# Builds a shim, which is a library that tests load into a server with LD_PRELOAD. It is built without exceptions and sanitizers,
+# because the server may use another libc and has no sanitizer runtime.
 function(redlease_server_shim name source)
-  if(CMAKE_CROSSCOMPILING)  # the servers are this machine's programs, so the shim needs this machine's compiler
+  if(CMAKE_CROSSCOMPILING)  # the servers run on the build host, so the shim needs the host's compiler
     set(shim ${CMAKE_CURRENT_BINARY_DIR}/lib${name}.so)
     add_custom_command(OUTPUT ${shim} DEPENDS ${source} DEPFILE ${shim}.d VERBATIM
       COMMAND c++ -std=c++20 -shared -fPIC -fno-exceptions -Wl,--as-needed -MD -MF ${shim}.d

@@ -15,15 +15,15 @@ class Dice {
     z = (z ^ (z >> 27)) * 0x94D0'49BB'1331'11EB;
     return z ^ (z >> 31);
   }
-  std::uint64_t one_of(std::uint64_t n) noexcept { return roll() % n; }  ///< 0 to n - 1
+  std::uint64_t one_of(std::uint64_t n) noexcept { return roll() % n; }  ///< returns a number from 0 to n - 1
   bool one_in(std::uint64_t n) noexcept { return one_of(n) == 0; }
   bool chance(unsigned percent) noexcept { return one_of(100) < percent; }
-  /// 0 to `maximum`, in its unit.
+  /// Returns a random duration from 0 to `maximum`, in whole units of `Duration`.
   template <class Duration>
   Duration up_to(Duration maximum) noexcept {
     return Duration(one_of(static_cast<std::uint64_t>(maximum.count()) + 1));
   }
-  /// 0 to `maximum`, to the nanosecond.
+  /// Returns a random duration from 0 to `maximum`, with nanosecond resolution.
   LeaseClock::duration span(LeaseClock::duration maximum) noexcept { return up_to(maximum); }
 
  private:

@@ -7,7 +7,7 @@
 
 namespace redlease::inline v0 {
 
-/// What went wrong, as text; empty if the lease was acquired.
+/// Describes why an acquire failed. Returns an empty string if the lease was acquired.
 inline std::string failure_of(BasicAcquireResult<Lease> result) {
   return std::move(result).match(
       [](Lease) { return std::string(); }, [](const Busy&) { return std::string("busy"); },

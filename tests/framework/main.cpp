@@ -1,4 +1,5 @@
-// main() of every test program.
+// The main() of every test program. It skips the tests that belong to the folder's other program, and prints how to
+// rerun each test.
 #include <fmt/format.h>
 #include <fnmatch.h>
 #include <gtest/gtest.h>
@@ -9,8 +10,9 @@
 #include <string_view>
 #include <utility>
 
-// A folder with tests in virtual time has two programs, which both contain all of its tests. In those programs,
-// redlease_test() replaces these functions. The entries of each list are separated by semicolons.
+// A folder with tests in virtual time has two programs, one for real time and one for virtual time. Both contain all of
+// the folder's tests. For those programs, redlease_test() in tests/functions.cmake generates definitions that override
+// these weak ones. The entries of each list are separated by semicolons.
 [[gnu::weak]] bool is_virtual_time_program() { return false; }
 [[gnu::weak]] const char* virtual_files() { return ""; }
 [[gnu::weak]] const char* mixed_files() { return ""; }

@@ -5,19 +5,20 @@
 
 namespace redlease::testing_support {
 
-// For a test that wants only the outcome, so that the lease of a temporary result may end at once.
+// Returns the outcome of a result. Calling outcome() on a temporary result causes a compiler warning, because its lease
+// is released at once. This helper avoids the warning in tests that need only the outcome.
 template <class Holder>
 AcquireOutcome outcome_of(const BasicAcquireResult<Holder>& result) noexcept {
   return result.outcome();
 }
 
-// The same for the error's code.
+// Returns the error code of a result, which may be a temporary.
 template <class Holder>
 std::error_code code_of(const BasicAcquireResult<Holder>& result) noexcept {
   return result.error().code;
 }
 
-// The same for the fence of a lease or a guard.
+// Returns the fencing token of a lease or a guard, which may be a temporary.
 template <class Holder>
 auto fencing_token_of(const Holder& holder) {
   return holder.fencing_token();

@@ -3,8 +3,9 @@
 
 namespace redlease::inline v0 {
 
-// A ManualClock whose advance() waits for nothing, since the Client knows it only as a Clock. It is for tests that hold
-// up a renewal or a callback, or that move the time from inside the library.
+// A clock that a test moves by hand. Unlike ManualClock::advance(), its advance() does not wait until the Client has
+// reacted to the new time. Use it in tests that block a renewal or a callback, or that advance the time from code that
+// the library calls.
 class PolledClock final : public Clock {
  public:
   Deadline now() const noexcept override { return time_.now(); }

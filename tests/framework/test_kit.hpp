@@ -1,5 +1,5 @@
 #pragma once
-// What redlease::testing is built with, for tests too.
+// Lets the tests use the internal helpers of the test kit (redlease::testing) without the prefix `detail::`.
 #include "testing/eventually.hpp"
 #include "testing/sockets.hpp"
 #include "testing/temp_dir.hpp"

@@ -1,4 +1,5 @@
-# What the compilers say about right and wrong uses of the API. clang++ is tested too if it is installed.
+# Tests which errors and warnings the compilers give for right and wrong uses of the API. clang++ is tested too if it is
+# installed.
 find_program(REDLEASE_CLANG clang++)
 set(compilers ${CMAKE_CXX_COMPILER})
 if(REDLEASE_CLANG AND NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)

@@ -1,4 +1,4 @@
-// Each of these is refused by a static_assert that says what to write instead.
+// Each marked call must fail to compile, with a static_assert that says what to write instead.
 #include <functional>
 #include <vector>
 

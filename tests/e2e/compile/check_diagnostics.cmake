@@ -9,7 +9,7 @@ endif()
 execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
   ${COMPILER} -std=c++20 -Wall -Wextra ${all_errors} -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
 
-# Semicolons and brackets would confuse CMake's lists.
+# Semicolons and brackets have a special meaning in CMake's lists, so replace them with spaces.
 string(REGEX REPLACE "[][;]" " " messages "${output}")
 file(READ ${SOURCE} lines)
 string(REGEX REPLACE "[][;]" " " lines "${lines}")
@@ -20,7 +20,8 @@ set(number 0)
 foreach(line IN LISTS lines)
   math(EXPR number "${number} + 1")
   if(line MATCHES "// assertion: (.*)$")
-    # The error has the header's line number, and only a note has that of the call. So each call takes one such error.
+    # The error has the header's line number, and only a separate note has that of the call. So each marked call removes one
+    # matching error from the messages, and no error can count for two calls.
     string(REGEX MATCH "error: static.assert[^\n]*${CMAKE_MATCH_1}" error "${messages}")
     if(NOT error OR NOT messages MATCHES "${name}:${number}:[^\n]*(required from|requested) here")
       message(FATAL_ERROR "Line ${number} did not get its message:\n${line}\n\n${output}")

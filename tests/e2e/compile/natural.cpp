@@ -1,4 +1,4 @@
-// What a newcomer would write compiles without a warning.
+// These are uses of the API that a newcomer would write. They must compile without a warning.
 #include <algorithm>
 #include <array>
 #include <concepts>

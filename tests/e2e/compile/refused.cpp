@@ -1,4 +1,4 @@
-// None of these may compile.
+// Each marked line misuses the API, and must fail to compile with the error that its comment names.
 #include "redlease/async.hpp"
 #include "redlease/redlease.hpp"
 

@@ -1,4 +1,4 @@
-// Each of these would run its work without the lease, so the compiler must warn of it.
+// Each marked line would let the work run without the lease, so the compiler must warn about it.
 #include "redlease/async.hpp"
 #include "redlease/redlease.hpp"
 

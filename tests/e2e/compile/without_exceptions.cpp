@@ -1,4 +1,4 @@
-// A program that is compiled with -fno-exceptions can check its URLs and names. An exception would end it.
+// Checks that a program that is compiled with -fno-exceptions can validate URLs and names. An exception would abort it.
 #include <cstdio>
 #include <cstdlib>
 

@@ -1,4 +1,5 @@
-# What users meet before the first line of their own runs: the package, its headers, its promises about both.
+# Tests that other projects can install, find and build redlease, and that its headers, sources and docs follow the project's
+# rules.
 if(NOT REDLEASE_TEST_ALL)
   return()
 endif()
@@ -10,11 +11,12 @@ function(redlease_script_test name script)
     -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER} -DLAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
     -DNM=${CMAKE_NM} -DREADELF=${CMAKE_READELF}
     -P ${CMAKE_CURRENT_SOURCE_DIR}/${script}.cmake)
-  # Most of them compile the library, with two processes: few tests of limits of time beside them.
+  # Most of these tests compile the library with two jobs. They reserve three processors, so that CTest runs few timing-sensitive
+  # tests at the same time.
   set_tests_properties(package.${name} PROPERTIES TIMEOUT 1500 PROCESSORS 3)
 endfunction()
 
-# Builds the static library, the shared one and the tool, as they are published. The tests of installed ones take them.
+# Builds the static library, the shared library and the tool as for a release. The tests of installed packages use the results.
 set(packages ${CMAKE_CURRENT_BINARY_DIR}/packages)
 add_test(NAME package.build COMMAND ${CMAKE_COMMAND} -E env CXX=${CMAKE_CXX_COMPILER} REDLEASE_JOBS=2
   ${PROJECT_SOURCE_DIR}/scripts/package build ${packages})
@@ -29,10 +31,10 @@ set_tests_properties(package.find_package.static package.find_package.shared pac
 
 redlease_script_test(add_subdirectory.static consume -DWAY=add_subdirectory -DKIND=static)
 redlease_script_test(FetchContent.static consume -DWAY=FetchContent -DKIND=static)
-# One after the other: ccache has compiled the library for the first already.
+# Run the second test after the first, so that it finds the compiled library in ccache.
 set_tests_properties(package.FetchContent.static PROPERTIES DEPENDS package.add_subdirectory.static)
 cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
-if(distribution STREQUAL "debian")  # they download the sources of a suite of Debian
+if(distribution STREQUAL "debian")  # these tests download Debian's source packages
   redlease_script_test(FetchContent.dependencies.static fetched -DKIND=static)
   redlease_script_test(FetchContent.dependencies.shared fetched -DKIND=shared)
 endif()

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# find_package(redlease) fits into projects of all kinds, and adds nothing to them that they did not ask for. The package is
+# Checks that find_package(redlease) works in several kinds of project, and adds nothing that they did not ask for. The package is
 # installed from the folder BUILD.
 file(REMOVE_RECURSE ${WORK})
 execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${WORK}/prefix --component development

@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# Builds and runs a program that uses redlease in one of the WAYs a project can; KIND is static or shared.
-# For find_package both libraries are installed first, and the prefix moved, since an installed package is often relocated.
+# Builds and runs a program that uses redlease. WAY says how its project gets the library, and KIND is static or shared. For
+# find_package, both libraries are installed first, and then the prefix is moved, because installed packages are often relocated.
 file(REMOVE_RECURSE ${WORK})
 string(COMPARE EQUAL ${KIND} shared shared)
 list(APPEND settings -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER} -DCMAKE_CXX_COMPILER_LAUNCHER=${LAUNCHER}
@@ -32,7 +32,7 @@ if(WAY STREQUAL find_package)
     message(FATAL_ERROR "Other headers are installed than there are.\n"
       "there are: ${written}\ninstalled: ${installed}")
   endif()
-  run(diff -r ${SOURCE}/include ${WORK}/prefix/include)  # the installer rewrites nothing
+  run(diff -r ${SOURCE}/include ${WORK}/prefix/include)  # installing must not change any header
 endif()
 
 run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/consumer ${settings}
@@ -50,7 +50,7 @@ if(NOT output MATCHES "skipped: lease .report. at .* is held")
   message(FATAL_ERROR "Beside spdlog, the consumer printed '${output}'")
 endif()
 
-# redlease::testing, also if it is the only component that is asked for.
+# Check that redlease::testing works, even if it is the only component that the project asks for.
 set(faults ${WORK}/consumer/faults)
 if(WAY STREQUAL find_package)
   run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/testing ${settings} -DWAY=testing)
@@ -59,8 +59,8 @@ if(WAY STREQUAL find_package)
 endif()
 run(${faults})
 
-# The same package without its library, on a machine without OpenSSL: the program compiles the sources. It does so with its own
-# flags, which ThreadSanitizer needs.
+# Check the component `source`, with which the project compiles redlease's sources itself, here without OpenSSL. The project's own
+# compiler flags must apply to those sources, because ThreadSanitizer needs that.
 if(WAY STREQUAL find_package AND NOT shared)
   run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/source ${settings} ${without_openssl}
     -DWAY=source -DCMAKE_CXX_FLAGS=-fsanitize=thread)
@@ -69,7 +69,7 @@ if(WAY STREQUAL find_package AND NOT shared)
   if(NOT output MATCHES "__tsan_")
     message(FATAL_ERROR "redlease::source was not compiled with the project's -fsanitize=thread")
   endif()
-  run(${WORK}/source/consumer)  # memory:
+  run(${WORK}/source/consumer)  # without REDLEASE_URL, it uses the in-memory backend
   run(${SOURCE}/examples/with_server ${WORK}/source/consumer)
   run(${WORK}/source/faults)
   execute_process(COMMAND ${CMAKE_COMMAND} -E env REDLEASE_URL=rediss://h ${WORK}/source/consumer
@@ -82,7 +82,8 @@ endif()
 if(WAY STREQUAL find_package AND shared)
   include(${CMAKE_CURRENT_LIST_DIR}/shared_library.cmake)
 
-  # The loader would give the shared library the project's hiredis, which is of another major version.
+  # CMake must refuse a project that has its own hiredis of another major version, because the dynamic loader would make the
+  # shared library use that one.
   foreach(way FetchContent too_late)
     execute_process(COMMAND ${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/own_hiredis -B ${WORK}/${way} ${settings}
       -DWAY=${way} -DCOMPONENT=shared OUTPUT_QUIET ERROR_VARIABLE error RESULT_VARIABLE result)

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# The sample dashboard is JSON that Grafana can import: string(JSON) ends with an error where it is not.
+# Checks that the sample dashboard has the structure that Grafana needs to import it. string(JSON) fails if a member is missing.
 file(READ ${SOURCE}/docs/grafana-dashboard.json dashboard)
 string(JSON version GET ${dashboard} schemaVersion)
 string(JSON variable GET ${dashboard} templating list 0 type)

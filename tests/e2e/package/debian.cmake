@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# The packages for Debian, unpacked into a folder: what is where, the tool, and a program built with pkg-config.
+# Unpacks the Debian packages into a folder, and checks their dependencies and files. Then it runs the packaged tool, and builds
+# programs with the flags that pkg-config gives.
 file(REMOVE_RECURSE ${WORK})
 set(root ${WORK}/root)
 file(MAKE_DIRECTORY ${root})
@@ -37,7 +38,7 @@ endforeach()
 
 run(lintian --allow-root --fail-on error ${packages})
 
-# A path of the machine that built them would make the packages of another differ.
+# The packages must not contain paths of the build machine, or their build would not be reproducible.
 execute_process(COMMAND grep -rlF -e ${SOURCE} -e ${PACKAGES} ${root} OUTPUT_VARIABLE output)
 if(output)
   message(FATAL_ERROR "These files name folders of this machine:\n${output}")
@@ -59,7 +60,7 @@ foreach(kind shared static)
   run(pkg-config ${option} --cflags --libs redlease)
   separate_arguments(flags UNIX_COMMAND "${output}")
   if(kind STREQUAL static)
-    # Only redlease itself: a libc that is linked statically cannot look up names.
+    # Link only redlease statically, because a statically linked libc cannot look up host names.
     list(TRANSFORM flags REPLACE "^-lredlease$" "-l:libredlease.a")
   elseif("-lhiredis" IN_LIST flags)
     message(FATAL_ERROR "Programs that link the shared library need not link ${output}")

@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
-# Builds, installs and runs README's program with the block that docs/install.md shows for a subproject. The sources of fmt and
-# hiredis come from Debian's source packages instead of their repositories. If KIND is shared, the project builds shared
-# libraries, and lets FetchContent answer find_package(hiredis).
+# Builds, installs and runs the README's program with the FetchContent block from docs/install.md. The sources of fmt and hiredis
+# come from Debian's source packages instead of their repositories. If KIND is shared, the project builds shared libraries, and
+# lets FetchContent answer find_package(hiredis).
 file(REMOVE_RECURSE ${WORK})
 
 function(run)
@@ -13,7 +13,7 @@ function(run)
   set(output "${output}" PARENT_SCOPE)
 endfunction()
 
-# Unpacks the authors' archive from a source package, and sets `out` to its folder.
+# Unpacks the upstream archive of a Debian source package, and sets `out` to its folder.
 function(unpack package out)
   file(GLOB archive ${WORK}/archives/${package}_*.orig.tar.*)
   file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${WORK}/${package})
@@ -25,7 +25,7 @@ run(bash -c [[. "$0" && download_sources "$1" trixie fmtlib hiredis]] ${SOURCE}/
 unpack(fmtlib fmt)
 unpack(hiredis hiredis)
 
-# The guide's first block is a whole project, in which the second replaces find_package.
+# The guide's first CMake block is a whole project. Replace its find_package line with the guide's FetchContent block.
 file(READ ${SOURCE}/docs/install.md guide)
 string(REGEX MATCH "cmake_minimum_required[^`]+" project "${guide}")
 string(REGEX MATCH "include\\(FetchContent\\)[^`]+" block "${guide}")

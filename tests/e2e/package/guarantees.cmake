@@ -59,7 +59,7 @@ function(expect_errors title text)
   endif()
 endfunction()
 
-# Pages with an error of each kind come first, so that we notice if the check no longer finds anything.
+# First run the check on pages with deliberate errors, so that we notice if it no longer finds anything.
 set(real_test AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry)
 set(real_source tests/framework/self/aof_history_test.cpp)
 set(planted "

@@ -1,10 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
-# Each public header compiles alone, and the first error tells a user of C++17 what to do.
+# Checks that each public header compiles alone, and that under C++17 its first error says that C++20 is needed.
 file(REMOVE_RECURSE ${WORK})
 file(GLOB headers RELATIVE ${SOURCE}/include ${SOURCE}/include/redlease/*.hpp ${SOURCE}/include/redlease/testing/*.hpp)
 list(REMOVE_ITEM headers redlease/src.hpp redlease/version.hpp)
 
-# Compiles the text. Without `expected` that must succeed. Otherwise the first error must match it.
+# Compiles `text`. If `expected` is empty, that must succeed. Otherwise the first error must match `expected`.
 function(check compiler flags text expected)
   file(WRITE ${WORK}/program.cpp "${text}\n")
   execute_process(COMMAND ${compiler} ${flags} -I${SOURCE}/include -fsyntax-only ${WORK}/program.cpp
@@ -16,7 +16,7 @@ function(check compiler flags text expected)
 endfunction()
 
 set(without_asio ${headers})
-list(FILTER without_asio EXCLUDE REGEX "asio")  # their own tests include them first
+list(FILTER without_asio EXCLUDE REGEX "asio")  # the Asio tests already check these headers
 foreach(header IN LISTS without_asio)
   check(${COMPILER} -std=c++20 "#include <${header}>" "")
 endforeach()
@@ -24,7 +24,7 @@ foreach(header IN LISTS headers)
   check(${COMPILER} "-std=c++17;-Wfatal-errors" "#include <${header}>" "redlease needs C..20")
 endforeach()
 
-# Only clang refuses a throw in a template that nobody uses.
+# All headers must compile with -fno-exceptions. This check uses clang++, because only it refuses a throw in an unused template.
 find_program(clang clang++ REQUIRED)
 list(TRANSFORM headers REPLACE ".+" "#include <\\0>")
 list(JOIN headers "\n" all)

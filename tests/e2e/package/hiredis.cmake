@@ -1,6 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
-# However a project gets its hiredis, redlease uses the headers and the library of that one, or CMake fails and says why. The
-# system has another hiredis meanwhile. redlease is a subproject, or is installed from the folder BUILD if that is given.
+# Checks that redlease uses the headers and the library of the project's own hiredis, however the project gets it, and not the
+# system's hiredis. Where that is impossible, CMake must fail and say why. redlease is a subproject, or is installed from the
+# folder BUILD if that is given.
 file(REMOVE_RECURSE ${WORK})
 set(project ${CMAKE_CURRENT_LIST_DIR}/own_hiredis)
 set(prefix ${WORK}/hiredis)
@@ -52,7 +53,8 @@ endforeach()
 is_refused(no_headers "No include directory of this project's hiredis target has hiredis.h")
 is_refused(too_late "target hiredis is hiredis 9.9.9.* before redlease")
 
-# These ways run the same code whether redlease is installed or not, so one of the two tests is enough.
+# The remaining ways run the same CMake code whether redlease is installed or a subproject, so only the subproject test tries
+# them.
 if(NOT BUILD)
   foreach(way FetchContent vendored imported pkg-config wrapper package_1.0 Conan built_later)
     builds(${way})

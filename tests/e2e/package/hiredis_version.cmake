@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# find_package refuses the static library if the project has another major version of hiredis than it was BUILT_WITH.
+# Checks that find_package refuses the static library if the project's hiredis has another major version than BUILT_WITH, which is
+# the version that the library was built with.
 file(REMOVE_RECURSE ${WORK})
 execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${WORK}/prefix --component development
   OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)

@@ -1,9 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
-# The rules of the I/O core that show in the text. Those for co_await avoid code that g++ 12 miscompiles.
-# Not checked: a lock, errno or a thread_local that is used across a co_await.
+# Checks those rules of the I/O core that can be seen in the source text: only the event loop waits for sockets, and co_await is
+# not used in ways that g++ 12 miscompiles. It cannot detect a lock, errno or a thread_local that is used across a co_await.
 
-# The statements and block heads of a file, without comments and the contents of literals. CMake's lists give `;` and
-# brackets a meaning, so brackets become `@`, and a `;` within parentheses becomes `#`. Those parentheses stay whole.
+# Splits C++ source into a list of statements and block heads, without comments and literals. It never splits inside parentheses.
+# Brackets and `;` have a special meaning in CMake's lists, so brackets become `@`, and a `;` within parentheses becomes `#`.
 function(statements_of text out)
   string(REGEX REPLACE "\\\\." "" text "${text}")
   string(REGEX REPLACE "//[^\n]*|'.'|\"[^\"\n]*\"" "" text "${text}")
@@ -71,7 +71,7 @@ function(violations path text out)
   set(${out} "${found}" PARENT_SCOPE)
 endfunction()
 
-# First a violation of each kind, so that a check which sees nothing is noticed.
+# First run the check on a deliberate violation of each kind, so that we notice if it no longer finds anything.
 function(plant code expected)
   violations(include/redlease/detail/resp/planted.ipp "Task<void> f() {\n  g(\"redis://(\", '(');\n  ${code}\n}\n" found)
   if(NOT found MATCHES "${expected}")

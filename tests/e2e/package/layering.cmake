@@ -1,11 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
-# Which files may include which.
+# Checks that each file includes only what the layering rules allow:
 #
 # - Each folder of include/redlease/detail is a layer, and includes only itself and the layers below it:
 #     os < base < io < plan, resp < route < backend < background < async < lease
-#   plan and resp do not know each other. The public headers count as base, unless they are named below.
-# - A public header includes no C header, and of the layers only async, whose templates the program compiles.
-# - Of the tool, only doctor and the scans include a layer.
+#   plan and resp may not include each other. The public headers count as base, unless they are named below.
+# - A public header may include no C header, and no layer except async, whose templates the user's program compiles.
+# - In the tool, only the files that match `private_tool` may include a layer.
 set(rank_os 0)
 set(rank_base 1)
 set(rank_io 2)
@@ -20,7 +20,7 @@ set(public_async acquire_result asio async async_guard boost_asio client fenced 
   redlease share_guard target)
 set(private_tool "^src/cli/(doctor/|commands/once\\.hpp|input/server_url\\.cpp|leases/(servers|lease_scan)\\.|terminal/text\\.hpp)")
 
-function(layer_of header out) # a path below include/
+function(layer_of header out) # `header` is a path below include/
   cmake_path(GET header STEM name)
   if(header MATCHES "^redlease/detail/([a-z]+)")
     set(${out} ${CMAKE_MATCH_1} PARENT_SCOPE)
@@ -33,7 +33,7 @@ function(layer_of header out) # a path below include/
   endif()
 endfunction()
 
-# Why `file` must not have this #include line; empty if it may.
+# Sets `out` to the reason why `file` must not have this #include line, or to nothing if the line is allowed.
 function(objection file line out)
   set(${out} "" PARENT_SCOPE)
   string(REGEX MATCH "[\"<]([a-z_/.0-9]+)[\">]" ignored "${line}")
@@ -62,7 +62,7 @@ function(objection file line out)
   endif()
 endfunction()
 
-# First a wrong include of each kind, so that a check which sees nothing is noticed.
+# First run the check on a forbidden include of each kind, so that we notice if it no longer finds anything.
 function(plant file target expected)
   objection(${file} "#include ${target}" found)
   if(NOT found STREQUAL expected)

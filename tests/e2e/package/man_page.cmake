@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# The packaged man page is valid, and shows the options and examples of docs/tool.md as they must be typed.
+# Checks that the packaged man page is valid, and shows the options and examples of docs/tool.md exactly as they must be typed.
 set(page ${PACKAGES}/static/src/cli/redlease.1)
 execute_process(COMMAND mandoc -T lint -W warning ${page} COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND mandoc -T ascii -O width=1000 ${page} OUTPUT_VARIABLE rendered COMMAND_ERROR_IS_FATAL ANY)

@@ -1,4 +1,4 @@
-# What the installed shared library shows to others.
+# Checks the soname and the exported symbols of the installed shared library. consume.cmake includes this file.
 file(GLOB_RECURSE library ${WORK}/prefix/*/libredlease.so.${VERSION})
 if(NOT library)
   message(FATAL_ERROR "No libredlease.so.${VERSION} was installed")
@@ -24,7 +24,7 @@ if(all LESS 20 OR all GREATER 400)
   message(FATAL_ERROR "The library exports ${all} symbols; is its visibility as it should be?")
 endif()
 
-# The tool needs no more of it than that.
+# The exported symbols must be enough to link the tool.
 file(GLOB_RECURSE objects ${PACKAGES}/static/src/cli/CMakeFiles/*.o)
 cmake_path(GET library PARENT_PATH folder)
 run(${COMPILER} ${objects} -o ${WORK}/tool -L${folder} -Wl,-rpath,${folder} -lredlease -lfmt)

@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# A program of two files, one of which includes <redlease/src.hpp>, built without CMake from a copy of include/ alone:
-# nothing of ours is built or linked before, and strict warnings find nothing.
+# Builds a program of two files, one of which includes <redlease/src.hpp>, by calling the compiler directly. Checks that a copy of
+# the folder include/ is all that it needs of redlease, and that strict warnings find nothing.
 file(REMOVE_RECURSE ${WORK})
 file(COPY ${SOURCE}/include DESTINATION ${WORK})
 set(consumer ${CMAKE_CURRENT_LIST_DIR}/consumer)
@@ -11,7 +11,7 @@ function(run)
   set(output "${output}" PARENT_SCOPE)
 endfunction()
 
-# Qt has macros with the names of ordinary words.
+# Qt defines macros with the names of ordinary words. The headers must compile despite them.
 file(WRITE ${WORK}/qt.hpp "#define forever for (;;)\n#define slots\n#define signals public\n#define emit\n")
 run(${compile} -include ${WORK}/qt.hpp ${consumer}/main.cpp -o ${WORK}/main.o)
 run(${compile} ${consumer}/src.cpp -o ${WORK}/src.o)
@@ -27,7 +27,7 @@ foreach(program consumer consumer_no_tls)
   endforeach()
 endforeach()
 
-# Together with the library it is refused.
+# src.hpp must refuse to compile in a program that also links the library.
 execute_process(COMMAND ${compile} -DREDLEASE_LIBRARY ${consumer}/src.cpp -o ${WORK}/both.o ERROR_VARIABLE error
   RESULT_VARIABLE result)
 if(result EQUAL 0 OR NOT error MATCHES "Use only one of the two")

@@ -1,4 +1,5 @@
-# Locks of other languages beside ours, on one key. peer_redlease is also what scripts/bench peers measures.
+# Tests redlease against lock libraries of other languages that contend for the same key. `scripts/bench peers` also uses the
+# program peer_redlease.
 if(NOT REDLEASE_TEST_ALL OR NOT TARGET redlease_tool)
   return()
 endif()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# A lock as it should not be: it deletes the key without looking whose it is. bench/peers/README.md says what a driver
-# does; this one only contends.
+# A deliberately broken lock, which deletes the key without checking who holds it. The tests use it to show that their checker
+# finds violations. Of the driver protocol in bench/peers/README.md, it implements only `contend`.
 import os
 import random
 import sys

@@ -20,14 +20,14 @@ namespace {
 
 std::string content(const std::string& file, std::streamoff from_end = 0) {
   std::ifstream in(file, std::ios::binary);
-  if (from_end != 0 && !in.seekg(-from_end, std::ios::end)) {  // there is less
+  if (from_end != 0 && !in.seekg(-from_end, std::ios::end)) {  // the file is shorter, so read all of it
     in.clear();
     in.seekg(0);
   }
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// Returns only if the program cannot be run.
+// Replaces this process with the program, with its input and output redirected to files. Throws if that fails.
 void exec_program(std::vector<std::string> words, const std::string& input, const std::string& output) {
   const int in = ::open(input.c_str(), O_RDONLY | O_CLOEXEC);
   const int out = ::open(output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
@@ -77,7 +77,7 @@ bool Contenders::pause_or_kill_holder() {
   const auto runner =
       std::find_if(runners_.begin(), runners_.end(), [&](const Runner& s) { return s.process->pid(0) == inside; });
   if (runner == runners_.end()) {
-    // A command of the tool, if both are still there.
+    // The holder is a command that `redlease run` started. Kill that tool, if both processes still exist.
     const pid_t tool = parent_of(inside);
     const pid_t starter = tool > 1 ? parent_of(tool) : 0;
     if (!names_.contains(starter)) return false;

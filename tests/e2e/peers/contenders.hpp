@@ -1,5 +1,6 @@
 #pragma once
-// Drivers of several lock libraries, each in a process of its own, that contend for one key until the test kills them.
+// Runs the drivers of several lock libraries, each in a process of its own. They contend for one key until the test
+// kills them.
 #include <sys/types.h>
 
 #include <map>
@@ -15,22 +16,22 @@ namespace redlease::inline v0 {
 
 struct Contender {
   std::string name;
-  std::vector<std::string> command;  ///< to which port, key and ttl are added
+  std::vector<std::string> command;  ///< the port, the key and the ttl are appended to it
 };
 
 class Contenders {
  public:
   Contenders(std::vector<Contender>, unsigned seed, Millis ttl);
 
-  /// Waits until somebody says that he is inside, and stops him for up to one and a half times the ttl, or kills him.
-  /// For `redlease run` it kills the tool, never the command. Whether it did something.
+  /// Waits until a contender logs that it holds the lock. Then it either pauses that process for up to 1.5 times the
+  /// ttl, or kills it. For `redlease run` it kills the tool, never the command. Returns false if it found no holder.
   bool pause_or_kill_holder();
 
-  /// All that they wrote.
+  /// Returns the complete lines of the log that all contenders append to.
   std::string output() const;
-  /// By name, how often they were inside.
+  /// Returns how often each library held the lock, by adding up the counts of its processes.
   std::map<std::string, int> sections(const std::map<pid_t, int>& by_process) const;
-  /// Who ended although nobody killed him, and what he said; empty if all go on.
+  /// Returns the name and the output of each contender that has exited by itself, or nothing if all still run.
   std::string unexpected_exits() const;
   int pauses() const { return pauses_; }
   int kills() const { return kills_; }

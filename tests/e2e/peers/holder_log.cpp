@@ -30,7 +30,8 @@ Line parse(const std::string& text) {
 
 void leave(Hold& hold, std::int64_t now) { hold.until = std::min(hold.until, now); }
 
-// In the order in which they begin, each is compared with the one before it that ends last.
+// Returns a message for each hold that overlaps an earlier hold of another process. It sorts the holds by their start,
+// and compares each with the earlier hold that ends last.
 std::vector<std::string> overlaps(std::vector<Hold> holds) {
   std::erase_if(holds, [](const Hold& hold) { return hold.from >= hold.until; });
   std::sort(holds.begin(), holds.end(), [](const Hold& a, const Hold& b) { return a.from < b.from; });
@@ -52,7 +53,7 @@ std::vector<std::string> overlaps(std::vector<Hold> holds) {
 HolderLog check_holder_log(const std::string& lines) {
   HolderLog roll;
   std::vector<Hold> holds;
-  std::map<pid_t, std::size_t> open;  // where the hold of each is that has not left
+  std::map<pid_t, std::size_t> open;  // for each process that has not released, the index of its hold
   std::vector<std::string> lost_early;
   std::istringstream in(lines);
   for (std::string text; std::getline(in, text);) {
@@ -62,7 +63,7 @@ HolderLog check_holder_log(const std::string& lines) {
       if (before == open.end()) {
         ++roll.sections[hold.who];
       } else {
-        leave(holds[before->second], hold.from);  // extended: the new hold goes on from there
+        leave(holds[before->second], hold.from);  // the lock was extended, so a new hold starts here
       }
       open[hold.who] = holds.size();
       holds.push_back(hold);

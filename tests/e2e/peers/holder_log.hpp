@@ -1,5 +1,6 @@
 #pragma once
-// Who took himself for the holder, and when: the lines that contenders of all languages write (bench/peers/README.md).
+// Checks the log in which the contenders record when they believed that they held the lock. bench/peers/README.md
+// describes its lines.
 #include <sys/types.h>
 
 #include <cstdint>
@@ -10,15 +11,17 @@
 namespace redlease::inline v0 {
 
 struct HolderLog {
-  std::map<pid_t, int> sections;        ///< how often each was inside
-  std::vector<std::string> violations;  ///< two at once, or a lock that was deleted before its time
+  std::map<pid_t, int> sections;        ///< how often each process held the lock
+  std::vector<std::string> violations;  ///< two holders at once, or a lock that was deleted while valid
 };
 
-/// A holder's time ends when he says so, or when his lock is no longer valid by his own account: who was paused or
-/// killed inside is out by then. Throws std::runtime_error for a line that is none.
+/// Counts the holds in the log, and finds the violations. A hold ends when the holder logs its release, or else at the
+/// deadline that it logged. So a paused or killed process stops counting as a holder at that deadline. Throws
+/// std::runtime_error for a malformed line.
 HolderLog check_holder_log(const std::string& lines);
 
-/// Who wrote the last whole line, if it says that he is inside; otherwise 0.
+/// Returns the process that wrote the last complete line, if that line says that it holds the lock. Otherwise returns
+/// 0.
 pid_t last_inside(const std::string& lines);
 
 }  // namespace redlease::inline v0

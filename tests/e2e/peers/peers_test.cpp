@@ -1,4 +1,5 @@
-// redlease and the lock libraries of other languages contend for one key, while holders are paused and killed.
+// Tests that redlease and the lock libraries of other languages exclude each other on one key, while holders are paused
+// and killed.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -15,7 +16,7 @@ namespace redlease::inline v0 {
 namespace {
 
 constexpr Millis ttl{150};
-constexpr int wanted = 10;  // sections of each library
+constexpr int wanted = 10;  // how often each library must get the lock
 
 const std::string drivers = REDLEASE_SOURCE_DIR "/bench/peers/";
 
@@ -30,7 +31,7 @@ std::vector<Contender> ours() {
           {"redlease run", {REDLEASE_SOURCE_DIR "/tests/e2e/peers/run_tool.sh", REDLEASE_TOOL, PEER_REDLEASE}}};
 }
 
-// Those of Debian; and those of npm, if NODE_PATH names a folder that has them.
+// Returns the drivers of the libraries that Debian packages, and those of the npm packages that are found in NODE_PATH.
 std::vector<Contender> others() {
   std::vector<Contender> all{{"redis-py", {drivers + "redis_py.py"}},
                              {"redis-py", {drivers + "redis_py.py"}},
@@ -50,7 +51,8 @@ std::string first(const std::vector<std::string>& violations) {
   return text;
 }
 
-// Does harm until each library was inside so often, and for at least so long.
+// Pauses and kills holders for at least `length`, and until each library has held the lock `wanted` times and enough
+// faults have happened. Gives up 30 s after `length`, or when a contender exits by itself.
 HolderLog contest(Contenders& contenders, Millis length) {
   const Deadline minimum = deadline_in(length), maximum = deadline_in(length + Millis(30'000));
   for (;;) {

@@ -1,10 +1,11 @@
 #!/bin/sh
-# `redlease run` as a contender, again and again: run_tool.sh <tool> <its command> <port> <key> <ttl>
-# bench/peers/README.md says what a driver does; this one only contends.
+# A contender that calls `redlease run` in a loop. Usage: run_tool.sh <tool> <its command> <port> <key> <ttl>
+# Of the driver protocol in bench/peers/README.md, it implements only `contend`.
 tool=$1 command=$2
 export REDLEASE_URL="redis://127.0.0.1:$3"
 read -r _ _ file
 while :; do
-  # It dies with this shell. While symfony/lock holds the key, it says that this is no lease, and ends at once.
+  # setpriv makes the tool die with this shell. Its errors are discarded, because while symfony/lock holds the key, the tool
+  # reports that the key is not a lease and exits at once.
   setpriv --pdeathsig KILL "$tool" run "$4" --ttl "$5ms" --wait 2s --busy-exit 0 -- "$command" inside "$file" 2>/dev/null
 done

@@ -1,5 +1,5 @@
 #pragma once
-// Part of backend_suite.hpp: who gets a lease, and with which fence.
+// This part of backend_suite.hpp tests when an acquire is granted, and which fence it gets.
 #include <atomic>
 #include <string>
 #include <thread>

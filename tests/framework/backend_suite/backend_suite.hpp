@@ -1,6 +1,6 @@
 #pragma once
-// What every Backend guarantees its callers, as tests that run against any of them. Write an Env as
-// fixture.hpp asks for it, and in namespace redlease:
+// A test suite for the guarantees that every Backend must give. To run it against a backend, write an Env class as
+// described in fixture.hpp, and instantiate the suite in namespace redlease:
 //
 //   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, BackendSuite, Env);
 #include "acquire.hpp"

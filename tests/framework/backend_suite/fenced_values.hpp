@@ -1,5 +1,5 @@
 #pragma once
-// Part of backend_suite.hpp: fenced values, and the backend itself.
+// This part of backend_suite.hpp tests fenced_set, fenced_get and ping.
 #include "fixture.hpp"
 
 namespace redlease {
@@ -60,7 +60,7 @@ TYPED_TEST_P(BackendSuite, FencedGetReadsTheLastAcceptedValue) {
   this->expect_value("newer");
 }
 
-// Other replies must be much smaller than this.
+// The client refuses other replies of more than 1 MiB, but fenced_get must allow larger ones.
 TYPED_TEST_P(BackendSuite, FencedGetReadsTwoMebibytes) {
   std::string value;
   while (value.size() < 2U << 20) value += std::to_string(value.size());

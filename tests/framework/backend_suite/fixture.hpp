@@ -1,19 +1,22 @@
 #pragma once
-// What the tests of backend_suite.hpp stand on. An Env brings the backend:
+// The fixture for the tests in backend_suite.hpp. Its template parameter Env supplies the backend under test:
 //
 //   struct Env {
 //     BlockingBackend& backend();
-//     std::string key();       // a name that nobody has used yet
-//     void advance(Millis);    // time passes: moves a fake clock, or sleeps
-//     Deadline now();          // of the clock that counted_from is read from
-//     static constexpr bool refuses_fenced_get = true;  // only if the backend does
-//     static constexpr bool never_waits = true;  // only if the backend looks at no limits but those of an acquire
-//     static constexpr FencingToken floor{...};  // only if the acquires are to have one
-//     static bool takes(std::string_view key);  // only if the backend refuses some names
+//     std::string key();       // returns a key that has not been used yet
+//     void advance(Millis);    // lets time pass, by moving a fake clock or by sleeping
+//     Deadline now();          // reads the clock that the backend uses for `counted_from`
+//
+//     // The remaining members are optional.
+//     static constexpr bool refuses_fenced_get = true;  // if the backend does not support fenced_get
+//     static constexpr bool never_waits = true;         // if only acquires check their deadline and stop token
+//     static constexpr FencingToken floor{...};         // if the acquires should ask for a fence above this one
+//     static bool takes(std::string_view key);          // if the backend refuses some keys; false for those
 //   };
 //
-// Times are chosen so that a real server on a busy machine passes: what must still be held is held for hours, what must
-// have ended has ended several times over.
+// The times have wide margins, so that the tests also pass with a real server on a busy machine. A lease that must
+// still be held has a ttl of a minute or more, and for one that must have expired, the tests wait more than twice its
+// ttl.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -30,7 +33,7 @@
 namespace redlease {
 using namespace testing_support;
 
-// An Env of a backend with real servers.
+// An Env for a backend that uses real servers in real time.
 class RealTimeEnv {
  public:
   explicit RealTimeEnv(std::string_view url, const ClientOptions& options = {}) : backend_(url, options) {}
@@ -64,7 +67,7 @@ class BackendSuite : public ::testing::Test {
   }
   Acquisition acquire(std::string_view token, Millis ttl = hour) { return backend.acquire(request(token, ttl), {}); }
 
-  // The fence of a grant that must come; 0, and a failure, if it does not.
+  // Expects a grant and returns its fence. For any other outcome, it fails the test and returns 0.
   FencingToken granted(const Acquisition& acquisition) {
     const auto* grant = std::get_if<Granted>(&acquisition);
     const auto* error = std::get_if<Error>(&acquisition);

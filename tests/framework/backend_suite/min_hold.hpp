@@ -1,5 +1,5 @@
 #pragma once
-// Part of backend_suite.hpp: a lease that is released before its min_hold is over.
+// This part of backend_suite.hpp tests releasing a lease that has a min_hold.
 #include "fixture.hpp"
 
 namespace redlease {

@@ -1,5 +1,5 @@
 #pragma once
-// Part of backend_suite.hpp: keeping a lease, releasing it, handing it over, looking at it.
+// This part of backend_suite.hpp tests renewing, releasing, adopting, inspecting and breaking a lease.
 #include "fixture.hpp"
 
 namespace redlease {

@@ -1,5 +1,5 @@
 #pragma once
-// Guards of all kinds, blocking and asynchronous, for random workloads.
+// Lets random workloads acquire any kind of guard, blocking or asynchronously, through one interface.
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -24,7 +24,7 @@ struct GuardView {
 };
 
 struct GuardRequest {
-  /// Calls `work` while it has the guard. Throws AcquireError.
+  /// Acquires the guard, calls `work` while holding it, and then releases it. Throws AcquireError if the acquire fails.
   void run(const Client& client, const LeaseOptions& options, const std::stop_token& stop,
            const std::function<void(const GuardView&)>& work) const {
     if (!async) return work(view_of(Guard(client, target(), options, stop)));
@@ -57,7 +57,8 @@ struct GuardRequest {
   }
 };
 
-/// Both names in either order or, if the backend has `shares`, a share of the first.
+/// Returns a random request. It either locks both keys, in a random order, or asks for a reader's or a semaphore's
+/// share of `key`. Shares are chosen only if `shares` is true.
 inline GuardRequest random_request(Dice& dice, const LeaseKey& key, const LeaseKey& other, bool shares) {
   const bool async = dice.one_in(2);
   if (!shares || dice.one_in(4)) return {dice.one_in(2) ? std::vector{key, other} : std::vector{other, key}, {}, async};

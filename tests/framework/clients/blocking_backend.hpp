@@ -22,26 +22,27 @@ using detail::InDoubtRequests;
 using detail::Released;
 using detail::Renewal;
 
-// The operations of a Client's Backend as blocking calls, for tests that choose their own tokens and limits. Keys get
-// no prefix, and nothing is withdrawn in the background. Thread-safe.
+// Offers the operations of a Client's Backend as blocking calls, for tests that choose their own owner tokens and
+// timeouts. Keys get no prefix, and nothing is withdrawn in the background. It is thread-safe.
 class BlockingBackend {
  public:
   explicit BlockingBackend(const Client& of) : client_(of) {}
   explicit BlockingBackend(std::string_view url, const ClientOptions& options = {}) : client_(url, options) {}
 
-  // The Client that shares its connections.
+  // Returns the Client that owns the backend. Its calls use the same connections.
   const Client& client() const noexcept { return client_; }
   detail::Backend& backend() const;
-  // The Backend that renews guards, which has connections of its own.
+  // Returns the Backend that renews the leases of guards. It has connections of its own.
   detail::Backend& renewal_backend() const;
   std::string_view server() const noexcept { return client_.server(); }
 
-  // Sends one request, without joining the queue. `doubt` learns what may be left of it.
+  // Sends one acquire, without joining the queue. If the request ends in doubt, it is recorded in `in_doubt_requests`,
+  // which the test can pass to withdraw().
   Acquisition acquire(const AcquireRequest&, const Cancellation&, InDoubtRequests* in_doubt_requests = nullptr) const;
   Renewal renew(const detail::RenewRequest&, const Cancellation&) const;
   Released release(const detail::ReleaseRequest&, const Cancellation&) const;
   Result<LeaseInfo> inspect(std::string_view key, const Cancellation&) const;
-  // This break is forced, since the tokens that tests choose do not look like ours.
+  // Breaks the lease with BreakMode::force, because the tests' owner tokens do not have the library's format.
   Result<bool> break_lease(std::string_view key, const Cancellation&) const;
   Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Cancellation&) const;
   Result<std::optional<std::string>> fenced_get(std::string_view key, const Cancellation&) const;
@@ -60,7 +61,7 @@ class BlockingBackend {
                          const Cancellation& cancellation) const {
     return release({key, token, detail::ReleaseKind::release, min_hold}, cancellation);
   }
-  // Sends one withdrawal, behind the requests that are in doubt.
+  // Sends one withdrawal, which is ordered after the requests in `in_doubt_requests`.
   Released withdraw(const AcquireRequest& of, InDoubtRequests& in_doubt_requests,
                     const Cancellation& cancellation) const {
     return release({.key = of.key,

@@ -10,7 +10,7 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-// Gives the endpoint the context for its TLS files, as a Dialer does.
+// Loads the endpoint's TLS files and stores the resulting TLS context in the endpoint, as a Dialer does.
 inline std::optional<Error> load_tls_files(Loop& loop, ServerConfig& endpoint) {
   const auto loader = std::make_shared<TlsLoader>(endpoint.tls);
   const Cancellation unlimited{};
@@ -20,7 +20,8 @@ inline std::optional<Error> load_tls_files(Loop& loop, ServerConfig& endpoint) {
   return std::nullopt;
 }
 
-// Stops the loop first. It then never has a thread of its own, so the test may destroy the connection without the lock.
+// Opens a connection on the calling thread. It first stops the loop's own thread for good, so that the test may destroy
+// the connection without taking the loop's lock.
 inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, ServerConfig to,
                                                             const Cancellation& cancellation) {
   loop.stop();

@@ -10,7 +10,8 @@ namespace redlease::testing_support {
 
 using detail::QueueMode;
 
-// The steps of one waiter at a backend, as blocking calls. The backend and the request's texts must outlive it.
+// Lets a test run each step of one waiter as a blocking call. The backend, and the strings to which the request refers,
+// must outlive this object.
 class BlockingWaiter {
  public:
   BlockingWaiter(const BlockingBackend& backend, const AcquireRequest& request, const Share& share = {})
@@ -33,7 +34,7 @@ class BlockingWaiter {
   detail::Subscribed subscribe(const Cancellation& cancellation) {
     return backend_.loop().run([&] { return backend_.subscribe(*waiter_, cancellation); });
   }
-  // Empty: the limits were reached.
+  // Waits for the next notification. Returns nothing if the deadline passes or a stop is requested first.
   std::optional<detail::Notification> listen(const Cancellation& cancellation) {
     return backend_.loop().run([&] { return next_notification(cancellation); });
   }

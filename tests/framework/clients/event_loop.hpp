@@ -12,7 +12,8 @@
 
 namespace redlease::testing_support {
 
-/// A program's event loop. It runs only when the test says so, and throws if what the test waits for does not come.
+/// Stands in for the event loop of a user's program. Posted functions run only when the test runs them. If the test
+/// waits for one and nothing is posted within two minutes, the loop throws.
 class EventLoop {
  public:
   AsyncClient::Post post() {
@@ -28,7 +29,7 @@ class EventLoop {
     return posted_.wait_for(lock, timeout, [this] { return !queue_.empty(); });
   }
 
-  /// Waits for the next function, and does not call it.
+  /// Waits for the next posted function, and returns it without calling it.
   std::function<void()> take() {
     if (!has_work(Millis(120'000))) throw std::runtime_error("nothing was posted");
     const std::scoped_lock lock(mutex_);
@@ -38,7 +39,7 @@ class EventLoop {
   }
   void run_one() { take()(); }
 
-  /// Runs until there is a result.
+  /// Runs posted functions until `result` has a value. Returns that value, and leaves `result` empty.
   template <class T>
   T await(std::optional<T>& result) {
     while (!result) run_one();
@@ -51,7 +52,7 @@ class EventLoop {
   std::deque<std::function<void()>> queue_;
 };
 
-/// A handler that stores its argument.
+/// Returns a completion handler that stores its argument in `result`. It throws if `result` already has a value.
 template <class T>
 auto into(std::optional<T>& result) {
   return [&result](T value) {
@@ -60,7 +61,7 @@ auto into(std::optional<T>& result) {
   };
 }
 
-/// An AsyncClient with its loop.
+/// An AsyncClient together with its event loop. The methods start an operation and run the loop until it completes.
 struct AsyncCaller {
   explicit AsyncCaller(const Client& client) : leases(std::in_place, client, loop.post()) {}
 
@@ -69,7 +70,7 @@ struct AsyncCaller {
     leases->try_acquire(key, options, stop, into(result));
     return loop.await(result);
   }
-  /// Throws as LeaseGuard's constructor does.
+  /// Acquires a guard. Like LeaseGuard's constructor, it throws AcquireError if that fails.
   AsyncGuard hold(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
     return *acquire(key, options, stop);
   }

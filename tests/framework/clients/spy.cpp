@@ -51,7 +51,8 @@ class SpyBackend final : public Backend {
   }
 
  private:
-  // `request` has not begun, since a Task starts when it is awaited.
+  // Runs `request` between the spy's two hooks. The request has not started yet, because a Task starts only when it is
+  // awaited.
   template <class Reply>
   Task<Reply> spied(std::string_view verb, const Cancellation& cancellation, Task<Reply> request) {
     spy_.limit = cancellation.deadline;

@@ -7,15 +7,15 @@
 
 namespace redlease::testing_support {
 
-// Calls a test around each "acquire", "renew" and "release" that a Client sends to its backend. The hooks run under the
-// lock of one of the Client's loops, so they must not call that Client.
+// Calls a test's hooks before and after each "acquire", "renew" and "release" that a Client sends to its backend. The
+// hooks run under the lock of one of the Client's loops, so they must not call that Client.
 struct Spy {
-  // The Client must end before this object.
+  // Returns a Client whose requests call the hooks. It must be destroyed before this Spy.
   Client client(std::string_view url, const ClientOptions& = {});
 
   std::function<void(std::string_view verb)> before{[](std::string_view) {}}, after{[](std::string_view) {}};
   std::atomic<bool> stalls_renewals{false};  // while true, renewals wait after `before`, without blocking their loop
-  std::atomic<Deadline> limit{};             // of the latest request
+  std::atomic<Deadline> limit{};             // the deadline of the latest request
 };
 
 }  // namespace redlease::testing_support

@@ -1,5 +1,5 @@
 #pragma once
-// For tests of what the program hands in: on which thread it is called, and where it ends.
+// Helpers for tests that check on which thread the library calls or destroys a user's callback.
 #include <pthread.h>
 
 #include <array>
@@ -15,7 +15,7 @@ inline std::string current_thread_name() {
 inline bool on_renewal_thread() { return current_thread_name() == "redlease-renew"; }
 inline bool on_library_thread() { return current_thread_name().starts_with("redlease-"); }
 
-// Both ways to be notified of a loss.
+// The two ways in which a program can learn that it has lost a lease.
 enum class NotifiedBy { stop_token, on_lost };
 
 }  // namespace redlease::testing_support

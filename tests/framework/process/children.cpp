@@ -35,13 +35,14 @@ namespace {
     status = 1;
   }
 #ifdef __SANITIZE_THREAD__
-  // The child destroys no Client, so nobody joins a thread that has ended for lack of work. _exit() would report that.
+  // The child does not destroy its Clients, so nobody joins their threads that have exited when idle. ThreadSanitizer
+  // would report those as leaked in _exit(), so we make the system call directly.
   ::syscall(SYS_exit_group, status);
 #endif
   ::_exit(status);
 }
 
-// Whether each other thread of this process waits for something.
+// Returns whether all other threads of this process are sleeping.
 bool others_sleep() {
   const std::string self = std::to_string(::gettid());
   const std::filesystem::directory_iterator tasks("/proc/self/task");
@@ -56,12 +57,13 @@ bool others_sleep() {
 }  // namespace
 
 Children::Children(int count, const std::function<void(int)>& fn) {
-  // What stands in a buffer now would be written by every child that flushes.
+  // Flush now, or every child would inherit the buffered output and could write it again.
   std::fflush(nullptr);
   const pid_t parent = ::getpid();
   for (int i = 0; i < count; ++i) {
-    // AddressSanitizer's allocator has locks that a fork does not release (g++ 12, clang 14). If another thread
-    // allocates during the fork, the child waits for ever. Some programs get it only by linking: see asan.cmake.
+    // AddressSanitizer's allocator has locks that fork() does not release (g++ 12, clang 14). If another thread is
+    // allocating during the fork, the child deadlocks, so we wait until the other threads sleep. dlsym() detects the
+    // programs that are linked with the sanitizer but not compiled with it (see tests/asan.cmake).
     if (sanitized || ::dlsym(RTLD_DEFAULT, "__asan_init") != nullptr) eventually(others_sleep, Millis(1'000));
     const pid_t pid = ::fork();
     if (pid == 0) run_child(fn, i, parent);

@@ -1,5 +1,5 @@
 #pragma once
-// For tests of what becomes of leases in processes that fork and end.
+// Helpers for tests of what happens to leases when a process forks or exits.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -14,17 +14,17 @@
 
 namespace redlease::inline v0 {
 
-// So long that no load of the machine is taken for a loss.
+// These times are so long that a busy machine cannot cause the loss of a lease.
 inline const LeaseOptions long_lease{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
-// A ManualClock that advances by this much makes a renewal of such a lease due.
+// Advancing a ManualClock by this much makes the renewal of a `long_lease` due.
 inline constexpr Millis long_lease_renewal_time{240'000};
 
 inline void require(bool condition, const std::string& what) {
   if (!condition) throw std::runtime_error(what);
 }
 
-// In a process of its own, which throws what is wrong and else ends with 0. One that ends by a signal shows as minus
-// its number.
+// Runs `body` in a child process, and expects the child to exit with 0. `body` reports a failure by throwing. If a
+// signal ends the child, the failure message shows the negated signal number.
 inline void expect_success_in_child(const std::function<void()>& body, Millis limit = Millis(60'000)) {
   const auto statuses = run_children(
       1, [&](int) { body(); }, limit);

@@ -6,8 +6,8 @@
 
 namespace redlease::inline v0 {
 
-/// How much longer than asked a thread of this process slept: a busy machine delays other threads about as much.
-/// What it oversleeps by less than `usual` is not counted.
+/// Estimates how much a busy machine delays this process. A background thread sleeps for 1 ms at a time, and adds up
+/// how late it wakes. A delay of at most `usual` is not counted.
 class MachineDelay {
  public:
   explicit MachineDelay(LeaseClock::duration usual = {}) : usual_(usual) {}

@@ -9,7 +9,7 @@
 
 namespace redlease::inline v0 {
 
-/// How much memory this process occupies, in KiB.
+/// Returns the resident memory of this process, in KiB.
 inline long resident_kib() {
   std::ifstream in("/proc/self/statm");
   long total = 0;
@@ -18,13 +18,14 @@ inline long resident_kib() {
   return resident * (::sysconf(_SC_PAGESIZE) / 1'024);
 }
 
-/// How much is in a directory, "/proc/self/fd" say.
+/// Returns the number of entries in a directory, such as "/proc/self/fd".
 inline std::ptrdiff_t count_entries(const char* directory) {
   using Entries = std::filesystem::directory_iterator;
   return std::distance(Entries(directory), Entries());
 }
 
-/// Of this process, so only for tests in real time. A sanitizer's own comes with the first.
+/// Returns the number of threads that this process really has, so it suits only tests in real time. A sanitizer starts
+/// its own thread together with the program's first one, so we start a thread first to keep the count stable.
 inline std::ptrdiff_t thread_count() {
   std::thread([] {}).join();
   return count_entries("/proc/self/task");

@@ -1,6 +1,6 @@
 #pragma once
-/// REDLEASE_SANITIZED is defined, and `sanitized` true, in a build with AddressSanitizer or ThreadSanitizer. It is
-/// several times slower, so what loads the machine does less of it there. With ThreadSanitizer,
+/// In a build with AddressSanitizer or ThreadSanitizer, REDLEASE_SANITIZED is defined and `sanitized` is true. Such a
+/// build is several times slower, so heavy tests use this to do less work. With ThreadSanitizer,
 /// REDLEASE_THREAD_SANITIZED is defined too.
 #if defined(__SANITIZE_THREAD__)
 #define REDLEASE_THREAD_SANITIZED

@@ -14,7 +14,8 @@
 
 namespace redlease::inline v0 {
 
-// A robust mutex is only ever tried: the kernel frees it when its owner dies, at once and whoever waits for the child.
+// `inside` is a robust mutex, so the kernel frees it as soon as its owner dies, even before the dead process has been
+// reaped. Nobody ever blocks on it, because enter() only tries to lock it.
 struct SharedPage::Content {
   pthread_mutex_t inside{};
   std::atomic<pid_t> owner{0};
@@ -54,7 +55,7 @@ bool SharedPage::enter() {
 }
 
 void SharedPage::leave() {
-  if (content_->owner != ::gettid()) return;  // entered as a violation
+  if (content_->owner != ::gettid()) return;  // this thread's enter() was a violation, so it does not own the mutex
   content_->owner = 0;
   ::pthread_mutex_unlock(&content_->inside);
 }

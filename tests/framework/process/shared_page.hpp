@@ -5,8 +5,8 @@
 
 namespace redlease::inline v0 {
 
-/// Memory shared with the children forked after it was made, which tells whether two were ever inside a critical
-/// section at once. A process that dies inside has left: the kernel sees to that.
+/// Memory that is shared with the child processes that are forked after its creation. It detects whether two processes
+/// were ever inside a critical section at once. A process that dies inside counts as having left.
 class SharedPage {
  public:
   SharedPage();
@@ -14,18 +14,20 @@ class SharedPage {
   SharedPage(const SharedPage&) = delete;
   SharedPage& operator=(const SharedPage&) = delete;
 
-  /// Whether nobody else is inside; if somebody is, that is a violation. Call leave() on the same thread either way.
+  /// Enters the critical section. If somebody else is inside, it counts a violation and returns false. In either case,
+  /// call leave() on the same thread.
   bool enter();
   void leave();
 
   std::uint64_t entries() const;
   std::uint64_t violations() const;
-  std::uint64_t died_inside() const;  ///< noticed by the next to enter
+  /// Returns how many processes died inside the critical section. A death is counted at the next enter().
+  std::uint64_t died_inside() const;
 
   static constexpr std::size_t counters = 64;
-  /// For whatever a test wants to count; 0 at first.
+  /// Returns a shared counter that a test may use for any purpose. All counters start at 0.
   std::atomic<std::int64_t>& counter(std::size_t index = 0);
-  /// Sets a counter to `value`, if it is lower.
+  /// Sets a counter to `value`, unless the counter is already higher.
   void raise(std::size_t index, std::int64_t value);
 
  private:

@@ -26,7 +26,8 @@ class Judge {
 
   void see(const AofCommand& command) {
     ++at_;
-    // A release before the end of a min_hold shortens the lease. The next command marks it as released.
+    // Shortening a lease is a violation, unless it is part of a release before the end of min_hold. In that case the
+    // very next command marks the lease as released.
     const std::string shortened = std::exchange(shortened_, {});
     follow(command);
     if (!shortened.empty() && !released_) history_.violations.push_back(shortened);
@@ -74,7 +75,8 @@ class Judge {
     std::uint64_t number = 0;
     std::string version, token, since;
     words >> version >> number >> token >> since;
-    // "v1 fence token since-holder": released, and busy until its min_hold is over.
+    // A hyphen, as in "v1 fence token since-holder", marks a lease that was released but stays busy until its min_hold
+    // is over.
     released_ = since.find('-') != since.npos;
     if (released_) {
       if (number != last_fence_ || token != holder_) violation("released by " + token + ", which did not hold it");
@@ -89,7 +91,7 @@ class Judge {
     announced_ = token;
   }
 
-  // A member's second word is the waiter's token.
+  // Applies a command to our copy of the queue. The second word of each queue entry is the waiter's owner token.
   void queue(const AofCommand& command) {
     const std::string& verb = command[0];
     if (verb == "ZADD") {
@@ -134,7 +136,7 @@ class Judge {
   void renewal(long long until) {
     ++history_.renewals;
     if (!holder_) violation("a renewal revived it");
-    if (released_ && until > until_ + 1) violation("what was released was renewed");  // 1: the server's rounding
+    if (released_ && until > until_ + 1) violation("what was released was renewed");  // allows 1 ms for rounding
     if (until < until_ && !released_)
       shortened_ = here("a renewal shortened it by " + std::to_string(until_ - until) + " ms");
     until_ = until;
@@ -157,9 +159,9 @@ class Judge {
   History history_;
   std::size_t at_{0};
   std::optional<std::string> holder_, announced_;
-  std::set<std::string> popped_;  // in this transaction
-  bool released_{false};          // by its holder, before its min_hold was over
-  std::string shortened_;         // the violation, unless the next command explains it
+  std::set<std::string> popped_;  // the tokens that were popped from the queue in the current transaction
+  bool released_{false};          // whether the holder released the lease before its min_hold was over
+  std::string shortened_;         // a violation to report, unless the next command marks a release
   std::map<std::string, double> queue_of_;
   long long until_{0};
   std::uint64_t last_fence_{0}, written_{0};
@@ -176,7 +178,8 @@ std::vector<AofCommand> read_history(const std::string& server_dir) {
     if (!file.path().string().ends_with(".incr.aof")) continue;
     std::ifstream in(file.path(), std::ios::binary);
     RawReader reader;
-    // In blocks, since the reader moves all that it has not read yet now and then.
+    // We feed the file in blocks, because the reader often moves all of its unparsed bytes, which would be slow for a
+    // whole file.
     for (std::string block(65'536, '\0'); in.read(block.data(), std::ssize(block)), in.gcount() > 0;) {
       reader.feed(std::string_view(block).substr(0, static_cast<std::size_t>(in.gcount())));
       while (const auto reply = reader.next()) {

@@ -1,5 +1,6 @@
 #pragma once
-// What a server did to one lease, in the order in which it did it: its append-only file, read and judged.
+// Reads a server's append-only file (AOF), which lists every write in the order of execution, and checks that the
+// writes to one lease follow the safety rules.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -8,30 +9,34 @@ namespace redlease::inline v0 {
 
 using AofCommand = std::vector<std::string>;
 
-/// Lines for redis.conf.
+/// Returns the lines for redis.conf that make a server keep a complete append-only file.
 std::vector<std::string> aof_config();
 
-/// All that the server in this directory has written since it started, in order. Throws std::runtime_error if there is
-/// none.
+/// Returns, in order, all write commands that the server in this directory has logged since it started. Throws
+/// std::runtime_error if there are none.
 std::vector<AofCommand> read_history(const std::string& server_dir);
 
 struct History {
-  std::size_t grants{};       ///< of K, to whomever
-  std::size_t ours{};         ///< of them, those that came with a fence
-  std::size_t handed_over{};  ///< of them, those to the first in the queue while another's token stood there
-  std::size_t renewals{};     ///< of K
-  std::size_t released{};     ///< before a min_hold was over
-  std::size_t removals{};     ///< of K, by a release or by the server when its time was over
-  std::size_t writes{};       ///< to the resource
+  std::size_t grants{};       ///< how often the lease was granted, by any client
+  std::size_t ours{};         ///< the grants that came with a fence, and so were made by redlease
+  std::size_t handed_over{};  ///< the grants that passed the lease directly from its holder to the first waiter
+  std::size_t renewals{};     ///< how often the lease's expiry was changed
+  std::size_t released{};     ///< the releases that came before the end of min_hold
+  std::size_t removals{};     ///< how often the lease's key was deleted, by a release or on expiry
+  std::size_t writes{};       ///< the writes to the protected resource
   std::vector<std::string> violations;
 };
 
-/// It cannot see whether the one who released was the holder, which is not in the file. The rules: nobody is granted K
-/// while another's token stands there, unless he leaves the front of the queue in the same transaction (a release or a
-/// break that hands over); K never stands without an expiry, and no renewal shortens it or makes it (a release before
-/// its min_hold is over may shorten it once, and then none lengthens it); a grant of ours has its fence in the same
-/// transaction; fences grow from grant to grant; the resource (a hash by fenced_set, whose values are tokens) never
-/// goes back to an older fence nor takes one fence from two tokens.
+/// Checks the history of the lease `key` against these rules:
+/// - The lease is not granted while another token holds it. The exception is a hand-over, in which a release or a break
+///   pops the new holder from the front of the queue in the same transaction.
+/// - The lease always has an expiry, and a renewal neither creates nor shortens it. A release before the end of
+///   min_hold may shorten it, and after that no renewal may extend it.
+/// - Each fence is higher than the last, and names the same token as the grant in its transaction.
+/// - `resource` never goes back to an older fence, and never accepts one fence from two tokens. It is a hash that
+///   fenced_set writes, with owner tokens as values.
+///
+/// It cannot check that the client which deleted the lease was its holder, because the file does not record that.
 History check_history(const std::vector<AofCommand>&, const std::string& key, const std::string& resource = "");
 
 }  // namespace redlease::inline v0

@@ -134,7 +134,7 @@ bool is_alive(pid_t process) {
   std::ifstream stat("/proc/" + std::to_string(process) + "/stat");
   std::string text;
   if (!std::getline(stat, text)) return false;
-  const char state = text.at(text.rfind(')') + 2);  // the name before it may hold anything
+  const char state = text.at(text.rfind(')') + 2);  // the state follows the process name, which may contain ')'
   return state != 'Z' && state != 'X';
 }
 
@@ -158,7 +158,8 @@ bool Board::inside(int id) {
 bool Board::overlaps_another(int id) {
   for (int other = 0; other < max_contenders; ++other) {
     if (other == id || life_of(other) != 0) continue;
-    // The other first: had its time only come now, ours would be over.
+    // The order matters. If we checked this contender first, its lease could expire and pass to the other one between
+    // the two checks, and we would report an overlap that never happened.
     if (inside(other) && inside(id)) return true;
   }
   return false;

@@ -1,5 +1,5 @@
 #pragma once
-// Processes that contend for one lease, and a parent that does them harm.
+// Runs several processes that compete for one lease, while the parent process pauses and kills them at random.
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -15,24 +15,25 @@
 
 namespace redlease::inline v0 {
 
-/// What the contenders know of each other, in shared memory.
+/// The state that the contenders share, in shared memory. It is used to detect two holders at the same time.
 ///
-/// Each contender has an id, and the time until which it considers itself the holder. It writes that time before it
-/// first looks at held(), and clears it before it sends the release. So if a holder finds another whose time is not
-/// over, there are two holders. A holder that was paused or killed does no harm here: its time passes by itself.
+/// Each contender has an id, and publishes the time until which it considers itself the holder. It is "inside" until
+/// then. It writes that time before it first calls held(), and clears it before it sends the release. So if a holder
+/// finds another contender inside, there are two holders. A holder that was paused or killed causes no false alarm,
+/// because its time runs out by itself.
 class Board {
  public:
   static constexpr int max_contenders = 16;
   enum Count : std::size_t {
-    stop_requested,   ///< not 0: go home
-    busy,             ///< answers
-    unknown,          ///< outcomes
-    unavailable,      ///< outcomes
-    overlaps,         ///< two holders
-    lost_early,       ///< a renewal or release found the lease lost before its deadline
-    refused_late,     ///< stale writes, of somebody whose deadline had passed
-    refused_in_time,  ///< writes of somebody who held the lease
-    longest_excess,   ///< of an acquire beyond its limit, in ms
+    stop_requested,   ///< set to 1 to make all contenders exit
+    busy,             ///< acquires with the outcome `busy`
+    unknown,          ///< acquires with the outcome `unknown`
+    unavailable,      ///< acquires with the outcome `unavailable`
+    overlaps,         ///< how often two contenders held the lease at once
+    lost_early,       ///< how often a renewal or release found the lease lost before its deadline
+    refused_late,     ///< fenced writes that were refused when the writer no longer held the lease
+    refused_in_time,  ///< fenced writes that were refused although the writer still held the lease
+    longest_excess,   ///< the longest time by which an acquire exceeded its time limit, in ms
     number_of_counts
   };
 
@@ -44,15 +45,17 @@ class Board {
   std::int64_t min_done(int contenders);
 
   void enter(int id, Deadline until);
-  /// Whether this contender and another are inside now. Others with is_held_by() are left out: they look for
-  /// overlaps themselves, since only they know whether the machine was too busy to kill their process in time.
+  /// Returns whether this contender and another are both inside now. It ignores other contenders that have called
+  /// is_held_by(). Those check for overlaps themselves, because only they know whether the machine was too busy to kill
+  /// their process in time.
   bool overlaps_another(int id);
   void still_inside(int id, Deadline until) { time_of(id) = until.time_since_epoch().count(); }
   void leave(int id);
   bool inside(int id);
-  /// The time until which the contender considers itself the holder; long ago if it does not.
+  /// Returns the time until which the contender considers itself the holder, or a time long past if it does not.
   Deadline until(int id) { return Deadline(LeaseClock::duration(time_of(id))); }
-  /// From now on this process holds the lease for the contender. It is inside only while it lives.
+  /// Declares that `process`, such as a command of `redlease run`, holds the lease on behalf of the contender. From now
+  /// on, the contender counts as inside only while that process is alive.
   void is_held_by(int id, pid_t process) { life_of(id) = process; }
 
   SharedPage& page() { return page_; }
@@ -72,50 +75,52 @@ class Board {
 
 struct ContestConfig {
   std::string key{"contest"};
-  std::string resource{};  ///< what is written under the lease by fenced_set; empty: nothing
-  std::string witness{};   ///< the URL of the server to which it is written; empty: the one that grants the lease
-  std::string journal{};   ///< the file of the contenders' Journal; empty: none
-  Millis quarantine{0};    ///< ClientOptions::quarantine: a test's servers have just started, and forgot nothing
-  /// How much lower than the last one a fence may be. Servers that have lost their fences take new ones from the time
-  /// that the client tells, which may be wrong by a round trip.
+  std::string resource{};  ///< the key that holders write with fenced_set; if empty, they write nothing
+  std::string witness{};   ///< the URL of the server that stores `resource`; if empty, the lease's server
+  std::string journal{};   ///< the file for the contenders' Journal; if empty, no journal is kept
+  Millis quarantine{0};    ///< ClientOptions::quarantine; 0 because a test's servers have only just started
+  /// How much lower than the previous fence a new one may be. Servers that have lost their fences derive new ones from
+  /// a time that the client sends, which may be wrong by a round trip.
   Millis fence_error{0};
   unsigned acks{0};  ///< ClientOptions::acks
   Millis ttl{60};
   Millis op_timeout{20};
 };
 
-/// The journal of this contender.
+/// Opens the journal of the contender `id`.
 Journal journal_of(const ContestConfig&, Board&, int id);
 
-/// Whether a process is there, and no zombie.
+/// Returns whether the process exists and is not a zombie.
 bool is_alive(pid_t);
 
-/// Contends until the board says that it is over.
+/// Acquires and releases the lease in a loop, until Board::stop_requested is set.
 void contend(const std::string& url, const ContestConfig&, Board&, int id);
 
-/// The same as another library would: SET NX PX and compare-and-delete, on hiredis. Keeps a journal.
+/// Like contend(), but locks as another library would, with SET NX PX and a compare-and-delete script sent through
+/// hiredis. It records its requests in a Journal.
 void contend_in_plain_redis(const std::string& server, const ContestConfig&, Board&, int id);
 
-/// The processes, one for each contender.
+/// Runs one process for each contender, and lets the test pause and kill these processes.
 class Contest {
  public:
-  /// `contender` is run in each process, with its id. The seed decides who is harmed, and for how long.
+  /// Each process runs `contender` with its id. The seed decides which processes are paused or killed, and how long the
+  /// pauses last.
   Contest(int contenders, std::function<void(int id)> contender, unsigned seed = 17);
 
-  /// Stops this contender's process, whatever it is doing; returns when it stands still.
+  /// Pauses this contender's process with SIGSTOP, whatever it is doing. Returns once the process has stopped.
   void stop(int which);
   void resume(int which);
-  /// Stops a process inside for a random time up to `longest`. Returns that time, or 0 if it had left before it
-  /// stopped.
+  /// Pauses a process that holds the lease, for a random time up to `longest`. Returns that time, or 0 if the process
+  /// no longer held the lease when it stopped.
   Millis pause_inside(Board&, Millis longest);
-  /// Kills this contender's process, whatever it is doing, and starts another with its id. Returns whether it was
-  /// inside.
+  /// Kills this contender's process, whatever it is doing, and starts another with the same id. Returns whether the
+  /// killed process held the lease.
   bool kill(int which, Board&);
-  /// The same with a process that was inside a moment ago.
+  /// Like kill(), but chooses a process that held the lease a moment ago.
   bool kill_inside(Board& board) { return kill(await_somebody_inside(board), board); }
-  /// Whether a process has ended. None should before the contest is over.
+  /// Returns whether any process has ended, which should not happen before finish() is called.
   bool anyone_ended() const;
-  /// The exit statuses that are not 0, as a text.
+  /// Tells all contenders to exit, and waits for them. Returns a list of those that failed, or an empty string.
   std::string finish(Board&);
 
  private:
@@ -127,9 +132,9 @@ class Contest {
   Dice dice_;
 };
 
-/// How many sections a process makes in the longest of the tests.
+/// How many critical sections each process must complete in the longest of the tests.
 inline constexpr int sections = 300;
-/// How long a test may take at most.
+/// The time limit for a test that runs a contest.
 inline constexpr Millis contest_timeout{300'000};
 
 }  // namespace redlease::inline v0

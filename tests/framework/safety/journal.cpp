@@ -44,11 +44,11 @@ class Historian {
  private:
   struct Client {
     int process{-1};
-    const char* open{nullptr};  // the call that has not ended
+    const char* open{nullptr};  // the name of the call that is in progress, if any
     bool holds{false};
     std::string key{};
     std::uint64_t fence{};
-    std::int64_t latest{};  // of its events
+    std::int64_t latest{};  // the time at which this client's last call completed
   };
 
   void see(Client& client, Journal::Step step, std::int64_t now, std::int64_t when, std::uint64_t fence,
@@ -79,7 +79,8 @@ class Historian {
     }
   }
 
-  // A client that was killed. Nobody knows whether its last call was executed.
+  // Closes the history of a client that was killed or whose journal ends. If it had a call in progress or held a lease,
+  // that is recorded as "info", which is Jepsen's type for an unknown outcome.
   void end(Client& client, std::int64_t now, std::int64_t when) {
     if (client.open != nullptr) {
       complete(client, "info", now);
@@ -103,7 +104,8 @@ class Historian {
     client.latest = time;
     events_.push_back({time, client.process, type.data(), client.open, client.key, client.fence, lost});
     client.open = nullptr;
-    // To a checker, a call without an outcome may go on for ever. So the client goes on as another process.
+    // A Jepsen checker assumes that a call with an unknown outcome may still be running, and a process can have only
+    // one call at a time. So the client continues under a new process number.
     if (type == "info") client.process = processes_++;
   }
 

@@ -12,21 +12,23 @@
 
 namespace redlease::inline v0 {
 
-/// The requests of one contender, and their outcomes. All clients write to one file, for write_history().
+/// Records the requests of one contender and their outcomes. All contenders append to the same file, which
+/// write_history() reads.
 class Journal {
  public:
   enum Step : std::uint8_t {
-    begins,    ///< a client. If the last one with this name was killed while it held a lease, it held it until `when`
-    asks,      ///< for a lease
-    granted,   ///< and it holds the lease at `when`
-    refused,   ///< certainly not granted
-    unclear,   ///< an acquire or a release may have been executed
-    releases,  ///< what it held until `when`
+    begins,    ///< a client starts; if a killed client of the same name held a lease, it did so until `when`
+    asks,      ///< the client sends an acquire
+    granted,   ///< the acquire succeeded, and the client holds the lease at `when`
+    refused,   ///< the acquire was certainly not granted
+    unclear,   ///< the acquire or release may or may not have been executed
+    releases,  ///< the client sends a release for a lease that it held until `when`
     released,
-    lost,  ///< since `when`, it no longer considers itself the holder
+    lost,  ///< the client stopped considering itself the holder at `when`
   };
 
-  /// An empty file name: nothing is written. `until` is the time of a client that was killed and had this name.
+  /// If `file` is empty, nothing is recorded. If an earlier client with this name was killed while it held a lease,
+  /// `until` is that lease's deadline.
   Journal(const std::string& file, std::string name, Deadline until) : name_(std::move(name)) {
     if (file.empty()) return;
     file_ = TestFd(::open(file.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
@@ -35,7 +37,8 @@ class Journal {
   }
 
   void ask(const std::string& key) { note(asks, Deadline::max(), key); }
-  /// One write, so that lines of several processes do not mix. `when` is now, if it is later.
+  /// Appends one line with a single write(), so that the lines of different processes do not mix. If `when` is in the
+  /// future, the current time is recorded instead.
   void note(Step step, Deadline when = Deadline::max(), const std::string& key = "-", std::uint64_t fence = 0) {
     if (!file_) return;
     const Deadline now = LeaseClock::now();
@@ -51,8 +54,8 @@ class Journal {
   TestFd file_;
 };
 
-/// Writes one history of all journals in this folder, in Jepsen's format: see docs/internals/verification.md. The
-/// name of each journal is put before its keys. Throws std::runtime_error if the file cannot be written.
+/// Merges all journals in `folder` into one history in Jepsen's format (see docs/internals/verification.md). Each key
+/// is prefixed with the file name of its journal. Throws std::runtime_error if `file` cannot be written.
 void write_history(const std::string& folder, const std::string& file);
 
 }  // namespace redlease::inline v0

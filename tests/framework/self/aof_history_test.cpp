@@ -1,4 +1,5 @@
-// The judge of the other safety tests, judged: each rule refuses a history that breaks it.
+// Tests check_history(), on which the safety tests rely. For each of its rules, it must reject a history that breaks
+// the rule.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -1,4 +1,4 @@
-// The tests' own ground: processes and what they share.
+// Tests the framework's helpers for child processes: Children and SharedPage.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <unistd.h>

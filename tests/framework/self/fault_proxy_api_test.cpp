@@ -1,4 +1,4 @@
-// What users of FaultProxy rely on beyond what our own tests need.
+// Tests the behaviour of FaultProxy that users of the test kit rely on, beyond what the project's own tests need.
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
@@ -64,7 +64,8 @@ TEST(FaultProxy, FaultsApplyToOpenAndNewConnections) {
   EXPECT_GE(pings(), milliseconds(80));
   proxy.heal();
   proxy.dribble(1, milliseconds(2));
-  EXPECT_GE(pings(), milliseconds(2 * 2 * 13));  // 14 bytes go up and 7 come down, each with a pause before the next
+  // Each of the two PINGs has 14 bytes, with a pause of 2 ms between one byte and the next.
+  EXPECT_GE(pings(), milliseconds(2 * 2 * 13));
   proxy.heal();
   proxy.stall();
   RawClient fresh(proxy.url());

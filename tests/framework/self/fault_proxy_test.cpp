@@ -1,4 +1,4 @@
-// The proxy that does harm: exactly as much as it was told to.
+// Tests that FaultProxy forwards traffic unchanged, and injects exactly the faults that a test asks for.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -23,7 +23,7 @@ const std::string reply = "+OK\r\n";
 
 struct Ending {
   std::string bytes;
-  int error;  // 0: an orderly end
+  int error;  // the errno of the last read, or 0 if the connection was closed normally
 };
 
 Ending read_to_the_end(const TestFd& fd) {
@@ -81,7 +81,7 @@ TEST_P(FaultProxyTest, EveryCutDeliversExactlyItsBytes) {
       faults.down.cut_after = down;
       proxy.on_next(faults);
       const TestFd client = connect_to(proxy.url());
-      // All at once; a cut at 0 may close before that.
+      // We ignore the result of send(), because with a cut after 0 bytes the proxy may already have closed.
       ::send(client.get(), request.data(), request.size(), MSG_NOSIGNAL);
       const Ending ending = read_to_the_end(client);
       EXPECT_EQ(ending.bytes, reply.substr(0, down)) << up << " up";
@@ -215,7 +215,7 @@ TEST(FaultProxyOverTcp, ProxyWithoutFreeDescriptorsDoesNotSpin) {
   const int lowest = TestFd(::dup(0)).get();
   const rlimit one_more{static_cast<rlim_t>(lowest) + 1, usual.rlim_max};
   ::setrlimit(RLIMIT_NOFILE, &one_more);
-  const TestFd client = connect_to(front);  // takes the last
+  const TestFd client = connect_to(front);  // takes the last free descriptor, so the proxy cannot accept it
   const std::clock_t before = std::clock();
   std::this_thread::sleep_for(milliseconds(300));
   const std::clock_t used = std::clock() - before;

@@ -1,4 +1,4 @@
-// What users of RedisServer rely on beyond what our own tests need.
+// Tests the behaviour of RedisServer that users of the test kit rely on, beyond what the project's own tests need.
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <signal.h>
@@ -26,7 +26,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Sets a variable of the environment, or removes it, until the end of the scope.
+// Sets an environment variable until the end of the scope, or unsets it if `value` is null.
 class Variable {
  public:
   Variable(const char* name, const char* value) : name_(name) {
@@ -46,7 +46,7 @@ std::string usual_server() {
   return named != nullptr ? named : "redis-server";
 }
 
-// A program that notes its name and then becomes the usual server.
+// Writes a shell script that prints its own path and then executes the usual server.
 void write_server(const std::string& path) {
   std::ofstream(path) << "#!/bin/sh\nPATH=/usr/bin:/bin:/usr/local/bin\necho \"this is $0\"\nexec " << usual_server()
                       << " \"$@\"\n";
@@ -93,13 +93,13 @@ TEST(RedisServer, ServerDirectoryMayNeedUrlEscaping) {
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
 
-// Starts a child right after the next fork. It keeps copies of all descriptors, like one that another thread of the
-// program forks at that moment.
+// If `hoard` is set, the handler fork_hoarder() starts an extra child right after the next fork(). That child keeps
+// copies of all descriptors open, as if another thread of the program had forked at that moment.
 bool hoard{};
 pid_t hoarder{-1};
 void fork_hoarder() {
   if (!std::exchange(hoard, false)) return;
-  hoarder = static_cast<pid_t>(::syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0));  // fork() may not call itself
+  hoarder = static_cast<pid_t>(::syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0));  // a fork handler must not call fork()
   if (hoarder != 0) return;
   ::alarm(30);
   while (true) ::pause();

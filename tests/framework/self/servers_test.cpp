@@ -1,4 +1,4 @@
-// The tests' own ground: servers, clients, monitors, scripted answers.
+// Tests RedisServer, RawClient and Monitor, on which most other tests rely.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <unistd.h>
@@ -154,7 +154,7 @@ TEST(RedisServer, ServerIsReachableWhileLoading) {
 
 TEST(RedisServer, ServerDiesWithParentProcess) {
   SharedPage page;
-  const TempDir inherited;  // the child leaves its server's directory in it
+  const TempDir inherited;  // the killed child cannot remove its server's directory, so it goes in here
   const auto statuses = run_children(1, [&](int) {
     ::setenv("TMPDIR", inherited.path().c_str(), 1);
     RedisServer server;
@@ -164,7 +164,7 @@ TEST(RedisServer, ServerDiesWithParentProcess) {
   EXPECT_EQ(statuses, std::vector<int>{-SIGKILL});
   const auto pid = static_cast<pid_t>(page.counter());
   ASSERT_GT(pid, 0);
-  // Whoever inherits it may take its time to bury it.
+  // The process that adopts the orphaned server may be slow to reap it, so a zombie counts as dead too.
   const auto dead = [&] {
     std::ifstream stat("/proc/" + std::to_string(pid) + "/stat");
     std::string id, name, state;
@@ -184,7 +184,7 @@ TEST(RawClient, WriteToDeadServerThrowsWithoutSigpipe) {
 TEST(Monitor, SyncSeesAllCompletedCommands) {
   const RedisServer server;
   RawClient client(server.unix_url());
-  // Valkey 8.1 tells quotes and backslashes as they are, so that nobody can take its lines apart.
+  // Valkey 8.1 does not escape quotes and backslashes in MONITOR's output, so such lines cannot be parsed.
   const bool quotes = client.command({"INFO", "server"}).text.find("valkey_version") == std::string::npos;
   const std::string value = quotes ? "a \"b\"\\\n\x01\xff" : "a b\n\x01\xff";
   Monitor monitor(server.url());

@@ -1,5 +1,5 @@
 #pragma once
-// Certificates made on the spot, as PEM files.
+// Generates TLS certificates and private keys for tests, and saves them as PEM files.
 #include <openssl/ossl_typ.h>
 
 #include <memory>
@@ -10,13 +10,13 @@ namespace redlease::inline v0 {
 class Identity {
  public:
   struct Wanted {
-    std::string name;  // the subject
-    std::string san;   // "DNS:localhost", "IP:127.0.0.1"; empty: none
+    std::string name;  // the subject's common name
+    std::string san;   // the subject alternative name, such as "DNS:localhost" or "IP:127.0.0.1"; may be empty
     long valid_days{1};
     bool authority{false};
   };
 
-  // Signed by `issuer`; by itself if there is none.
+  // Writes the files `stem`.crt and `stem`.key. The certificate is signed by `issuer`, or self-signed if that is null.
   Identity(const std::string& stem, const Wanted& wanted, const Identity* issuer = nullptr);
 
   void save_key_encrypted(const std::string& file, std::string password) const;

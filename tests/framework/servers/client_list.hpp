@@ -7,8 +7,8 @@
 
 namespace redlease::inline v0 {
 
-/// Closes the connections whose line in CLIENT LIST fits, but neither those of replicas nor the asking client's own.
-/// Returns how many.
+/// Closes each connection whose line in CLIENT LIST satisfies `fits`, and returns how many it closed. It spares the
+/// connections of replicas, and that of `client` itself.
 template <class Fits>
 long long kill_clients(RawClient& client, Fits fits, std::initializer_list<const char*> types = {"normal", "pubsub"}) {
   long long killed = 0;
@@ -23,7 +23,7 @@ long long kill_clients(RawClient& client, Fits fits, std::initializer_list<const
   return killed;
 }
 
-/// Sentinels name their connections so.
+/// Returns whether a line of CLIENT LIST describes a sentinel's connection, which is recognizable by its name.
 inline bool is_of_sentinel(const std::string& line) { return line.find(" name=sentinel-") != line.npos; }
 
 }  // namespace redlease::inline v0

@@ -1,6 +1,6 @@
-// Loaded into servers by LD_PRELOAD, in the role of a slow disk. When a server has synced an append-only file, this
-// notes how much of it is safe, in a file of the same name with ".synced" at the end. A test can then stage a power
-// cut.
+// This library is loaded into servers with LD_PRELOAD, and simulates a slow disk. Whenever the server syncs an
+// append-only file, the library writes the synced size to a file of the same name plus ".synced". A test can then
+// simulate a power cut by discarding the rest.
 //
 // The servers may run with an older libc than the one that this is built with, so it calls only functions that every
 // version has. That rules out fstat() and dlsym().
@@ -15,7 +15,7 @@
 
 namespace {
 
-// If a server replies before its sync has ended, the client has this long to cut the power.
+// How long each sync takes. If a server replies before its sync has ended, the test has this long to cut the power.
 constexpr useconds_t sync_micros = 5'000;
 
 int note_sync(int fd) {
@@ -25,7 +25,7 @@ int note_sync(int fd) {
   if (::readlink(link.data(), path.data(), path.size() - 1) < 0) return -1;
   if (!std::string_view(path.data()).ends_with(".aof")) return 0;
 
-  // What another thread appends during the sync is not safe, so the size is read first.
+  // Data that another thread appends during the sync must not count as synced, so we read the size first.
   const std::int64_t size = ::lseek(fd, 0, SEEK_END);
   ::usleep(sync_micros);
 

@@ -26,8 +26,8 @@ std::unique_ptr<RedisServer> start() {
     return std::make_unique<RedisServer>(RedisServerOptions{
         .config = {"enable-debug-command yes", "acl-pubsub-default allchannels"}, .program = program});
   } catch (const std::runtime_error&) {
-    return std::make_unique<RedisServer>(
-        RedisServerOptions{.program = program});  // Redis 6 has neither, and allows both
+    // Redis 6 rejects both settings, but it allows DEBUG and all channels by default.
+    return std::make_unique<RedisServer>(RedisServerOptions{.program = program});
   }
 }
 
@@ -46,7 +46,8 @@ FrozenClockServer::FrozenClockServer(const std::vector<std::string>& channels)
   send_all(listener_.fd, subscribe);
   for (std::size_t i = 0; i <= channels.size(); ++i) listener_.receive();
   for (const Script& script : all_scripts) add({"SCRIPT", "LOAD", script.source()});
-  add({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});  // what has expired goes when it is next looked at, and at no other time
+  // Expired keys are then deleted only when a command accesses them, which makes the server deterministic.
+  add({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
 }
 
 Reply& FrozenClockServer::Socket::receive() {
@@ -61,7 +62,8 @@ Reply& FrozenClockServer::Socket::receive() {
 }
 
 void FrozenClockServer::move_clock(std::int64_t micros) {
-  // The server cuts off what is less than a microsecond.
+  // With the shim, DEBUG SLEEP moves the clock instead of sleeping. We append the digit 5 (half a microsecond), so that
+  // a floating-point error cannot lose a microsecond when the server truncates the number.
   const std::int64_t by = micros - clock_;
   std::string seconds = by < 0 ? "-" : "";
   seconds += std::to_string(std::abs(by) / 1'000'000) + ".";

@@ -14,26 +14,28 @@
 
 namespace redlease::inline v0 {
 
-/// A server whose wall clock moves only when a request says so. Requests go out many at a time, and each is carried out
-/// at exactly its time, however busy the machine is. Every failure throws std::runtime_error. Not thread-safe.
+/// A real server whose wall clock moves only when the test says so. Commands and clock changes are sent in batches, and
+/// each command runs at exactly the intended time, however busy the machine is. Every failure throws
+/// std::runtime_error. The class is not thread-safe.
 class FrozenClockServer {
  public:
-  static constexpr Deadline deadline{};  ///< for encoders: the server refuses nothing as too late
+  /// Pass this deadline when encoding a script. The server then never refuses the request as too late.
+  static constexpr Deadline deadline{};
 
-  /// `channels`: somebody listens there.
+  /// Starts the server and subscribes to `channels`, so that published() can return their messages.
   explicit FrozenClockServer(const std::vector<std::string>& channels = {});
 
-  // What send() sends.
-  void move_clock(std::int64_t micros);                       ///< to this time, forward or back
-  void add(std::initializer_list<std::string_view> command);  ///< must succeed; its reply is skipped
-  detail::Encoder& script();                                  ///< write one script to it
-  void forward(std::string_view request);                     ///< one command in RESP, which counts as a script
-  void mark();                                                ///< ends a group of published messages: see published()
+  // These functions append to the batch that send() sends.
+  void move_clock(std::int64_t micros);                       ///< sets the clock, forward or back
+  void add(std::initializer_list<std::string_view> command);  ///< adds a command; it must succeed
+  detail::Encoder& script();               ///< returns an encoder, to which you write one script call
+  void forward(std::string_view request);  ///< adds an encoded command; reply() returns its reply
+  void mark();                             ///< ends a group of messages for published()
   void send();
 
-  detail::Response& response();          ///< of the next script; valid until the next call
-  detail::Reply& reply();                ///< the same, as it came
-  std::vector<std::string> published();  ///< what was published up to the next mark
+  detail::Response& response();          ///< returns the next script's response, which is valid until the next call
+  detail::Reply& reply();                ///< like response(), but returns the reply as the server sent it
+  std::vector<std::string> published();  ///< returns the messages that were published before the next mark()
 
  private:
   struct Socket {
@@ -46,7 +48,7 @@ class FrozenClockServer {
   Socket connection_, listener_;
   std::int64_t clock_{0};
   std::string frame_;
-  std::deque<bool> scripts_;  // of all commands without a reply, which are scripts
+  std::deque<bool> scripts_;  // for each command whose reply is still unread, whether it is a script
   detail::ConnectionState state_;
   detail::Encoder encoder_{frame_, state_};
   detail::Response response_;

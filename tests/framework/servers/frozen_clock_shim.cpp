@@ -1,4 +1,5 @@
-// Preloaded into a server: its wall clock stands still, and whoever sleeps only moves it. See FrozenClockServer.
+// This library is loaded into the server of a FrozenClockServer with LD_PRELOAD. It freezes the server's wall clock,
+// and makes nanosleep() move that clock instead of sleeping.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -12,7 +13,7 @@
 namespace {
 
 constexpr std::int64_t second{1'000'000};
-std::atomic<std::int64_t> shown{1'800'000'000 * second};  // in microseconds
+std::atomic<std::int64_t> shown{1'800'000'000 * second};  // the time that the clock shows, in microseconds
 
 }  // namespace
 
@@ -39,8 +40,8 @@ REPLACES_LIBC time_t time(time_t* also) noexcept {
   return now;
 }
 
-// Valkey 9.1 asks for the time once in a millisecond, and counts the processor's ticks in between. It does not if it
-// cannot find out that they are steady.
+// Valkey 9.1 reads the wall clock only once per millisecond, and counts the processor's ticks in between, which would
+// let the time move. It does so only if /proc/cpuinfo says that the ticks are steady, so we hide that file.
 REPLACES_LIBC FILE* fopen64(const char* __restrict path, const char* __restrict mode) {
   return std::string_view(path) == "/proc/cpuinfo" ? nullptr : fopen(path, mode);
 }

@@ -1,5 +1,6 @@
 #pragma once
-// Listening sockets of this process, whose backlog takes connections without a thread.
+// Local sockets for tests of connecting: one that listens, one that never answers, and one that refuses. They need no
+// thread, because the kernel completes connections into the listen backlog.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -61,7 +62,7 @@ class Listener {
   OwnedFd fd_;
 };
 
-// Listens, but its backlog is full: the kernel answers no further attempt.
+// A listening socket whose backlog is full, so that further attempts to connect get no answer.
 class BlackHole {
  public:
   explicit BlackHole(const SocketAddress& at = ip_address("127.0.0.1", 0)) : listener_(at, 0) {
@@ -79,7 +80,7 @@ class BlackHole {
   std::vector<OwnedFd> fillers_;
 };
 
-// A port on which nobody listens, held by a bound socket so that nobody begins to.
+// A port that refuses connections. A bound socket reserves it, so that no other process can start listening there.
 class ClosedPort {
  public:
   explicit ClosedPort(const std::string& host = "127.0.0.1") : address_(ip_address(host, 0)) {
@@ -99,7 +100,8 @@ class ClosedPort {
   OwnedFd fd_;
 };
 
-// A signal every two milliseconds, whose handler lets no call be restarted.
+// While this object exists, the process gets SIGALRM every 2 ms. The handler is installed without SA_RESTART, so
+// blocking system calls fail with EINTR.
 class SignalStorm {
  public:
   SignalStorm() {
@@ -121,7 +123,8 @@ class SignalStorm {
   struct sigaction before_ {};
 };
 
-// For real time. Tests in virtual time check how soon after its timeout a call ends.
+// Expects that `call` takes at least `timeout`. The upper bound is generous, because this runs in real time. The tests
+// in virtual time check how soon after its timeout a call ends.
 inline void expect_times_out(Millis timeout, const std::function<void()>& call) {
   const Stopwatch watch;
   call();

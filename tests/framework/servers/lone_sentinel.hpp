@@ -6,7 +6,8 @@
 
 namespace redlease::testing_support {
 
-// A real sentinel in the state that a partition leaves: it names this primary, with this epoch, and replaces nobody.
+// A real sentinel that behaves as if a partition had cut it off from the others. It names the given primary with the
+// given epoch, and never starts a failover, because it cannot reach its quorum of 9.
 struct LoneSentinel : RedisServer {
   explicit LoneSentinel(const RedisServer& primary, int epoch = 0, const std::string& more_config = "")
       : RedisServer(
@@ -19,7 +20,7 @@ inline std::string sentinel_url(std::uint16_t port) {
   return fmt::format("redis+sentinel://127.0.0.1:{}/mymaster", port);
 }
 
-// Whether the client gets a new lease, and from this server.
+// Acquires a lease with a new name, and returns whether that succeeded and the lease is stored on `server`.
 inline bool acquires_at(Client& client, const RedisServer& server, Millis op_timeout = 5s) {
   const std::string key = fresh_key();
   const auto result = client.try_acquire<Lease>(key, with_op_timeout(op_timeout, 10min));

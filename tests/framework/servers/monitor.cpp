@@ -58,7 +58,7 @@ std::string MonitorLine::name() const {
   return result;
 }
 
-// 1700000000.123456 [0 127.0.0.1:50000] "SET" "key" "value"
+// A line looks like this: 1700000000.123456 [0 127.0.0.1:50000] "SET" "key" "value"
 MonitorLine parse_monitor_line(std::string line) {
   const std::size_t open = line.find('[');
   const std::size_t space = line.find(' ', open);
@@ -108,7 +108,7 @@ void Monitor::collect() {
 }
 
 void Monitor::sync() {
-  // Several monitors may watch one server, from several processes.
+  // The marker must be unique, because several monitors in several processes may watch one server.
   static std::atomic<int> markers{0};
   const std::string marker = std::string(marker_prefix) + std::to_string(::getpid()) + "-" + std::to_string(++markers);
   {

@@ -12,21 +12,21 @@
 namespace redlease::inline v0 {
 
 struct MonitorLine {
-  std::string line;  ///< as the server wrote it
+  std::string line;  ///< the whole line, as the server wrote it
   int db{};
-  std::string client;  ///< "127.0.0.1:port", "unix:path", or "lua" for what a script ran
+  std::string client;  ///< "127.0.0.1:port", "unix:path", or "lua" for a command that a script ran
   std::vector<std::string> argv;
 
-  /// In capitals; the server tells it as it was sent.
+  /// Returns the command's name in upper case. MONITOR shows it in whichever case the client used.
   std::string name() const;
   bool by_script() const { return client == "lua"; }
 };
 
-/// Throws std::runtime_error for a line that is none of MONITOR's.
+/// Parses one line of MONITOR's output. Throws std::runtime_error if the line has another format.
 MonitorLine parse_monitor_line(std::string line);
 
-/// What a server receives, from whom and in which order. For one thread. AUTH and other administration is not shown by
-/// the server.
+/// Uses MONITOR to record which commands a server receives, from whom and in which order. MONITOR does not show
+/// administrative commands, such as CONFIG. Use a Monitor from one thread only.
 class Monitor {
  public:
   explicit Monitor(const ServerAddress&, const std::string& password = "");
@@ -34,11 +34,12 @@ class Monitor {
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;
 
-  /// Returns when all is seen that was answered to anybody before. Throws std::runtime_error if the server is gone.
+  /// Waits until every command that the server has answered so far is recorded. Throws std::runtime_error if the server
+  /// is gone.
   void sync();
-  /// All since the last clear(), after a sync().
+  /// Calls sync(), and returns the commands that were recorded since the last clear().
   std::vector<MonitorLine> lines();
-  /// Forgets all that was seen, after a sync().
+  /// Calls sync(), and discards the recorded commands.
   void clear();
 
  private:
@@ -48,11 +49,11 @@ class Monitor {
   RawClient marker_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::string awaited_;  // by sync(); empty once seen
+  std::string awaited_;  // the marker that sync() waits for; cleared when it arrives
   std::vector<MonitorLine> lines_;
   std::exception_ptr failure_;
   bool stopping_{};
-  std::jthread thread_;  // last: it uses all of the above
+  std::jthread thread_;  // declared last, because the thread uses all other members
 };
 
 }  // namespace redlease::inline v0

@@ -1,5 +1,5 @@
 #pragma once
-// For tests that need a quorum with a quarantine, but should not wait for it.
+// Provides servers for tests that need a quorum with a quarantine, but should not wait for the quarantine to end.
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -10,7 +10,8 @@
 
 namespace redlease::inline v0 {
 
-// Returns servers that say that they have been up for an hour. They start while their clocks are an hour behind.
+// Returns servers that report an uptime of one hour. To achieve that, each is restarted with its clock set back by an
+// hour, and then its clock is corrected.
 inline QuorumServers servers_past_quarantine(std::size_t count, const std::vector<std::string>& config = {}) {
   const ServersWithOwnClocks own;
   QuorumServers servers(count, config);

@@ -8,7 +8,8 @@
 
 namespace redlease::inline v0 {
 
-/// A path of `library` for LD_PRELOAD, where spaces and colons separate paths: a link if it has one of these.
+/// Returns a path to `library` that can be used in LD_PRELOAD. Spaces and colons are separators in that variable, so if
+/// the path contains one, this returns the path of a symbolic link instead.
 inline std::string for_preload(const std::string& library) {
   if (library.find_first_of(" :") == std::string::npos) return library;
   static const TempDir links;
@@ -18,7 +19,7 @@ inline std::string for_preload(const std::string& library) {
   return link;
 }
 
-/// A value for RedisServerOptions::program, which starts the tests' server with this library loaded into it.
+/// Returns a value for RedisServerOptions::program that starts the usual test server with `library` preloaded.
 inline std::string server_with_preload(const std::string& library) {
   const char* const named = std::getenv("REDLEASE_TEST_SERVER");
   return "env LD_PRELOAD=" + for_preload(library) + " " + (named != nullptr ? named : "redis-server");

@@ -1,5 +1,5 @@
 #pragma once
-// Five servers of their own for a test, and what a quorum over them stores.
+// Starts independent servers for a quorum test, five by default, and lets the test see what each of them stores.
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -33,13 +33,13 @@ class QuorumServers {
     for (const auto& server : servers_) urls.push_back(server->unix_url());
     return quorum_url(urls);
   }
-  // What the key holds at each server; empty: nothing.
+  // Returns the key's value on each server, or an empty string where the key does not exist.
   std::vector<std::string> values(const std::string& key) {
     std::vector<std::string> all;
     for (const auto& server : servers_) all.push_back(RawClient(server->unix_url()).get(key).value_or(""));
     return all;
   }
-  // How many servers have this value there.
+  // Returns the number of servers on which the key has the value `token`.
   std::size_t holding(const std::string& key, const std::string& token) {
     const auto all = values(key);
     return static_cast<std::size_t>(std::count(all.begin(), all.end(), token));
@@ -49,7 +49,8 @@ class QuorumServers {
     const auto is_empty = [](const auto& server) { return RawClient(server->unix_url()).keys().empty(); };
     return static_cast<std::size_t>(std::ranges::count_if(servers_, is_empty));
   }
-  // An acquire returns at the majority. The other servers execute it later, or get the lease only from a renewal.
+  // Renews the lease until every server has it, and returns whether that happened in time. An acquire returns as soon
+  // as a majority has granted the lease. The other servers execute it later, or get the lease only from a renewal.
   bool renew_until_all_hold(Lease& lease, const std::string& prefix = "") {
     const auto all_hold = [&] { return holding(prefix + lease.key().str(), lease.token().str()) == size(); };
     return eventually([&] { return all_hold() || (lease.renew() == RenewOutcome::renewed && all_hold()); });
@@ -59,7 +60,8 @@ class QuorumServers {
   std::vector<std::unique_ptr<RedisServer>> servers_;
 };
 
-// The servers of a test have just started, and nothing was forgotten.
+// Turns the quarantine off, because it would keep a test's newly started servers from granting leases. That is safe
+// here, since these servers have no earlier leases that they could have forgotten.
 inline ClientOptions without_quarantine(ClientOptions options = {}) {
   options.quarantine = Millis(0);
   return options;

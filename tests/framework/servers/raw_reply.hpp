@@ -13,19 +13,19 @@ struct RawReply {
   enum class Kind { nil, status, text, integer, error, array };
   Kind kind{Kind::nil};
   long long integer{};
-  std::string text;  ///< of a status, a text or an error
+  std::string text;  ///< set if the kind is status, text or error
   std::vector<RawReply> elements;
 };
 
-/// For failure messages: `OK`, `(error) …`, `[1, nil]`.
+/// Formats a reply for a failure message, for example as `OK`, `(error) …` or `[1, nil]`.
 std::string to_string(const RawReply&);
 
-/// Bytes in, replies (or a server's commands) out.
+/// Parses a stream of RESP bytes into replies. It can also parse commands, which are arrays of strings.
 class RawReader {
  public:
   RawReader();
   void feed(std::string_view bytes);
-  /// Nothing if more bytes are needed. Throws std::runtime_error for what is not RESP.
+  /// Returns the next reply, or nothing if more bytes are needed. Throws std::runtime_error if the bytes are not RESP.
   std::optional<RawReply> next();
 
  private:
@@ -35,12 +35,12 @@ class RawReader {
   std::unique_ptr<redisReader, Deleter> reader_;
 };
 
-/// Returns the bytes of a reply that consists of this text.
+/// Encodes `text` as a RESP bulk string.
 inline std::string bulk_string(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
 }
 
-/// The bytes of one command.
+/// Encodes one command in RESP.
 std::string raw_command(const std::vector<std::string>& argv);
 
 }  // namespace redlease::inline v0

@@ -1,5 +1,5 @@
 #pragma once
-// Builds the bytes of a script's result, for tests that play the server.
+// Builds the RESP bytes of a script's result, for tests that fake the server's replies.
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -30,7 +30,7 @@ class Element {
   std::string bytes_;
 };
 
-// The result lacks the request ID, which a ScriptedServer adds.
+// Encodes a script's result. It leaves out the request ID, because a ScriptedServer appends that itself.
 inline std::string script_result(std::initializer_list<Element> elements) { return Element::array(elements).bytes(); }
 
 }  // namespace redlease::testing_support

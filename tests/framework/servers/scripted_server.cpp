@@ -25,20 +25,21 @@ std::string to_bytes(const RawReply& reply) {
   return bytes;
 }
 
-// The library's scripts take an ID. Those that doctor sends by hand do not.
+// The library's scripts take a request ID as their last argument. The ad hoc scripts of `redlease doctor` do not.
 bool has_request_id(const ScriptedServer::Command& command) {
   return command[0] == "EVALSHA" || (command[0] == "EVAL" && command[1].find("request_id") != std::string::npos);
 }
 
-// A script repeats the ID as the last element of its result.
+// A real script returns its request ID as the last element of its result, so the fake reply must do the same.
 void add_request_id(RawReply& reply, const std::string& id) {
   if (reply.kind == RawReply::Kind::array) reply.elements.push_back({RawReply::Kind::text, 0, id, {}});
 }
 
-// `ids`: of the commands that have no reply yet; empty for one that is no script. Bytes that are not whole replies stay
-// as they are.
+// Returns `bytes` with the request ID added to each script's result. `ids` has one entry for each command that has no
+// reply yet, and the entry is empty if the command is not a script. If `bytes` does not consist of complete, valid
+// replies, it is returned unchanged.
 std::string with_request_ids(std::string_view bytes, std::deque<std::string>& ids) try {
-  // hiredis would spend minutes on the empty elements of an array that announces billions.
+  // A test may send an array header that announces billions of elements. hiredis would spend minutes on it.
   std::size_t elements = 0;
   if (bytes.starts_with('*')) std::from_chars(bytes.data() + 1, bytes.data() + bytes.size(), elements);
   if (elements > bytes.size()) return std::string(bytes);
@@ -106,7 +107,7 @@ void ScriptedServer::serve(Peer& peer) {
         reply(peer, command);
       }
     } catch (const std::runtime_error&) {
-      peer.gone = true;  // does not speak RESP, or has left
+      peer.gone = true;  // the client sent invalid RESP, or has disconnected
     }
   }
 }

@@ -12,15 +12,15 @@
 
 namespace redlease::inline v0 {
 
-/// At the end of a reply: close the connection behind it.
+/// Append this to a reply to make the ScriptedServer close the connection after sending the reply.
 inline constexpr std::string_view hang_up{"\0hang up", 8};
 
-/// A server in this process that says what a test wants said. Thread-safe.
+/// A fake Redis server in this process, whose replies come from a function that the test supplies. It is thread-safe.
 class ScriptedServer {
  public:
   using Command = std::vector<std::string>;
-  /// The raw bytes to send; empty: no reply. A script's result gets its request ID. Called on the server's thread, so
-  /// it must not ask the server.
+  /// Returns the raw bytes of the reply to a command, or an empty string for no reply. The server adds the request ID
+  /// to the result of a Lua script. This function runs on the server's thread, so it must not call the server.
   using Script = std::function<std::string(const Command&)>;
 
   explicit ScriptedServer(Script);
@@ -32,8 +32,8 @@ class ScriptedServer {
   std::string url() const { return address_.url(); }
   std::uint16_t port() const { return address_.port; }
 
-  std::vector<Command> commands() const;  ///< all that came, on whichever connection
-  std::size_t connections() const;        ///< ever taken
+  std::vector<Command> commands() const;  ///< returns all commands received so far, on any connection
+  std::size_t connections() const;        ///< returns how many connections have been accepted so far
 
  private:
   struct Peer {
@@ -52,11 +52,11 @@ class ScriptedServer {
   std::vector<Peer> peers_;
   std::size_t connections_{};
   std::vector<Command> commands_;
-  mutable detail::EventLoop loop_;  // last: its thread uses all of the above
+  mutable detail::EventLoop loop_;  // declared last, because its thread uses all other members
 };
 
-/// Turns a real server's reply into what a Script must return to pass it on. With this, a test can act between two
-/// requests of a client.
+/// Converts a real server's reply into the bytes that a Script must return to forward it. A ScriptedServer can thus act
+/// as a proxy, which lets a test do something between two requests of a client.
 std::string relayed(const ScriptedServer::Command&, RawReply);
 
 }  // namespace redlease::inline v0

@@ -8,9 +8,10 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis settle_timeout{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
+// This is long because a sentinel that gets no CPU time for 2 s enters TILT mode, and starts no failover for 30 s.
+constexpr Millis settle_timeout{60'000};
 
-// The value behind a name in a flat list of names and values.
+// Returns the value of the field `name`, from a reply in which names and values alternate.
 std::string field(const RawReply& reply, const std::string& name) {
   for (std::size_t i = 0; i + 1 < reply.elements.size(); i += 2) {
     if (reply.elements[i].text == name) return reply.elements[i + 1].text;
@@ -33,7 +34,8 @@ SentinelGroup::SentinelGroup(std::size_t replicas, const Lines& lines, bool prox
     const RedisServer& server = servers_.emplace_back(std::move(config));
     if (proxied) proxies_.back().retarget(server.url());
   }
-  // Sentinels ask a primary for its replicas when they begin, and then not for another ten seconds.
+  // A sentinel asks the primary for its replicas at startup, and then only every ten seconds. So the replicas must be
+  // connected before the sentinels start.
   const auto attached = [&] {
     RawClient primary(servers_.front().unix_url());
     return primary.info("connected_slaves") == std::to_string(replicas);
@@ -67,7 +69,7 @@ std::size_t SentinelGroup::primary() {
         if (named.elements.at(1).text == std::to_string(port(i))) return i;
       }
     } catch (const std::exception&) {
-      continue;  // it hangs
+      continue;  // this sentinel gave no usable answer, so ask the next one
     }
   }
   throw std::runtime_error("no sentinel names the primary");
@@ -97,12 +99,12 @@ void SentinelGroup::set_down_after(std::chrono::milliseconds limit) {
 
 void SentinelGroup::fail_over() {
   const std::size_t former = primary();
-  // Refused while the last one is going on, and if no replica is good enough yet.
+  // The sentinel refuses the command while another failover is in progress, or while no replica is suitable yet.
   const auto begun = [&] {
     RawClient sentinel(sentinels_.front().unix_url());
     return sentinel.command({"SENTINEL", "FAILOVER", "mymaster"}).text == "OK";
   };
-  // On a busy machine a sentinel may give one up.
+  // On a busy machine the sentinel may abort a failover. We then start another one.
   const Deadline latest = deadline_in(settle_timeout);
   while (LeaseClock::now() < latest) {
     if (!eventually(begun, settle_timeout)) throw std::runtime_error("the sentinel refuses a failover");

@@ -11,18 +11,19 @@
 
 namespace redlease::inline v0 {
 
-/// A primary, replicas of it, and three sentinels that watch them. They see a dead primary after 500 ms, and need about
-/// a second more for the failover.
+/// Starts a primary, its replicas, and three sentinels that monitor them. By default the sentinels notice a dead
+/// primary after 500 ms, and need about one more second for the failover.
 class SentinelGroup {
  public:
   struct Lines {
-    std::vector<std::string> data{}, sentinel{};  // for the redis.conf of each
+    std::vector<std::string> data{}, sentinel{};  // extra configuration lines for the data servers and the sentinels
   };
-  /// These sentinels wait a minute instead, so that a stalled machine causes no failover.
+  /// With this constructor, the sentinels consider a server dead only after a minute, so that a stalled machine causes
+  /// no failover.
   explicit SentinelGroup(std::size_t replicas)
       : SentinelGroup(replicas, {.sentinel = {"sentinel down-after-milliseconds mymaster 60000"}}) {}
-  /// With `proxied`, each server announces the address of a FaultProxy before it. Not only clients use that address:
-  /// the sentinels and the replicas do too.
+  /// With `proxied`, each server is behind a FaultProxy and announces the proxy's address. Clients, sentinels and
+  /// replicas then all connect through the proxy.
   SentinelGroup(std::size_t replicas, const Lines&, bool proxied = false);
 
   std::string url(const std::string& query = "") const;
@@ -30,16 +31,16 @@ class SentinelGroup {
   RedisServer& server(std::size_t i) { return servers_[i]; }
   RedisServer& sentinel(std::size_t i) { return sentinels_[i]; }
   FaultProxy& proxy(std::size_t i) { return proxies_.at(i); }
-  /// By which the sentinels know the server.
+  /// Returns the port under which the sentinels know server `i`. That is the port of its proxy, if it has one.
   std::uint16_t port(std::size_t i) const { return proxies_.empty() ? servers_[i].port() : proxies_[i].port(); }
 
-  /// The server that the first sentinel which answers names now.
+  /// Returns the index of the current primary, according to the first sentinel that answers.
   std::size_t primary();
-  /// SENTINEL FAILOVER: the primary becomes a replica in good order. Returns when another one is named.
+  /// Forces a failover with SENTINEL FAILOVER, and returns when a sentinel names another primary.
   void fail_over();
-  /// Waits until the sentinels have seen that all is well, so that the next failover can begin.
+  /// Waits until all running sentinels agree on a healthy primary, so that the next failover can begin.
   void settle();
-  /// How long a server or a sentinel may be silent before the others take it for dead.
+  /// Sets how long a server or a sentinel may be silent before the sentinels consider it dead.
   void set_down_after(std::chrono::milliseconds);
 
  private:

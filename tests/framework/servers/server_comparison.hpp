@@ -1,5 +1,6 @@
 #pragma once
-// Compares a simulation with a real server: both get the same random requests at the same times.
+// Checks a simulation against a real server. Both get the same random requests at the same times, and must give the
+// same replies.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,23 +20,28 @@
 
 namespace redlease::testing_support {
 
-constexpr std::int64_t simulated_start_us{1'800'000'000'000'000};  // of the simulated time, in microseconds
+constexpr std::int64_t simulated_start_us{1'800'000'000'000'000};  // when the simulated time starts, in microseconds
 
 inline std::string ms(std::optional<Millis> time) { return time ? std::to_string(time->count()) + " ms" : "ever"; }
 
 struct ComparedStep {
   std::string asked, expected;
-  std::function<std::string(FrozenClockServer&)> answered;  // the real server's answer, in the same words
+  std::function<std::string(FrozenClockServer&)> answered;  // reads the real server's reply, formatted like `expected`
 };
 
-// A Model is a simulation:
-//   Model(seed)               with nothing in it
-//   step(FrozenClockServer&, Dice)  does something to it, and appends the same for the server. The dice decide what.
+// `Model` is the simulation under test. It must provide:
+// - Model(seed), which creates an empty simulation.
+// - step(FrozenClockServer&, Dice), which applies a random request to the simulation, adds the same request to the
+//   server's batch, and returns a ComparedStep.
+// - A static channels(), which returns the channels to subscribe to on the real server.
 template <class Model>
 class ServerComparison {
  public:
-  // Environment: REDLEASE_AGAINST_SEED=n: sequence n alone, with all replies. REDLEASE_AGAINST_SERVER=n: n sequences.
-  // `must_happen`: beginnings of replies, each of which must come more than 50 times.
+  // Compares `ordinary` random sequences of requests. To show that they cover the interesting cases, each entry of
+  // `must_happen` must be the beginning of a reply that occurs more than 50 times.
+  //
+  // Set the environment variable REDLEASE_AGAINST_SERVER=n to run n sequences instead. Set REDLEASE_AGAINST_SEED=n to
+  // run only sequence n and print all of its replies.
   void run(std::uint64_t ordinary, const std::vector<std::string>& must_happen) {
     if (const char* const one = std::getenv("REDLEASE_AGAINST_SEED")) {
       const Sequence sequence = sequence_of(std::strtoull(one, nullptr, 10));
@@ -67,7 +73,7 @@ class ServerComparison {
 
   struct Sequence {
     std::uint64_t seed;
-    std::vector<std::uint64_t> rolls;  // one for each step, so that any of them can be left out
+    std::vector<std::uint64_t> rolls;  // each step has its own seed, so that shortest() can drop any step
   };
   struct Difference {
     std::size_t sequence, step;
@@ -105,7 +111,7 @@ class ServerComparison {
     return difference;
   }
 
-  // Leaves out steps, as many as can be without losing the difference.
+  // Shrinks a failing sequence by dropping steps for as long as the replies still differ. Returns a trace of the rest.
   std::string shortest(Sequence sequence, std::size_t last) {
     sequence.rolls.resize(last + 1);
     for (std::size_t i = sequence.rolls.size(); i-- > 0;) {

@@ -8,7 +8,7 @@
 
 namespace redlease::testing_support {
 
-/// Only for programs that run entirely in virtual time.
+/// Simulated servers in the given topology. Use them only in programs that run entirely in virtual time.
 struct SimulatedServers : sim::Deployment {
   explicit SimulatedServers(sim::Topology topology, std::size_t size = 3) : Deployment({topology, size}) {}
 
@@ -21,7 +21,7 @@ struct SimulatedServers : sim::Deployment {
     while (shard_of(key) != shard) key = fresh_key();
     return key;
   }
-  /// Whether the client gets a new lease, and from the primary of the first shard.
+  /// Acquires a lease with a new name, and returns whether that succeeded and the first shard's primary stores it.
   bool grants(Client& client, Millis op_timeout) const {
     const std::string key = key_at(0);
     const auto result = client.try_acquire<Lease>(key, with_op_timeout(op_timeout, 10min));

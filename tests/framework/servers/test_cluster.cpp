@@ -19,7 +19,8 @@ RawReply throw_if_error(RawReply reply) {
   return reply;
 }
 
-// Whether a node says that the one at this port has slots (`at` 2), or is a replica of one that has (3).
+// Returns whether the CLUSTER SLOTS reply of `asked` lists the node with this port. `at` is the position to look at in
+// each slot range, where 2 is the primary and 3 is its first replica.
 bool lists(RedisServer& asked, std::uint16_t port, std::size_t at) {
   const RawReply ranges = RawClient(asked.unix_url()).command({"CLUSTER", "SLOTS"});
   return std::ranges::any_of(ranges.elements, [&](const RawReply& range) {
@@ -33,7 +34,8 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
                          const std::vector<std::string>& lines, bool proxied)
     : primaries_(primaries), tls_(certificate != nullptr) {
   for (std::size_t i = 0; i < primaries * (replicas ? 2 : 1); ++i) {
-    // Nodes list a replica only when it has got something, which may be a first ping: after 10 s by default.
+    // CLUSTER SLOTS lists a replica only after it has received replication data, which may be the primary's first ping.
+    // By default that takes 10 s, so we shorten repl-ping-replica-period.
     std::vector<std::string> config{"cluster-enabled yes",
                                     replicas ? "cluster-node-timeout 1000" : "cluster-node-timeout 5000",
                                     "cluster-require-full-coverage no",
@@ -45,7 +47,7 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
       const FaultProxy& proxy = proxies_.emplace_back("redis://127.0.0.1");
       config.push_back("cluster-announce-port " + std::to_string(proxy.port()));
     }
-    // A node talks to the others at a port that is 10,000 higher, which a connection may have taken.
+    // A node also listens on its port plus 10,000, for the cluster bus. That port may be in use, so we retry.
     for (int attempt = 1; ports_.size() == i; ++attempt) {
       std::vector<std::string> all = config;
       const std::uint16_t tls_port = tls_ ? free_port() : std::uint16_t{0};
@@ -88,8 +90,9 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
   }
 }
 
-// Returns when all nodes know each other, and say that all slots are served. A node gives up on meeting another after
-// its node timeout, which a busy machine can exceed. So the command is repeated if the cluster does not come up.
+// Sends CLUSTER MEET, and returns when all nodes know each other and report a healthy cluster. A node abandons the
+// handshake after its node timeout, which a busy machine can exceed. So the command is repeated if the cluster does not
+// come up.
 void TestCluster::introduce_nodes() {
   const std::string all = "cluster_known_nodes:" + std::to_string(nodes_.size());
   const auto is_ready = [&](RedisServer& node) {
@@ -131,7 +134,7 @@ std::size_t TestCluster::owner(const std::string& key, std::size_t asked) {
 void TestCluster::fail_over(std::size_t replica) {
   RedisServer& primary = nodes_[(replica + primaries_) % nodes_.size()];
   RawClient node(nodes_[replica].unix_url());
-  // The primary ignores a replica that it does not know as such yet.
+  // The primary ignores a failover request from a node that it does not yet know as its replica.
   const auto ready = [&] { return node.info("master_link_status") == "up" && lists(primary, plain_port(replica), 3); };
   if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the replica is not ready");
   throw_if_error(node.command({"CLUSTER", "FAILOVER"}));
@@ -176,7 +179,7 @@ void TestCluster::end_move(const std::string& key, std::size_t to) {
   const std::size_t from = owner(key);
   const std::string slot = std::to_string(detail::slot_of(key));
   const std::string owner_id = id(to);
-  for (const std::size_t node : {to, from}) {  // in this order, so that the slot always has an owner
+  for (const std::size_t node : {to, from}) {  // the new owner first, so that the slot always has an owner
     throw_if_error(RawClient(nodes_[node].unix_url()).command({"CLUSTER", "SETSLOT", slot, "NODE", owner_id}));
   }
 }

@@ -12,41 +12,43 @@ namespace redlease::inline v0 {
 
 class Identity;
 
-/// A cluster on 127.0.0.1 whose primaries share the slots evenly. The first nodes are the primaries; node p + i is a
-/// replica of node i. A node is taken for dead after a second without a reply, or five if there are no replicas.
+/// Starts a cluster on 127.0.0.1 whose primaries share the slots evenly. The primaries are the first nodes, and node
+/// `primaries + i` is the replica of node `i`. A node is considered dead after one second without a reply, or after
+/// five seconds if there are no replicas.
 class TestCluster {
  public:
-  /// With a certificate, which must be for 127.0.0.1, clients and nodes use TLS. Unix sockets stay as they are. `lines`
-  /// are for the redis.conf of each node. With `proxied`, and without a certificate, each node announces the address of
-  /// a FaultProxy before it. Clients and replicas use that address. What nodes tell each other goes past the proxy.
+  /// With a `certificate`, which must be valid for 127.0.0.1, all TCP connections of clients and nodes use TLS. `lines`
+  /// are added to each node's redis.conf. With `proxied`, which requires that there is no certificate, each node is
+  /// behind a FaultProxy and announces the proxy's address. Clients and replicas then connect through the proxy, but
+  /// the cluster bus does not.
   explicit TestCluster(std::size_t primaries = 3, bool replicas = false, const Identity* certificate = nullptr,
                        const std::vector<std::string>& lines = {}, bool proxied = false);
 
-  /// Names the nodes from `first` on.
+  /// Returns a cluster URL that lists the nodes from index `first` on.
   std::string url(std::size_t first = 0) const;
   std::size_t size() const { return nodes_.size(); }
   RedisServer& node(std::size_t i) { return nodes_[i]; }
   FaultProxy& proxy(std::size_t i) { return proxies_.at(i); }
 
-  /// The port for clients and other nodes.
+  /// Returns the port at which clients and other nodes reach node `i`.
   std::uint16_t port(std::size_t i) const { return ports_[i]; }
 
-  /// The node that has the key's slot, as node `asked` says.
+  /// Returns the index of the node that owns the key's slot, according to the node with the index `asked`.
   std::size_t owner(const std::string& key, std::size_t asked = 0);
-  /// A name in a slot that this node has.
+  /// Returns an unused key whose slot belongs to this node.
   std::string key_at(std::size_t node);
 
-  /// CLUSTER FAILOVER: this replica takes the place of its primary in good order. Returns when another node says so.
+  /// Promotes this replica with CLUSTER FAILOVER, and returns when another node lists it as a primary.
   void fail_over(std::size_t replica);
 
-  /// Moving the slot of a key to another node has three steps.
+  /// These are the three steps that migrate a key's slot to the node `to`.
   void begin_move(const std::string& key, std::size_t to);
-  void move_keys(const std::string& key, std::size_t to);  ///< all keys that are in the slot now
+  void move_keys(const std::string& key, std::size_t to);  ///< migrates all keys that are in the slot now
   void end_move(const std::string& key, std::size_t to);
-  void move(const std::string& key, std::size_t to);  ///< all of them
+  void move(const std::string& key, std::size_t to);  ///< runs all three steps
 
  private:
-  /// The port in answers to connections without TLS.
+  /// Returns the port that CLUSTER SLOTS reports for node `i` on a connection without TLS.
   std::uint16_t plain_port(std::size_t i) const { return tls_ ? nodes_[i].port() : ports_[i]; }
   std::string id(std::size_t node);
   void introduce_nodes();

@@ -1,5 +1,5 @@
 #pragma once
-// A redis-server that speaks TLS, with a certificate for 127.0.0.1 made on the spot.
+// Provides a server that accepts TLS connections, with a newly generated certificate for 127.0.0.1.
 #include <cstdint>
 #include <string>
 
@@ -12,7 +12,7 @@ namespace redlease::testing_support {
 
 class TlsRedisServer {
  public:
-  // For a client that trusts it.
+  // Returns options with which a client trusts this server's certificate.
   ClientOptions options() const {
     ClientOptions options;
     options.tls.ca_file = identity_.cert_file;
@@ -25,7 +25,7 @@ class TlsRedisServer {
  private:
   const TempDir dir_;
   const std::uint16_t port_{free_port()};
-  // Each has a name of its own, so that a client can trust several.
+  // Each server's certificate has a different subject name, so that a client can trust several of them at once.
   const Identity identity_{dir_.path() + "/server", {.name = "port " + std::to_string(port_), .san = "IP:127.0.0.1"}};
   const RedisServer server_{{"tls-port " + std::to_string(port_), "tls-cert-file " + identity_.cert_file,
                              "tls-key-file " + identity_.key_file, "tls-ca-cert-file " + identity_.cert_file,

@@ -14,7 +14,8 @@ namespace redlease::testing_support {
 
 inline auto all_topologies() { return ::testing::Values("single", "sentinel", "cluster", "quorum"); }
 
-/// Starts the topology of that name. It has no replicas, and a short pause marks no server as down.
+/// Starts the real servers of the named topology, without replicas. Failure detection is slow, so that a short pause
+/// does not mark a server as down.
 struct Topology {
   explicit Topology(const std::string& name) {
     if (name == "sentinel") {
@@ -35,7 +36,7 @@ struct Topology {
   std::optional<SentinelGroup> group_;
   std::optional<TestCluster> cluster_;
   std::deque<RedisServer> plain_;
-  std::vector<RedisServer*> servers_;  ///< those that store leases
+  std::vector<RedisServer*> servers_;  ///< the servers that store leases, so not the sentinels
   std::string url_;
 };
 

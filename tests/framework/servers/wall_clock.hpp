@@ -16,8 +16,9 @@
 
 namespace redlease::inline v0 {
 
-/// The wall clock of one server: how far it is ahead of the machine's. The number is in a file of the server's folder.
-/// wall_clock_shim.cpp reads it there, in servers that are started while a ServersWithOwnClocks exists.
+/// Lets a test shift the wall clock of one server. The offset from the machine's clock is stored in a file in the
+/// server's folder, from which wall_clock_shim.cpp reads it. This works only for servers that were started while a
+/// ServersWithOwnClocks existed.
 class WallClock {
  public:
   explicit WallClock(const std::string& dir) {
@@ -36,7 +37,7 @@ class WallClock {
   WallClock& operator=(const WallClock&) = delete;
 
   std::chrono::microseconds ahead() const { return std::chrono::microseconds(ahead_ == nullptr ? 0 : ahead_->load()); }
-#ifdef REDLEASE_WALL_CLOCK_SHIM  // in tests, not in a server: the shim is built without exceptions
+#ifdef REDLEASE_WALL_CLOCK_SHIM  // not defined in the shim itself, which is built without exceptions
   void set_ahead(std::chrono::microseconds ahead) {
     if (ahead_ == nullptr) throw std::runtime_error("the file wall-clock in the server's folder cannot be used");
     ahead_->store(ahead.count());
@@ -48,7 +49,7 @@ class WallClock {
 };
 
 #ifdef REDLEASE_WALL_CLOCK_SHIM
-/// While it exists, servers that start, or start again, have clocks of their own.
+/// While this object exists, each server that starts or restarts gets a wall clock that WallClock can shift.
 struct ServersWithOwnClocks {
   ServersWithOwnClocks() { ::setenv("LD_PRELOAD", for_preload(REDLEASE_WALL_CLOCK_SHIM).c_str(), 1); }
   ~ServersWithOwnClocks() { ::unsetenv("LD_PRELOAD"); }

@@ -1,4 +1,5 @@
-// Loaded into servers by LD_PRELOAD, so that each has a wall clock of its own. Other programs keep the machine's clock.
+// This library is loaded into servers with LD_PRELOAD, and shifts each server's wall clock by the offset that a test
+// sets with WallClock. If it is loaded into any other program, that program keeps the machine's clock.
 #include <sys/time.h>
 
 #include <ctime>
@@ -11,7 +12,8 @@ namespace {
 
 std::optional<redlease::WallClock> own;
 
-// glibc hands the arguments of the program to the constructors of what it loads.
+// Finds the server's folder from the path of its redis.conf, which is the first argument. glibc passes the program's
+// arguments to the constructors of the libraries that it loads.
 [[gnu::constructor]] void find_own(int count, char** arguments, char**) {
   constexpr std::string_view config = "/redis.conf";
   const std::string_view first(count > 1 ? arguments[1] : "");

@@ -1,4 +1,7 @@
-if(CMAKE_CXX_FLAGS MATCHES "sanitize=thread")  # a simulation has one real thread
+# The simulated operating system and Redis server, on which the simulation and the tests in virtual time run.
+
+# ThreadSanitizer would find nothing, because a simulation runs on one real thread.
+if(CMAKE_CXX_FLAGS MATCHES "sanitize=thread")
   return()
 endif()
 include(CheckCXXSymbolExists)

@@ -47,7 +47,7 @@ void take_terminal(pid_t group) { ::tcsetpgrp(0, group); }
     if (WIFEXITED(status) || WIFSIGNALED(status)) {
       report(WIFEXITED(status) ? "exited " + std::to_string(WEXITSTATUS(status)) + " "
                                : "killed " + std::to_string(WTERMSIG(status)) + " ");
-      ::pause();  // the session, and the terminal, last until the test has looked
+      ::pause();  // keeps the session and its terminal alive, so that the test can still inspect them
     }
     take_terminal(::getpgrp());
     report("stopped " + std::to_string(WSTOPSIG(status)) + " ");
@@ -109,7 +109,7 @@ JobShell::JobShell(const Job& job, Start start) {
 JobShell::~JobShell() {
   const std::string all = reports();
   if (shell_ > 0) {
-    if (all.find("exited") == all.npos && all.find("killed") == all.npos) ::kill(job_, SIGKILL);  // not reaped yet
+    if (all.find("exited") == all.npos && all.find("killed") == all.npos) ::kill(job_, SIGKILL);  // if not yet reaped
     ::kill(shell_, SIGKILL);
     while (::waitpid(shell_, nullptr, 0) < 0 && errno == EINTR) {
     }

@@ -8,19 +8,20 @@
 
 namespace redlease::inline v0 {
 
-/// A terminal with the least of a shell in it: one job, started from a session of its own, as a shell with job control
-/// does it. Killed with the object.
+/// A minimal shell with job control, on a pseudo-terminal in a session of its own. It runs a single job, so that tests
+/// can see how the tool behaves in the foreground, in the background and when suspended. The destructor kills the shell
+/// and the job.
 class JobShell {
  public:
   enum class Start {
-    foreground,  ///< the job has the terminal
-    background,  ///< as by "&"
-    leader,      ///< no shell: the tool itself is the session's leader, as in `ssh -t host redlease …`
+    foreground,  ///< the job starts as the terminal's foreground process group
+    background,  ///< the job starts in the background, as with "&"
+    leader,      ///< there is no shell, and the tool is the session leader, as in `ssh -t host redlease …`
   };
   struct Job {
     std::vector<std::string> argv{};
-    std::vector<std::string> env{};  ///< NAME=value, besides the test's own
-    std::string stdout_file{};       ///< else the terminal
+    std::vector<std::string> env{};  ///< NAME=value entries, in addition to the test's own environment
+    std::string stdout_file{};       ///< the file for standard output; if empty, it goes to the terminal
   };
   JobShell(const Job&, Start);
   ~JobShell();
@@ -29,18 +30,18 @@ class JobShell {
 
   void type(const std::string&) const;
   void resize(unsigned short rows, unsigned short columns) const;
-  /// What the terminal has shown so far.
+  /// Returns everything that has been written to the terminal so far.
   std::string output();
-  /// What the shell was told of its job so far: "stopped 20 exited 0".
+  /// Returns the job's state changes that the shell has seen so far, such as "stopped 20 exited 0".
   std::string reports();
   void fg() const;
   void bg() const;
-  /// The job's process group: the tool's process id.
+  /// Returns the ID of the job's process group, which equals the tool's process ID.
   pid_t job() const { return job_; }
-  /// The terminal goes away, of a leader only. The tool's exit code, or minus the signal that ended it; -9 if it does
-  /// not end within ten seconds.
+  /// Closes the terminal and waits for the tool to end. Use it only with Start::leader. Returns the tool's exit code,
+  /// or the negated number of the signal that ended it. After ten seconds the tool is killed, which gives -9.
   int hang_up();
-  /// The process group that has the terminal.
+  /// Returns the terminal's foreground process group.
   pid_t foreground_group() const;
 
  private:

@@ -89,7 +89,7 @@ std::string Terminal::output() const {
 
 std::vector<std::string> Terminal::screen() const {
   const std::string all = output();
-  const auto end = all.rfind("\x1b[J");  // of the last one that is whole
+  const auto end = all.rfind("\x1b[J");  // this escape sequence ends the last complete frame
   if (end == all.npos) return {};
   const auto begin = all.rfind("\x1b[H", end);
   std::vector<std::string> lines{""};
@@ -112,8 +112,9 @@ int Terminal::wait(Millis limit) {
     ::waitpid(pid_, &status, 0);
   }
   pid_ = -1;
-  (void)eventually([&] { return drained_.load(); },
-                   std::min(limit, Millis(2'000)));  // a child may keep the terminal open
+  // Let the reader collect the remaining output. The wait is limited, because a child of the tool may keep the terminal
+  // open.
+  (void)eventually([&] { return drained_.load(); }, std::min(limit, Millis(2'000)));
   return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
 }
 

@@ -11,7 +11,7 @@
 
 namespace redlease::inline v0 {
 
-/// The real binary on a terminal of its own. Ends with the object, by SIGKILL if need be.
+/// Runs the redlease executable on a pseudo-terminal of its own. The destructor kills it if it is still running.
 class Terminal {
  public:
   Terminal(const std::vector<std::string>& arguments, const std::string& url, unsigned short rows = 24,
@@ -23,14 +23,15 @@ class Terminal {
   pid_t pid() const { return pid_; }
   void signal(int) const;
   void type(const std::string& keys) const;
-  /// Whether the terminal echoes keys and edits lines, as a shell expects of it.
+  /// Returns whether the terminal echoes keys and edits lines, which is the mode that a shell expects to get back.
   bool in_line_mode() const;
   void resize(unsigned short rows, unsigned short columns) const;
-  /// All that has come so far.
+  /// Returns everything that the tool has written to the terminal so far.
   std::string output() const;
-  /// What of it begins where the cursor was last sent home: the lines of the last picture, without colours.
+  /// Returns the lines of the last complete frame that the tool has drawn, without escape sequences such as colours.
   std::vector<std::string> screen() const;
-  /// Minus the signal that ended it. Kills it (-9) if it is not done in time.
+  /// Waits for the tool to end, and returns its exit code or the negated number of the signal that ended it. After
+  /// `limit` the tool is killed, which gives -9.
   int wait(Millis limit = Millis(20'000));
 
  private:

@@ -29,7 +29,7 @@ int opened(const std::string& file, int flags) {
   return descriptor;
 }
 
-// For the write end alone.
+// Returns the write end of a pipe whose read end is already closed.
 int pipe_without_reader() {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) throw_errno("pipe2");
@@ -37,7 +37,8 @@ int pipe_without_reader() {
   return ends[1];
 }
 
-// Full; what is read of it is to be closed later.
+// Returns the write end of a full pipe, so that writing to it blocks. Stores the read end in `unread`, which the caller
+// must close later.
 int full_pipe(int& unread) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) throw_errno("pipe2");
@@ -49,7 +50,9 @@ int full_pipe(int& unread) {
   return ends[1];
 }
 
-// The default op_timeout of a second is too short for a machine that stalls. A ttl of seconds may allow no longer one.
+// Returns whether to add a longer --op-timeout to this command, because the default of 1 s is too short for a busy
+// machine. We do not if the test sets its own, or sets a ttl that is not in minutes, since op_timeout may be at most a
+// third of the ttl.
 bool takes_longer_timeout(const std::vector<std::string>& arguments) {
   const std::set<std::string> commands{"acquire", "renew", "release", "run", "show", "ls", "wait", "watch", "trace"};
   const auto ttl = std::ranges::find(arguments, "--ttl");

@@ -17,31 +17,33 @@ namespace redlease::inline v0 {
 
 using namespace std::chrono_literals;
 
-/// How one run of the tool is to be set up.
+/// The environment, input and output for one run of the tool.
 struct ToolSetup {
-  std::string url{};                         ///< REDLEASE_URL, if not empty
-  std::map<std::string, std::string> env{};  ///< besides; what else redlease reads is unset
-  std::string input{};                       ///< its standard input; then it ends
-  bool blocked_output{false};                ///< its standard output is a full pipe that is not read while it lives
-  bool closed_output{false};                 ///< its standard output is a pipe that nobody reads
-  std::optional<std::string> output_file{};  ///< its standard output goes there instead
-  std::function<void()> before_exec{};       ///< in the forked process, once its descriptors are set up
-  bool exact_arguments{false};               ///< otherwise most commands get a longer --op-timeout
+  std::string url{};                         ///< the value of REDLEASE_URL, which stays unset if this is empty
+  std::map<std::string, std::string> env{};  ///< extra variables; inherited REDLEASE_* variables are removed
+  std::string input{};                       ///< the whole content of standard input
+  bool blocked_output{false};                ///< makes standard output a full pipe, so that writes block
+  bool closed_output{false};                 ///< makes standard output a pipe whose read end is closed
+  std::optional<std::string> output_file{};  ///< sends standard output to this file, instead of capturing it
+  std::function<void()> before_exec{};       ///< runs in the forked process, once its descriptors are set up
+  bool exact_arguments{false};               ///< if false, most commands get a longer --op-timeout added
 };
 
 struct ToolResult {
-  int exit{-1};  ///< minus the signal that ended it
+  int exit{-1};  ///< the exit code, or the negated number of the signal that ended the tool
   std::string out, err;
 };
 
-/// What the exit code is when a signal has interrupted the tool. It dies of SIGTERM itself, as systemd expects.
+/// Returns the expected ToolResult::exit after `signal` has interrupted the tool. The tool normally exits with 128 plus
+/// the signal's number, but lets SIGTERM kill it, as systemd expects.
 inline int exit_after(int signal) { return signal == SIGTERM ? -signal : 128 + signal; }
-/// The same at a terminal. There it also dies of SIGINT and SIGQUIT, so that a shell ends its script too.
+/// Like exit_after(), but for a tool on a terminal. There it also lets SIGINT and SIGQUIT kill it, so that the calling
+/// shell aborts its script too.
 inline int exit_at_terminal_after(int signal) {
   return signal == SIGINT || signal == SIGQUIT ? -signal : exit_after(signal);
 }
 
-/// The real binary, running. Ends with the object, by SIGKILL if need be.
+/// Runs the redlease executable as a child process. The destructor kills it if it is still running.
 class Tool {
  public:
   explicit Tool(const std::vector<std::string>& arguments, const ToolSetup& = {});
@@ -51,12 +53,12 @@ class Tool {
 
   pid_t pid() const { return pid_; }
   void signal(int) const;
-  /// What it has printed so far.
+  /// These return what the tool has written to standard output and standard error so far.
   std::string out() const;
   std::string err() const;
-  /// Reads what stands in a stuck output.
+  /// Empties the pipe of ToolSetup::blocked_output, so that the tool can write again.
   void drain_output() const;
-  /// Until it ends. Kills it (exit -9) if it is not done in time.
+  /// Waits for the tool to end. After `limit` the tool is killed, which gives an `exit` of -9.
   ToolResult wait(Millis limit = Millis(30'000));
 
  private:
@@ -68,13 +70,15 @@ class Tool {
   std::optional<int> status_;
 };
 
-/// For exec: null at the end; valid as long as the words.
+/// Returns a null-terminated array for execve(). Its pointers are valid for as long as `words` is unchanged.
 std::vector<char*> to_argv(std::vector<std::string>& words);
 
-/// Start to end.
+/// Runs the tool and waits for it to end.
 ToolResult run_tool(const std::vector<std::string>& arguments, const ToolSetup& = {}, Millis limit = Millis(30'000));
 
-/// The last request of a wait has 20 ms. If its reply takes longer, the outcome is rightly unknown: run it again.
+/// Calls `run` up to six times, until the exit code is not 74 (unknown outcome), and returns the last exit code. The
+/// last request of a wait has only about 20 ms for its reply, so on a busy machine the tool may rightly report an
+/// unknown outcome.
 template <class Run>
 int exit_code_retrying_unknown(Run run) {
   constexpr int unknown = 74;
@@ -83,7 +87,7 @@ int exit_code_retrying_unknown(Run run) {
   return exit;
 }
 
-/// Whether a tool is connected to the server and has introduced itself.
+/// Returns whether the server has a connection with the tool's client name.
 inline bool tool_is_connected(RawClient& server) {
   return server.command({"CLIENT", "LIST"}).text.find(" name=redlease-cli ") != std::string::npos;
 }

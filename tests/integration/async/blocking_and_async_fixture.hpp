@@ -1,11 +1,12 @@
 #pragma once
+// Provides a fixture that runs each test on every topology, once with the blocking API and once with AsyncClient.
 #include <tuple>
 
 #include "framework/fixtures/async.hpp"
 
 namespace redlease::testing_support {
 
-/// The parameters are a topology and a front.
+/// The test's parameters are the name of a topology, and the API to use: "blocking" or "async".
 struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, std::string>>, TwoClients {
   using TwoClients::TwoClients;
 
@@ -19,7 +20,8 @@ struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, s
   static const std::string& topology() { return std::get<0>(GetParam()); }
   static bool is_async() { return std::get<1>(GetParam()) == "async"; }
 
-  // An asynchronous guard still queues its release after the move into a LeaseGuard.
+  // Acquires `key` through the API under test, and throws AcquireError if that fails. An asynchronous guard still
+  // releases in the background after it has been moved into the returned LeaseGuard.
   LeaseGuard hold(const AsyncOptions& options = no_wait, const std::stop_token& stop = {}) {
     if (is_async()) return AsyncCaller(*client).hold(key, options, stop);
     const LeaseOptions same{.ttl = options.ttl,
@@ -36,6 +38,7 @@ struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, s
   ReleaseOutcome release(Guard guard) {
     return is_async() ? AsyncCaller(*client).release(std::move(guard)) : guard.release();
   }
+  // Returns the error of an acquire that is expected to fail.
   AcquireError failure(const AsyncOptions& options, const std::stop_token& stop = {}) {
     try {
       (void)hold(options, stop);

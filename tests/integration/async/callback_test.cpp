@@ -1,4 +1,5 @@
-// AsyncClient with callbacks: outcomes, and that no lease stays without an owner.
+// Tests AsyncClient with callbacks. The tests check the outcomes that handlers receive, and that a lease is released
+// whenever its guard does not reach the program.
 #include <future>
 #include <memory>
 #include <thread>
@@ -14,7 +15,7 @@ namespace {
 using AsyncCallback = AsyncTest;
 using AsyncOwnership = AsyncTest;
 
-// A lease that the program never saw is freed at once all the same.
+// These options let a test check that a lease which the program never received is freed at once, despite min_hold.
 constexpr AsyncOptions with_min_hold{.ttl = 1h, .op_timeout = 15min, .min_hold = 1h};
 
 std::string matched(AsyncResult result) {
@@ -64,7 +65,8 @@ TEST_F(AsyncCallback, AssignmentReleasesAndEmptiesTheSource) {
   EXPECT_EQ(release(std::move(guard)), ReleaseOutcome::released);
 }
 
-// The server lacks the release script, so the release is sent twice.
+// A fresh server has not cached the release script, so the release has to be sent a second time after NOSCRIPT. The
+// acquire must not overtake that second request.
 TEST_F(AsyncCallback, AcquireFollowsQueuedReleaseOnFreshServer) {
   std::optional<AsyncGuard> guard = hold(key, no_wait);
   server.pause();
@@ -75,7 +77,7 @@ TEST_F(AsyncCallback, AcquireFollowsQueuedReleaseOnFreshServer) {
   EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::acquired);
 }
 
-// A call that waited for the server would take longer than a test may.
+// The op_timeout is 15 minutes, so a call that waited for the paused server would make this test time out.
 TEST_F(AsyncCallback, NoCallWaitsForStoppedServer) {
   std::optional<AsyncGuard> dropped = hold(key, no_wait), released = hold("second", no_wait);
   std::optional<ReleaseOutcome> outcome;

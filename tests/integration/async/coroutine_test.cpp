@@ -1,4 +1,6 @@
-// AsyncClient with a program's own coroutine type. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
+// Tests awaiting AsyncClient's operations from a coroutine type that the program defines itself. With
+// REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
+// tests/asan.cmake).
 #include <coroutine>
 #include <memory>
 
@@ -7,7 +9,7 @@
 namespace redlease::testing_support {
 namespace {
 
-// Starts at once, and owns its frame.
+// A minimal coroutine type. The coroutine starts at once, and its frame is destroyed with this object.
 struct Coroutine {
   struct promise_type {  // NOLINT(readability-identifier-naming)
     Coroutine get_return_object() {

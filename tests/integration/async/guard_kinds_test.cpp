@@ -1,5 +1,5 @@
-// The asynchronous forms of the guards. Their use in coroutines is tested in coroutine_test.cpp, with g++'s
-// AddressSanitizer.
+// Tests the asynchronous guards for semaphores, readers and locks on several names. coroutine_test.cpp tests their use
+// in coroutines.
 #include <vector>
 
 #include "framework/clients/event_loop.hpp"

@@ -1,4 +1,5 @@
-// The parts of the contract that are about time. They run in virtual time.
+// Tests the timing of renewals, waits and timeouts, both with the blocking API and with AsyncClient. The tests run in
+// virtual time.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -102,7 +103,8 @@ TEST_F(AsyncTime, WaitsThatAreStoppedTogetherAreCancelled) {
   EXPECT_EQ(info().waiters, 0U);
 }
 
-// The thread for asynchronous operations ends after a second without work.
+// The thread for asynchronous operations exits after a second without work. The pauses sweep across that moment, so
+// that some calls start just as the thread exits.
 TEST_F(AsyncTime, CallThatCrossesTheEndOfTheIdleThreadCompletes) {
   for (auto pause = 999'900us; pause < 1'001'100us; pause += 5us) {
     EXPECT_EQ(release(hold(key, no_wait)), ReleaseOutcome::released);

@@ -1,4 +1,4 @@
-// Addresses of cluster nodes that lead to another server, or nowhere.
+// Tests what a Client does when the address of a cluster node leads to a different server, or to no server at all.
 #include <fmt/format.h>
 
 #include <filesystem>
@@ -11,7 +11,8 @@ namespace {
 
 const LeaseOptions long_timeout = with_op_timeout(20s, 300s);
 
-// The rules of docs/acl.md, without and with those for a cluster.
+// The ACL rules of docs/acl.md. The user "documented" also has the extra rules for a cluster. The user "minimal" lacks
+// them, and so cannot read the slot map.
 const std::string rules =
     "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin +zrange "
     "+zrank +zrem +zscore "
@@ -27,6 +28,7 @@ std::string url_of(const std::vector<std::uint16_t>& ports, std::string_view use
   return url;
 }
 
+// Makes the proxy's address lead to the server `by`, as if that server had taken over a node's IP address.
 void reuse_address(FaultProxy& address, const RedisServer& by) {
   address.retarget(by.url());
   address.cut_all();
@@ -43,7 +45,8 @@ void expect_busy(Client& client, const std::string& key) {
 
 TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
   auto config = users;
-  config.emplace_back("cluster-replica-no-failover yes");  // a stall must not cause one
+  // Turn off automatic failover, so that a slow test machine cannot trigger one.
+  config.emplace_back("cluster-replica-no-failover yes");
   TestCluster cluster(3, true, nullptr, config, true), other(1, false, nullptr, users);
   const RedisServer plain(users), without_cluster_rules({"user documented " + rules}),
       other_password({"requirepass x"});
@@ -55,7 +58,8 @@ TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
   const std::string key = cluster.key_at(0);
   std::deque<Client> idle;
   for (const auto& [server, user] : cases) {
-    // A user who can read the map needs no seed but the reused address.
+    // A user who may read the slot map learns of the other nodes from it, so node 0, whose address will be reused, is
+    // enough as a seed. The user "minimal" needs a second seed.
     idle.emplace_back(user == "minimal" ? url_of({cluster.port(0), cluster.port(1)}, user) : url_of({cluster.port(0)}));
     ASSERT_EQ(acquire_lease(idle.back(), key, long_timeout).release(), ReleaseOutcome::released);
   }
@@ -84,9 +88,11 @@ TEST(ClusterAddress, RedirectionToAnotherServerIsNotFollowed) {
     cluster.begin_move(key, 1);
     cluster.move_keys(key, 1);
     reuse_address(cluster.proxy(1), *stranger);
-    EXPECT_NE(lease.renew(), RenewOutcome::renewed);  // ASK
+    // The slot is still migrating, so the old node redirects this renewal with ASK.
+    EXPECT_NE(lease.renew(), RenewOutcome::renewed);
     cluster.end_move(key, 1);
-    EXPECT_NE(outcome_of(rival.try_acquire<Lease>(key, with_op_timeout(500ms))), AcquireOutcome::acquired);  // MOVED
+    // The migration is complete, so the old node redirects this acquire with MOVED.
+    EXPECT_NE(outcome_of(rival.try_acquire<Lease>(key, with_op_timeout(500ms))), AcquireOutcome::acquired);
     expect_no_scripts(*stranger);
     reuse_address(cluster.proxy(1), cluster.node(1));
     EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::renewed; }, 20s));
@@ -109,7 +115,8 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   EXPECT_NE(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(1s))), AcquireOutcome::acquired);
   expect_no_scripts(other.node(0));
 
-  reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
+  // Now two of the three seeds lead to the other cluster, as if the original one had been rebuilt.
+  reuse_address(second, other.node(0));
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", long_timeout)), AcquireOutcome::acquired);
 }
 
@@ -118,7 +125,8 @@ TEST(ClusterAddress, FragmentedSlotMapIsRead) {
   std::vector<std::string> gaps{"CLUSTER", "DELSLOTS"};
   for (int slot = 0; slot < 4'000; slot += 2) gaps.push_back(std::to_string(slot));
   ASSERT_EQ(RawClient(cluster.node(0).unix_url()).command(gaps).text, "OK");
-  const auto result = Client(cluster.url()).try_acquire<Lease>("foo", long_timeout);  // in slot 12182
+  // The key "foo" is in slot 12182, which is still served.
+  const auto result = Client(cluster.url()).try_acquire<Lease>("foo", long_timeout);
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 

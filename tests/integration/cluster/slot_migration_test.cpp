@@ -1,4 +1,5 @@
-// Leases whose slots move from node to node.
+// Tests holders and waiters while the slot of their lease migrates between the nodes of a simulated cluster. The last
+// tests cover names that a cluster cannot store, and seeds that are unusable.
 #include <algorithm>
 #include <atomic>
 #include <thread>
@@ -18,6 +19,7 @@ using namespace testing_support;
 
 class ClusterSlotMigration : public ::testing::Test {
  protected:
+  // Returns whether the key `name` exists on any primary.
   bool stands(const std::string& name) {
     return std::ranges::any_of(cluster.nodes(), [&](sim::Node& node) {
       return node.primary() == nullptr && node.redis().find(name) != nullptr;
@@ -66,7 +68,8 @@ TEST_F(ClusterSlotMigration, WaiterFollowsItsSlotAtOnce) {
   EXPECT_TRUE(served);
 }
 
-// The name of a shard channel ends with the name of a helper key, and that of one lease may end with that of another.
+// A waiter may reuse an idle shard channel, but only one of its own lease. A channel's name ends with the name of the
+// lease's helper key, and here one lease's name ends with the other's, so comparing the endings is not enough.
 TEST(ClusterWaiter, DoesNotTakeTheIdleChannelOfALongerName) {
   SimulatedServers cluster{sim::Topology::cluster};
   const Client client{cluster.url()};
@@ -97,7 +100,8 @@ TEST_F(ClusterSlotMigration, WaiterUsesAnOrdinaryChannelIfShardChannelsAreRefuse
   EXPECT_TRUE(served);
 }
 
-// The slot is between two nodes for longer than several ttls: with the lease's keys at the first, then at the second.
+// The migration stays unfinished for several ttls. The leases' keys are first still on the source node, and then
+// already on the target node.
 TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   const std::string names[]{key, "{" + key + "}:a", "{" + key + "}:b"};
   LeaseGuard guard(client, names[0], {.ttl = 1'200ms});
@@ -172,7 +176,7 @@ TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
   EXPECT_FALSE(stands(key));
 }
 
-// Nobody has told the waiters yet that the slot has moved.
+// The release comes right after the slot has moved, before the waiters have noticed the move.
 TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
   Lease lease = acquire_lease(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
@@ -207,7 +211,8 @@ TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
 
 // A Client would send the withdrawal before the slot moves, so this test sends it by hand.
 TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
-  ASSERT_TRUE(cluster.grants(client, 1s));  // a connection, and the script
+  // This first acquire opens a connection and loads the script into the server's cache.
+  ASSERT_TRUE(cluster.grants(client, 1s));
   const BlockingBackend backend(client);
   const AcquireRequest request{.key = key, .token = "token", .ttl = 30s, .holder = "host:1"};
   InDoubtRequests in_doubt_requests;
@@ -243,7 +248,8 @@ TEST_F(ClusterSlotMigration, SeedsThatAreDownDelayNobody) {
   expect_helpful_error(error, key, down);
 }
 
-// As on Kubernetes, where a pod's name goes with it.
+// The first slot map names a host that no longer resolves. That happens on Kubernetes, where a pod's DNS name
+// disappears with the pod.
 TEST_F(ClusterSlotMigration, SlotMapIsRefreshedIfNodeNameStopsResolving) {
   std::atomic<int> asked{0};
   const ScriptedServer seed([&](const ScriptedServer::Command& command) -> std::string {
@@ -259,7 +265,8 @@ TEST_F(ClusterSlotMigration, SlotMapIsRefreshedIfNodeNameStopsResolving) {
 }
 
 TEST_F(ClusterSlotMigration, WaitContinuesIfOneSeedMayRecover) {
-  const RedisServer alone;  // in no cluster, which is an error that does not pass
+  // This server is not part of a cluster, which is a permanent error. The closed port is a temporary one.
+  const RedisServer alone;
   const ClosedPort closed;
   const std::string down = "127.0.0.1:" + std::to_string(closed.port());
   Client both("redis+cluster://127.0.0.1:" + std::to_string(alone.port()) + "," + down);

@@ -1,4 +1,4 @@
-// URLs as hosting providers hand them out.
+// Tests that URLs work in the forms that hosting providers hand out.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,5 @@
-// What managed services do, as far as a local server can imitate it: see docs/managed.md.
+// Tests leases under the restrictions of managed services, such as eviction and disabled commands, as far as a local
+// server can imitate them. See docs/managed.md.
 #include <gtest/gtest.h>
 
 #include <algorithm>

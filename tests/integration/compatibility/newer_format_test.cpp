@@ -1,4 +1,5 @@
-// A format that this version does not know is busy, never free, and is left alone: see docs/protocol.md.
+// Tests what happens when a newer release has stored data in a format that this version does not know. The name must
+// then count as busy, never as free, and the data must be left unchanged. See docs/protocol.md.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -21,7 +22,8 @@ const std::string newer = "v2 of a later release";
 
 class NewerFormat : public ::testing::Test {
  protected:
-  // A waiter of a later version that arrived so long ago, and counts as alive for a minute.
+  // Adds a waiter in a newer format to the queue. The waiter arrived `age` ago, and counts as alive for one minute from
+  // its arrival.
   void plant_waiter(std::chrono::seconds age) {
     const long long arrival = (std::stoll(raw.command({"TIME"}).elements.at(0).text) - age.count()) * 1'000'000;
     raw.command({"ZADD", queue, std::to_string(arrival), "v2 token 30000 60000 0 - further words"});

@@ -1,4 +1,5 @@
-// Release 0.1.0 and this code contend for one name, as they do in a rollout. See docs/protocol.md.
+// Tests that release 0.1.0 and the current code can contend for the same name, as they do during a rolling upgrade. See
+// docs/protocol.md.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -43,14 +44,16 @@ std::string old_script(const std::string& name) {
   return text;
 }
 
-// A process of release 0.1.0 that uses the name "job". It uses nothing of today's code, so that it stays as it was.
+// Imitates a process of release 0.1.0 that uses the lease "job". It runs that release's scripts directly and uses none
+// of the current library, so that its behaviour cannot change with the library.
 class OldClient {
  public:
-  // `share`: "+1/2" for a permit, or "+r" for a reader.
+  // `share` is the suffix of the owner token: "+1/2" for one of a semaphore's two permits, "+r" for a reader, or empty
+  // for an exclusive lease.
   explicit OldClient(const RedisServer& server, const std::string& share = "")
       : raw_(server.url()), token_("0123456789abcdef.0123456789abcdef0123456789abcdef" + share) {}
 
-  // Each returns the fence if the lease is granted.
+  // These three functions return the fence if the lease is granted.
   std::optional<std::uint64_t> try_acquire() {
     if (is_share()) return fence_in(ask("try"));
     const RawReply reply = run("acquire.lua", keys_, {token_, "60000", "old:1 label", "0", never, "1260000"});
@@ -83,7 +86,8 @@ class OldClient {
   }
 
  private:
-  static constexpr const char* never = "9000000000000000";  // the time after which a request is too late
+  // The time after which the server refuses an acquire as too late. It is so far ahead that none is refused.
+  static constexpr const char* never = "9000000000000000";
 
   static std::string word_of(const RawReply& reply) {
     return reply.elements.empty() ? reply.text : reply.elements[0].text;
@@ -118,7 +122,8 @@ class OlderRelease : public ::testing::Test {
 };
 
 TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {
-  // A fence ahead of the clock grows only if each release reads the other's meta.
+  // Start with a fence that is far ahead of the server's clock. Later fences can then be higher only if each version
+  // reads the last fence from the meta key that the other version wrote.
   LeaseOptions ahead = one_try;
   ahead.fence_floor = FencingToken{std::uint64_t{1} << 51};
   auto first = client.try_acquire<Lease>("job", ahead);
@@ -177,7 +182,8 @@ TEST_F(OlderRelease, EachHandsOverToTheOthersWaiter) {
 }
 
 TEST_F(OlderRelease, OurWaiterTakesItsGrantFromTheMessage) {
-  // A waiter distrusts a message that is slow, so this may take several rounds on a busy machine.
+  // If the grant message arrives late, the waiter does not trust it and sends a request instead. So this test may need
+  // several attempts on a busy machine.
   const auto is_served_without_a_request = [&] {
     const auto metrics = std::make_shared<Metrics>();
     const Client observed(server.url(), {.observer = metrics});

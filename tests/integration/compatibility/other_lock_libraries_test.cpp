@@ -1,4 +1,5 @@
-// A lease key is a plain string key holding the token, so that every other SET NX PX lock excludes ours.
+// Tests that leases coexist with the locks of other libraries. A lease's key is a plain string that contains the owner
+// token, so a lease and any lock that uses SET NX PX exclude each other.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
@@ -14,7 +15,7 @@ class OtherLockLibraries : public EachTransport {
   bool plain_lock(const std::string& name, const std::string& token, const std::string& px = "60000") {
     return raw.command({"SET", name, token, "NX", "PX", px}).text == "OK";
   }
-  // Compare and delete, as everybody's unlock does.
+  // Deletes the key if it contains `token`, which is how other lock libraries unlock.
   bool plain_unlock(const std::string& name, const std::string& token) {
     return raw.command({"EVAL",
                         "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) end return 0", "1",

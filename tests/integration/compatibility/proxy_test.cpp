@@ -1,5 +1,5 @@
-// Proxies that close the connection on a command that they do not know, as twemproxy does, and servers that close it
-// for another reason.
+// Tests connecting through a proxy that closes the connection on any command that it does not know, as twemproxy does.
+// A server that closes the connection for another reason must not be mistaken for such a proxy.
 #include <future>
 
 #include "framework/fixtures/leases.hpp"
@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-// What twemproxy 0.5 does not know.
+// Makes the FaultProxy close the connection on the commands that twemproxy 0.5 does not support.
 const Faults twemproxy{.cut_at = {"CLIENT", "TIME", "SELECT", "HELLO", "SUBSCRIBE", "SCAN", "SCRIPT", "INFO", "ROLE"}};
 
 class Proxy : public ::testing::Test {
@@ -43,13 +43,16 @@ TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
   EXPECT_LE(learning, 3U);
   for (std::size_t later = 1; later <= 3; ++later) {
     proxy.cut_all();
-    std::this_thread::sleep_for(10ms);  // a connection that has just replied is not checked
+    // Before it sends, the client checks whether its connection has been closed, but not if it has only just read from
+    // it. The pause ensures that the check is made.
+    std::this_thread::sleep_for(10ms);
     lease_of(client.try_acquire<Lease>(key, with_op_timeout(10s))).release();
     EXPECT_EQ(proxy.connections(), learning + later);
   }
 }
 
-// Without TIME in the introduction a script tells the server's time.
+// An acquire carries a cutoff, which is the server time after which the server must refuse it. This proxy does not
+// allow TIME in the handshake, so the client has to get the server's time from a script.
 TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   Monitor monitor(server.url());
   Client client(proxy.url());
@@ -67,7 +70,8 @@ TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
   struct PollingObserver final : Observer {
     std::promise<std::string> why;
     void on_event(const Event& event) noexcept override {
-      if (event.kind == Event::Kind::polling) why.set_value(event.error->detail);  // once for a Client
+      // A Client reports this event only once, so the promise is not set twice.
+      if (event.kind == Event::Kind::polling) why.set_value(event.error->detail);
     }
   };
   const auto observer = std::make_shared<PollingObserver>();
@@ -107,7 +111,8 @@ TEST_F(Proxy, ProxyClosingOnUsernameFailsFastNamingCommand) {
 
 TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
   proxy.on_new({});
-  for (const std::uint64_t answered : {0U, 5U}) {  // before its first reply, and in the middle of the second
+  // The first connection is cut either before any reply, or after the five bytes of the first reply, "+OK\r\n".
+  for (const std::uint64_t answered : {0U, 5U}) {
     const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
     Client client(proxy.url(), {.name = name});
@@ -129,7 +134,7 @@ TEST_F(Proxy, AlwaysClosingServerIsUnavailableNotAProxy) {
 TEST_F(Proxy, ProxyDetectionExpires) {
   Client client(proxy.url(), {.name = "met-again"});
   ASSERT_TRUE(reachable(client));
-  proxy.on_new({});  // it was replaced
+  proxy.on_new({});  // as if the proxy had been replaced by one that knows all commands
   EXPECT_TRUE(eventually(
       [&] {
         proxy.cut_all();
@@ -139,7 +144,8 @@ TEST_F(Proxy, ProxyDetectionExpires) {
       30s));
 }
 
-// Redis says so and closes, whatever it was asked. With nothing but TIME to ask that looks like a refusal of TIME.
+// A full Redis server sends this error and closes the connection, whatever the command was. Without a client name, the
+// handshake consists only of TIME, so the error could be mistaken for a harmless refusal of TIME.
 TEST_F(Proxy, FullServerIsReportedWithoutClientName) {
   const ScriptedServer full(
       [](const ScriptedServer::Command&) { return "-ERR max number of clients reached\r\n" + std::string(hang_up); });

@@ -2,7 +2,7 @@ redlease_test(
   VIRTUAL_TIME bad_connection_test.cpp cut_connection_test.cpp dns_outage_test.cpp slow_network_test.cpp
   MIXED reuse_test.cpp shared_connection_test.cpp
   REAL_TIME
-    # What a real server does.
+    # This test checks the behaviour of a real server.
     *.TheSameNameInTwoDatabases*
-    # Real threads.
+    # These tests need real threads.
     *.ManyThreadsShareOne* *.CallersGetOwnReplies*)

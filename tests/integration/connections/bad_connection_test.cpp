@@ -1,4 +1,5 @@
-// Connections that are refused, slow to open, silent, or lead to a server that no longer works.
+// Tests how a Client copes with connections that are refused, slow to open or silent, or that lead to a server which no
+// longer works.
 #include <atomic>
 #include <deque>
 #include <thread>
@@ -12,6 +13,7 @@ namespace redlease::testing_support::sick_connection {
 
 using std::this_thread::sleep_for;
 
+// Counts the Client's attempts to connect, whether they succeed or fail.
 struct Attempts : Observer {
   void on_event(const Event& event) noexcept override {
     count += event.kind == Event::Kind::connected || event.kind == Event::Kind::connect_failed;
@@ -108,7 +110,8 @@ TEST(Reconnect, ConnectionThatIsAcceptedAndCutCountsAsAnAttempt) {
   EXPECT_LE(proxy.connections(), 15U);
 }
 
-// The connection and its handshake take a round trip each.
+// Expects that a Client gets a lease after a few calls, although its first call times out. Connecting and the handshake
+// take a round trip each, so `op_timeout` is too short for that first call.
 void expect_grant_despite_round_trip(Millis round_trip, Millis op_timeout) {
   SimulatedServers servers{sim::Topology::single};
   servers.primary().host().latency = round_trip / 2;
@@ -120,7 +123,7 @@ void expect_grant_despite_round_trip(Millis round_trip, Millis op_timeout) {
 TEST(Reconnect, AttemptOutlastsAShortTimeout) { expect_grant_despite_round_trip(100ms, 180ms); }
 TEST(Reconnect, AttemptGetsMoreTimeUntilItSucceeds) { expect_grant_despite_round_trip(800ms, 1s); }
 
-// "job" is held at a server that is 100 ms away.
+// The lease "job" is held at a server with a latency of 100 ms in each direction.
 class SlowLink : public ::testing::Test {
  protected:
   std::string slow_url() {
@@ -144,7 +147,8 @@ TEST_F(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
   }
 }
 
-// The last request, which would leave the queue, is refused. A withdrawal takes the last round trip of the wait.
+// The server refuses the waiter's last request, which would have taken it out of the queue. So the waiter spends the
+// last round trip of its wait on a withdrawal, and a stop must end that at once too.
 TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
   for (Millis stop_at = 1'500ms; stop_at <= 2'400ms; stop_at += 50ms) {
     std::jthread waiter(
@@ -160,7 +164,8 @@ TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
   }
 }
 
-// The former primary refuses writes, since its replica has left it. It never learns that it was replaced.
+// The proxy plays a load balancer, which leads new connections to the new primary after a failover. The former primary
+// never learns that it was replaced. It keeps its connections open, but refuses writes because it has no replica.
 class Balancer : public ::testing::Test {
  protected:
   void fail_over(const std::string& key) {
@@ -242,7 +247,7 @@ TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
     proxy.delay(5ms);
     Client client(proxy.url());
     lease_of(client.try_acquire<Lease>("free")).release();
-    // It arrives while the first request is on its way.
+    // Inject a reply that no request has asked for. It reaches the client while the next request is in flight.
     for (const auto& socket : sim::connections(sim::Host::current())) {
       if (socket->peer_address().ends_with(fmt::format(":{}", server.port()))) socket->peer()->send(surplus);
     }
@@ -265,9 +270,9 @@ TEST(SlotMigration, WaitingWriterKeepsItsPosition) {
       [&](const std::stop_token& stop) { (void)client.try_acquire<Lease>(key, {.ttl = 6s, .wait = forever}, stop); });
   sleep_for(2'500ms);
   cluster.begin_migration(key, 1);
-  sleep_for(1'100ms);  // a heartbeat
+  sleep_for(1'100ms);  // the waiting writer sends a heartbeat meanwhile
   cluster.finish_migration();
-  sleep_for(1'100ms);  // with the next one, the writer subscribes at the slot's new node
+  sleep_for(1'100ms);  // after its next heartbeat, the writer subscribes at the slot's new node
   for (int i = 0; i < 50; ++i, sleep_for(100ms)) {
     const auto later = client.try_acquire(shared_lease(key));
     ASSERT_EQ(later.outcome(), AcquireOutcome::busy) << i;
@@ -286,7 +291,9 @@ TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
   ASSERT_TRUE(renewed_again(guard));
   ASSERT_EQ(guard.release(), ReleaseOutcome::released);
   sleep_for(10ms);
-  raw.del(meta_key_of("job"));  // the mark of this release is lost, as it is by the withdrawal of another token
+  // The release has marked the token as revoked in the helper key, which would make the server refuse the delayed
+  // renewal. Remove that mark, as the withdrawal of another token would by overwriting it.
+  raw.del(meta_key_of("job"));
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return raw.exists("job"); }, 100ms));
   EXPECT_TRUE(eventually([&] { return !raw.exists("job"); }, 1'500ms));

@@ -1,4 +1,5 @@
-// The connection cut after each byte written and after each byte read, compared with the server's truth.
+// Cuts the connection after each byte of a request and of its reply, and checks that the outcome which the caller gets
+// agrees with the server's state.
 #include <array>
 #include <set>
 
@@ -9,8 +10,8 @@ namespace {
 
 using namespace testing_support;
 
-// Where the connection ends: once so many bytes of the request have reached the server, or so many of the reply the
-// client.
+// The point at which the connection is cut: after `bytes` bytes of the request have reached the server (up), or after
+// `bytes` bytes of the reply have reached the client (down).
 struct Cut {
   enum Side { up, down } side;
   std::uint64_t bytes;
@@ -23,18 +24,20 @@ struct Size {
 
 class CutConnection : public EachTransport {
  protected:
-  // Behind each byte (or every step-th) of an exchange of this size, the last included.
+  // Returns the cuts to try for a request and a reply of this size. There is one after every `step` bytes, and always
+  // one after the last byte. In the reply, the step is at most 5.
   static std::vector<Cut> cuts(const Size& size, std::uint64_t step = 1) {
     std::vector<Cut> all;
     for (std::uint64_t i = 0; i < size.up; i += step) all.push_back({Cut::up, i});
     all.push_back({Cut::up, size.up});
     for (std::uint64_t i = 1; i < size.down; i += std::min<std::uint64_t>(step, 5)) all.push_back({Cut::down, i});
     all.push_back({Cut::down, size.down});
-    all.push_back({Cut::down, size.down + 16});  // never reached: the digits of a time may be fewer or more
+    // The reply's length varies with the digits of a time in it. This cut is far enough beyond it never to be reached.
+    all.push_back({Cut::down, size.down + 16});
     return all;
   }
 
-  // On a connection that has moved so much already.
+  // Returns the proxy's faults for this cut, on a connection that has already carried `moved` bytes.
   static Faults faults_of(const Cut& cut, const Size& moved = {0, 0}) {
     Faults faults;
     if (cut.side == Cut::up) faults.up.cut_after = moved.up + cut.bytes;
@@ -45,7 +48,7 @@ class CutConnection : public EachTransport {
 
   void cut_newest_at(const Cut& cut) { proxy.on_newest(faults_of(cut, {proxy.newest().up, proxy.newest().down})); }
 
-  // What one call moves, on a connection that stands.
+  // Returns how many bytes `call` sends and receives on a connection that is already open.
   template <class Call>
   Size measure(Call call) {
     EXPECT_TRUE(reachable(cut_off));
@@ -56,7 +59,7 @@ class CutConnection : public EachTransport {
     return {after.up - before.up, after.down - before.down};
   }
 
-  // A name as long as all others, so that all requests are.
+  // Returns a new lease name. All these names have the same length, so that the requests do too.
   std::string name() { return key + ":" + std::to_string(++names); }
 
   void warm_up() {
@@ -65,7 +68,8 @@ class CutConnection : public EachTransport {
     ASSERT_TRUE(reachable(cut_off));
   }
 
-  // After a cut, with the server done: is what was told true, and will it stay true?
+  // Tries to acquire the lease `of` over a connection that is about to be cut. Then checks that the outcome agrees with
+  // the server's state, once the server has run all that it received.
   void acquire_and_check(const Client& client, const std::string& of, const Cut& cut) {
     auto result = client.try_acquire<Lease>(of, options);
     ASSERT_TRUE(proxy.settled());
@@ -79,7 +83,7 @@ class CutConnection : public EachTransport {
         const std::string remembered = raw.get(meta_key_of(of)).value_or("");
         EXPECT_TRUE(remembered.starts_with("v1 " + std::to_string(fence_of(lease)) + " " + lease.token().str()))
             << where;
-        proxy.heal();  // a cut that was not reached
+        proxy.heal();  // if the acquire did not reach the cut, the release must not hit it
         EXPECT_EQ(lease.release(), ReleaseOutcome::released) << where;
         break;
       }
@@ -97,9 +101,11 @@ class CutConnection : public EachTransport {
     }
   }
 
-  // Returns when the Client has ended its withdrawal, so that none of it meets the next cut.
+  // Expects that the Client withdraws an acquire whose outcome was unknown. Waits until the withdrawal has ended, so
+  // that the next cut cannot hit it.
   void expect_withdrawn(const Client& client, const std::string& of, const Cut& cut) {
-    raw.exists(meta_key_of(of)) ? ++executed : ++not_executed;  // the fence outlasts the withdrawal
+    // The helper key remains after a withdrawal, so it shows whether the server has executed the acquire.
+    raw.exists(meta_key_of(of)) ? ++executed : ++not_executed;
     // Sometimes the caller tries again, and a withdrawal must not end that lease.
     std::optional<Lease> next;
     if (cut.bytes % 61 == 7) next = lease_of(client.try_acquire<Lease>(of, {.ttl = 50s, .wait = 5s}));
@@ -108,7 +114,8 @@ class CutConnection : public EachTransport {
     EXPECT_EQ(raw.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
   }
 
-  // What was told as not executed stays so when its time is over.
+  // Expects that no acquire which was reported as unavailable has taken effect, even after the time within which the
+  // server would still have accepted it.
   void expect_never_executed() {
     std::this_thread::sleep_for(not_after);
     for (const std::string& of : never) EXPECT_FALSE(raw.exists(of)) << of;
@@ -158,7 +165,7 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
   for (const Cut& cut : cuts({whole.up, whole.down})) {
     const std::string of = name();
     proxy.heal();
-    // What is closed in its introduction is connected to once more.
+    // If a connection is closed during its handshake, the Client connects once more. So cut both connections.
     for (int connections = 0; connections < 2; ++connections) proxy.on_next(faults_of(cut));
     Client fresh(proxy.url(), {.observer = metrics});
     acquire_and_check(fresh, of, cut);
@@ -213,7 +220,8 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
-      ASSERT_EQ(lease.renew(), RenewOutcome::renewed);  // the backoffs between connections add up to several ttls
+      // Keep the lease alive, because the reconnect backoffs of all rounds add up to several ttls.
+      ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
       raw.command({"PEXPIRE", key, "30000"});
       const Deadline before = lease.deadline();
       if (!comes_back) proxy.refuse();
@@ -258,7 +266,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       lease = lease_of(cut_off.try_acquire<Lease>(of, options));
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
-      std::this_thread::sleep_for(2ms);  // as above
+      std::this_thread::sleep_for(2ms);  // after a pause, the Client notices a closed connection before it sends
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];

@@ -1,4 +1,4 @@
-// A name server that denies a name or hangs while leases are kept.
+// Tests what happens to a guard's lease while the name server is slow, or says that the server's name does not exist.
 #include "framework/fixtures/renewal.hpp"
 #include "framework/sim/kernel/network.hpp"
 

@@ -1,4 +1,4 @@
-// How connections are shared, bounded, used again and replaced.
+// Tests when a Client opens, shares, replaces and closes its connections, and that their number is limited.
 #include <atomic>
 #include <thread>
 
@@ -102,7 +102,7 @@ TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
   })) << "they have answered, so nothing keeps them";
 }
 
-// The server has moved to another address, and the former one does not answer.
+// The server has moved to another address, and the former address no longer answers. Only the first call may fail.
 TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
   for (const bool by_ping : {false, true}) {
     RedisServer former;

@@ -1,4 +1,5 @@
-// Many calls in flight on one connection, compared with the server's truth.
+// Tests many calls that are in flight on one connection. Each caller must get its own reply, and an outcome that agrees
+// with the server's state.
 #include <future>
 #include <string>
 #include <type_traits>
@@ -23,7 +24,7 @@ class SharedConnection : public ::testing::Test {
 
   static std::string key(std::size_t caller) { return "key" + std::to_string(100 + caller); }
 
-  // Returns when its request has reached the proxy.
+  // Runs `call` on another thread, and returns its future once the call's request has reached the proxy.
   template <class Call>
   std::future<std::invoke_result_t<Call>> start(Call call) {
     const std::uint64_t before = proxy.newest().up_received;
@@ -31,7 +32,8 @@ class SharedConnection : public ::testing::Test {
     EXPECT_TRUE(eventually([&] { return proxy.newest().up_received > before; }));
     return result;
   }
-  // In order. The stop token is for the odd ones.
+  // Starts one acquire for each caller, so that the requests are sent in the order of the callers. Only the callers
+  // with an odd index get the stop token.
   std::vector<std::future<Acquisition>> start_acquires(const std::stop_token& stop = {}) {
     std::vector<std::future<Acquisition>> results(callers);
     for (std::size_t i = 0; i < callers; ++i) {
@@ -65,11 +67,13 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-// The others in flight keep the connection read, and load the script.
+// A stopped acquire gets the reply NOSCRIPT after its withdrawal has been sent, so it must not be sent again. The other
+// acquires make the Client go on reading the connection, and load the script into the server.
 TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   raw.command({"SCRIPT", "FLUSH"});
   proxy.withhold_replies();
-  std::stop_source stop;  // after a timeout the server would refuse a resend anyway
+  // The call is ended by a stop, because after a timeout the server would refuse a resent acquire anyway.
+  std::stop_source stop;
   auto stopped = start([&] {
     return client.try_acquire<Lease>("stopped", {.ttl = 100s, .wait = 30s, .op_timeout = 30s}, stop.get_token());
   });
@@ -77,7 +81,7 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   start([&] {
     stop.request_stop();
     unknown_of(stopped.get());
-  }).get();  // the request that has reached the proxy is the withdrawal
+  }).get();  // start() has waited until the withdrawal reached the proxy
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
@@ -96,7 +100,7 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   auto renewal = start([&] { return renewed.renew(); });
   auto release = start([&] { return released.release(); });
 
-  // It breaks within a request, and within a reply.
+  // Cut the connection in the middle of the 13th request, and in the middle of the 6th reply.
   constexpr std::uint64_t executed = 12, answered = 5, reply_size = 69;
   proxy.on_newest({.up = {.cut_after = before.up + executed * request_size + 9},
                    .down = {.cut_after = before.down + answered * reply_size + 9}});
@@ -111,7 +115,8 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
-// The connection may be dead, and the first request may have much more time than the others.
+// A stalled connection may be dead, so it is replaced when the ping times out, although the earlier acquires have much
+// more time left. Those acquires must still get their replies on the old connection.
 TEST_F(SharedConnection, StalledConnectionIsReplacedAndStillDeliversReplies) {
   proxy.withhold_requests();
   auto results = start_acquires();

@@ -1,4 +1,5 @@
-// What a call needs in the background gets as much time as the call allows.
+// Tests calls on a slow network. The steps that a call depends on, such as asking the sentinels, looking up a slot or
+// subscribing, must get as much time as the call's own timeout allows.
 #include "framework/servers/simulated_servers.hpp"
 
 namespace redlease::testing_support {
@@ -8,7 +9,8 @@ TEST(SlowNetwork, SentinelDiscoveryGetsTheOpTimeout) {
   SimulatedServers group(sim::Topology::sentinel, 1);
   group.sentinels()[0].host().latency = 600ms;
   Client client(group.url());
-  EXPECT_FALSE(group.grants(client, 50ms));  // its query is still running when the next call begins
+  // This call times out. Its query to the sentinel is still running when the next call begins.
+  EXPECT_FALSE(group.grants(client, 50ms));
   EXPECT_TRUE(group.grants(client, 20s));
 }
 

@@ -2,7 +2,7 @@ redlease_test(
   VIRTUAL_TIME rotation_test.cpp
   MIXED provider_test.cpp
   REAL_TIME
-    # What a real server does.
+    # These tests check the behaviour of a real server.
     ExpiredLogin.* SentinelLogin.*
-    # Real threads and fork.
+    # These tests need real threads, or fork().
     *.ProviderIsCalledOnce* *.ForkedChild*)

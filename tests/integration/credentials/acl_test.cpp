@@ -1,4 +1,5 @@
-// Passwords and ACLs: what is needed, how a refusal reads, and that nothing else is ever sent.
+// Tests passwords and ACLs: which permissions a user needs, what the error says if one is missing, and that the Client
+// sends only a few harmless commands.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -22,7 +23,7 @@ using namespace testing_support;
 
 class Acl : public ::testing::Test {
  protected:
-  // What the documentation of the errors says a user needs.
+  // The ACL rules that a user needs for leases and their queue. They are documented in docs/acl.md.
   const std::vector<std::string> documented{"&redlease:notify:*",
                                             "+eval",
                                             "+evalsha",
@@ -66,7 +67,8 @@ class Acl : public ::testing::Test {
     }
     ASSERT_EQ(raw.command(command).text, "OK");
   }
-  // Returns the commands in acl.md that this server understands, the one for the newest servers first.
+  // Returns the ACL SETUSER commands in docs/acl.md that this server understands. The one for the newest servers comes
+  // first.
   std::vector<std::string> rules_of_the_guide() const {
     std::vector<std::string> rules;
     std::ifstream page(REDLEASE_SOURCE_DIR "/docs/acl.md");
@@ -76,7 +78,8 @@ class Acl : public ::testing::Test {
     }
     return rules;
   }
-  // Creates a user by a command from acl.md, with its own name and keys in place of "billing".
+  // Creates the user `name` by running `rule`, a command from docs/acl.md. The user's own name and key prefix take the
+  // place of "billing" in that command.
   void make_tenant(const std::string& rule, const std::string& name) {
     std::istringstream words(rule);
     std::vector<std::string> command{std::istream_iterator<std::string>(words), {}};
@@ -104,7 +107,8 @@ class Acl : public ::testing::Test {
 
   RedisServer& server{shared_server()};
   RawClient raw{server.url()};
-  const bool knows_channels{raw.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK"};  // not Redis 6.0
+  // Whether the server has ACL rules for Pub/Sub channels. Redis 6.0 does not.
+  const bool knows_channels{raw.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK"};
   const std::string key{fresh_key()};
   const std::string as_limited{url_as("limited", test_password)};
   Client client{as_limited, {.call_timeout = 10s}};
@@ -147,7 +151,8 @@ TEST_F(Acl, DocumentedRulesAreAcceptedAndAllowAcquire) {
   }
 }
 
-// Another tenant, who listens to all channels, and answers each message with grants that it makes of what it has heard.
+// A hostile tenant of the same server. It listens on the waiters' channels, and uses the messages that it hears to
+// forge grants of the lease `victim`.
 class Eavesdropper {
  public:
   Eavesdropper(const RedisServer& server, std::vector<std::string> channels, std::string victim)
@@ -168,7 +173,8 @@ class Eavesdropper {
     }
   }
 
-  // Tries each word of the message as an owner token and as a proof.
+  // Publishes forged grants. Each word of `message` is tried as the owner token, and as the SHA-1 with which a grant
+  // proves that it is real.
   void answer(const std::string& message) {
     for (int round = 0; round < 10; ++round) {
       std::istringstream words(message);
@@ -190,7 +196,8 @@ class Eavesdropper {
   void publish(const std::string& message) {
     forged_.insert(message);
     for (const std::string& channel : channels_) EXPECT_GE(sender_.command({"PUBLISH", channel, message}).integer, 1);
-    std::this_thread::sleep_for(1ms);  // a waiter keeps only its latest message
+    // A waiter keeps only its latest message, so give it time to look at this one.
+    std::this_thread::sleep_for(1ms);
   }
 
   RawClient listener_, sender_;
@@ -214,20 +221,21 @@ TEST_F(Acl, AnotherTenantCannotForgeAGrantFromWhatItHears) {
   auto first = enqueue(1);
   auto second = enqueue(2);
 
-  // The rule hides the names of the channels, but the lease must be safe from a tenant that knows them too.
+  // The ACL rule keeps a tenant from listing the channels. But the lease must be safe even from a tenant that knows
+  // their names, so the test hands them to the eavesdropper.
   std::vector<std::string> channels;
   for (const RawReply& name : raw.command({"PUBSUB", "CHANNELS"}).elements) channels.push_back(name.text);
   Eavesdropper shop(server, channels, "billing:" + key);
   EXPECT_FALSE(shop.may_list_channels());
 
-  // A release before the end of min_hold sends a hint to each waiter.
+  // A release before the end of min_hold hands nothing over. It only sends each waiter a hint to ask again.
   ASSERT_EQ(holder.release(), ReleaseOutcome::released);
   std::vector<std::string> heard{shop.hear(), shop.hear()};
   for (const std::string& hint : heard) shop.answer(hint);
   EXPECT_EQ(first.wait_for(0s), std::future_status::timeout);
   EXPECT_EQ(second.wait_for(0s), std::future_status::timeout);
 
-  // Each waiter then gets a real grant, and nothing else.
+  // Breaking the lease starts the hand-overs. Each waiter must accept its real grant, and none of the forgeries.
   EXPECT_TRUE(billing.break_lease(key).value());
   for (auto* const waiter : {&first, &second}) {
     heard.push_back(shop.hear());
@@ -381,7 +389,7 @@ TEST_F(Acl, MissingPasswordIsDenied) {
   EXPECT_FALSE(admin.exists(key));
   admin.command({"SELECT", "3"});
   EXPECT_EQ(admin.get(key), lease.token().str());
-  // Every reconnect introduces itself again.
+  // After a reconnect, the Client must log in and select the database again.
   admin.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -396,7 +404,8 @@ TEST_F(Acl, APasswordThatChangedIsAClearErrorOnceTheConnectionIsGone) {
   Lease lease = acquire_lease(client, key, with_op_timeout(10s));
   raw.command({"ACL", "SETUSER", "limited", "resetpass", ">other"});
   raw.command({"CLIENT", "KILL", "USER", "limited"});
-  // Within a millisecond of the last reply, a renewal is sent without a look at the connection, and ends as unknown.
+  // Within a millisecond of the last reply, the Client sends a renewal without checking whether the connection was
+  // closed. The outcome would then be unknown, so wait for longer than that.
   std::this_thread::sleep_for(5ms);
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
   expect_denied(lease.last_error(), "WRONGPASS");

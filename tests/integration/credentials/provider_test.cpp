@@ -1,4 +1,5 @@
-// When ClientOptions::credentials is called, and what happens if it misbehaves.
+// Tests when the Client calls the provider in ClientOptions::credentials, and what happens if that provider throws,
+// hangs or returns a wrong password.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -125,8 +126,9 @@ TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
   EXPECT_EQ(run_children(1, child, login_timeout), std::vector<int>{0});
 }
 
-// A connection that the server accepted while it had a password works without AUTH while it has none, and gets NOAUTH
-// when it has one again. So it looks like one whose token has expired.
+// A server on which a connection's login can seem to expire. Redis regards a connection that it accepted while it had a
+// password as not logged in. Such a connection works without AUTH while the password is removed, and gets NOAUTH once
+// there is a password again. To the Client, that looks as if its access token had expired.
 struct ExpiringServer {
   ExpiringServer() {
     admin.config_set("requirepass", "token");

@@ -1,4 +1,5 @@
-// ClientOptions::credentials in every topology.
+// Tests that a Client with ClientOptions::credentials keeps working while passwords are rotated or expire, with each
+// topology of servers.
 #include <algorithm>
 #include <deque>
 
@@ -63,7 +64,7 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
     ASSERT_TRUE(eventually([&] { return client.inspect("job:0").has_value(); }, rotation_timeout));
   }
 
-  const Deadline renewed = deadline_in(options.ttl);  // only a later renewal gets past this
+  const Deadline renewed = deadline_in(options.ttl);  // only a renewal after this moment gives a later deadline
   const auto settled = [&](const LeaseGuard& guard) { return !guard.held() || guard.deadline() > renewed; };
   for (const LeaseGuard& guard : guards) ASSERT_TRUE(eventually([&] { return settled(guard); }, rotation_timeout));
   EXPECT_EQ(std::ranges::count_if(guards, [](const LeaseGuard& guard) { return guard.held(); }), 1'000);

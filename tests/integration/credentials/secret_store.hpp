@@ -14,15 +14,16 @@ namespace redlease::login_tests {
 
 inline std::string password_of(int version) { return "s3cret-" + std::to_string(version); }
 
-/// Makes this the only password of the user "app", and closes that user's connections.
+/// Makes password_of(version) the only password of the user "app", and closes that user's connections.
 inline void rotate(const RedisServer& server, int version) {
   RawClient admin(server.unix_url());
   admin.command({"ACL", "SETUSER", "app", "on", "resetpass", ">" + password_of(version), "~*", "+@all"});
-  admin.command({"ACL", "SETUSER", "app", "&*"});  // Redis 6.0 refuses this, and does not need it
+  admin.command({"ACL", "SETUSER", "app", "&*"});  // Redis 6.0 refuses rules for channels, and needs none
   admin.command({"CLIENT", "KILL", "USER", "app"});
 }
 
-/// What a provider asks. It can fail and hang.
+/// A fake store of secrets. options() returns ClientOptions whose credentials provider reads the current password from
+/// it. A test can change the password's version, make the provider throw or hang, and count its calls.
 class SecretStore {
  public:
   struct State {

@@ -2,7 +2,7 @@ redlease_test(
   VIRTUAL_TIME failover_test.cpp
   MIXED ack_group_test.cpp replica_acks_test.cpp
   REAL_TIME
-    # What real servers do.
+    # These tests check the behaviour of real servers.
     *.SlowReplicaConfirms* *.AReplicaHasTheLease* *.AckCountsForNoOther* *.WaitersLease* *.ARefusedWait* *SentinelsAreDown
-    # Real threads.
+    # This test needs real threads.
     *.MissingLeaseFailsNoOther*)

@@ -1,4 +1,5 @@
-// How a server is asked whether its replicas have a lease, and what is told if they do not.
+// Tests how a Client with ClientOptions::acks asks the server whether its replicas have a lease, and which error it
+// reports if they do not.
 #include <future>
 #include <set>
 #include <string>
@@ -15,7 +16,8 @@ namespace {
 
 using namespace testing_support;
 
-// The server gets the request, then a touch, then WAIT.
+// A backend with acks = 1 and a scripted server. The server gets the acquire or renewal, then touch.lua, which rewrites
+// the lease's expiry and returns its remaining time, then WAIT, and last a script that reads the time.
 class ReplicaAckRules : public ScriptedBackend {
  protected:
   Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
@@ -26,13 +28,14 @@ class ReplicaAckRules : public ScriptedBackend {
   BlockingBackend acked{proxy.url(), {.acks = 1, .clock = &clock}};
 };
 
-// After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
+// After a failover, the new primary may have the lease with less time left. The renewal must fail as soon as the reply
+// of touch.lua shows that, even though WAIT never gets a reply here.
 TEST_F(ReplicaAckRules, AckedRenewalFailsWithoutFullTtl) {
   set_replies({renewed, script_result({"touched", 19'000}), silence});
   EXPECT_EQ(renew().error.code, Errc::too_few_acks);
 }
 
-// The server's clock runs faster than ours, by less than the 1 % that is allowed for.
+// The server's clock runs 0.8 % faster than the client's, which is within the 1 % that the client tolerates.
 TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
   set_replies({renewed, script_result({"touched", 9'920}), one_replica, time});
   proxy.on_next({});
@@ -44,14 +47,15 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
   EXPECT_EQ(renewal.get().outcome, RenewOutcome::renewed);
 }
 
-// The release may still be on its way.
+// The client releases a lease that the replicas have not confirmed. It must not acquire again with the same owner
+// token, because that release may still be in flight and would end the new lease.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
   set_replies({granted, whole, closed, released});
   EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", with_op_timeout(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
-// A wait goes on then.
+// The error must be not_ready because that error is temporary, so that a waiting acquire keeps trying.
 TEST_F(ReplicaAckRules, AckedRenewalIsNotReadyIfNodeIsReplaced) {
   set_replies({renewed, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
@@ -80,7 +84,8 @@ class GroupCommit : public ::testing::Test {
         },
         30s));
   }
-  // Returns when the server has granted it, and the backend has read that.
+  // Starts an acquire on another thread. Returns its future once the server has granted the lease and the backend has
+  // read that reply. The replica need not have confirmed the lease yet.
   std::future<Acquisition> start_acquire(const std::string& key) {
     auto result = std::async(std::launch::async, [=, this] { return backend.acquire(request_for(key), within(50s)); });
     EXPECT_TRUE(eventually([&] { return raw.exists(key); }));
@@ -132,7 +137,8 @@ TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
 }
 
-// Leases near their deadlines have little time, for example after a pause of the replicas.
+// Renewals of leases that are near their deadlines have short timeouts, for example after a pause of the replicas. A
+// stream of such renewals must not keep one with a long timeout from being confirmed.
 TEST_F(GroupCommit, SlowReplicaConfirmsDespiteStreamOfShortTimeouts) {
   FaultProxy replication(primary.url());
   replicate_from(replication.port());

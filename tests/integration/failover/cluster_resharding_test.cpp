@@ -1,4 +1,5 @@
-// A failover during resharding can lose a lease whatever `acks` is. Only the fence protects then.
+// Shows that a failover while a cluster moves a slot can lose a lease, even with ClientOptions::acks. Two clients then
+// hold the lease, but the second one must get the higher fencing token.
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/test_cluster.hpp"
 
@@ -7,7 +8,8 @@ namespace {
 
 class ClusterResharding : public ::testing::Test {
  protected:
-  TestCluster cluster{3, true, nullptr, {"cluster-replica-no-failover yes"}, true};  // a stall must not cause one
+  // Automatic failovers are turned off, so that a node which stalls by chance does not cause one.
+  TestCluster cluster{3, true, nullptr, {"cluster-replica-no-failover yes"}, true};
   const std::string key{cluster.key_at(0)};
   Client holder{cluster.url(), {.acks = 1}};
   Lease lease{acquire_lease(holder, key, with_op_timeout(5s, 300s))};
@@ -27,7 +29,7 @@ TEST_F(ClusterResharding, FenceGrowsIfTheSourceFailsOver) {
 
 TEST_F(ClusterResharding, FenceGrowsIfTheTargetDiesBeforeItsReplicaHasTheKeys) {
   cluster.begin_move(key, 1);
-  cluster.proxy(1).withhold_replies();  // on the replica's connection
+  cluster.proxy(1).withhold_replies();  // stops the replication from node 1, which goes through this proxy
   cluster.move_keys(key, 1);
   try {
     cluster.end_move(key, 1);

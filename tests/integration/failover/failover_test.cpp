@@ -1,4 +1,4 @@
-// Leases on a primary that its replica replaces, with sentinels and in a cluster.
+// Tests what happens to leases, calls and waiters when a replica replaces its primary, with Sentinel and with Cluster.
 #include <vector>
 
 #include "framework/outcome.hpp"
@@ -8,7 +8,8 @@
 namespace redlease::testing_support {
 namespace {
 
-// The former primary is not told, so it accepts writes whenever it runs.
+// Promotes a replica, and tells the sentinels and the other nodes about it. The former primary is not told, so it goes
+// on accepting writes whenever it is running.
 void promote_replica(SimulatedServers& servers) {
   const sim::Node& former = servers.primary();
   servers.promote(*servers.replicas().front());
@@ -20,7 +21,7 @@ void promote_replica(SimulatedServers& servers) {
 
 class Failover : public ::testing::TestWithParam<sim::Topology> {
  protected:
-  Failover() { std::this_thread::sleep_for(10ms); }  // the replica gets the lease
+  Failover() { std::this_thread::sleep_for(10ms); }  // gives the guard's lease time to reach the replica
 
   void expect_service_within(Millis limit) {
     const Stopwatch watch;
@@ -41,7 +42,8 @@ TEST_P(Failover, GracefulFailoverIsFollowedImmediatelyAndKeepsLease) {
   for (int i = 0; i < 2; ++i) {
     sim::Node& former = servers.primary();
     promote_replica(servers);
-    if (GetParam() == sim::Topology::cluster) servers.inform(former);  // sentinels take ten seconds for that
+    // In a cluster, the former primary learns of the failover at once. Sentinels take ten seconds to tell it.
+    if (GetParam() == sim::Topology::cluster) servers.inform(former);
     expect_service_within(300ms);
     EXPECT_TRUE(renewed_again(guard));
     EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
@@ -66,7 +68,8 @@ TEST_P(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
   sim::Host& former = servers.primary().host();
   former.pause();
   sim::after(2s, [&] { promote_replica(servers); });
-  if (GetParam() == sim::Topology::sentinel) {  // they announce it, so a pending request need not time out
+  // Sentinels announce a failover, so a request that is pending at the hung primary need not wait for its timeout.
+  if (GetParam() == sim::Topology::sentinel) {
     const Stopwatch watch;
     EXPECT_EQ(outcome_of(client.try_acquire<Lease>("other", {.wait = 20s, .op_timeout = 10s})),
               AcquireOutcome::acquired);
@@ -96,7 +99,8 @@ TEST_P(Failover, WaiterIsServedAtNewPrimary) {
   EXPECT_LE(watch.elapsed_ms(), 100ms);
 }
 
-// The sentinel's name is looked up before each query. A call with a long timeout lets the queries take as long.
+// The sentinel's host name is looked up before each query, and an earlier call with a long timeout allows the queries
+// to take just as long. A lookup that hangs must still not delay the failover for that long.
 TEST(SentinelFailover, NameServerThatHangsDelaysAFailoverOnlyBriefly) {
   constexpr Millis hang = 20s;
   SimulatedServers servers(sim::Topology::sentinel, 1);
@@ -112,7 +116,8 @@ TEST(SentinelFailover, NameServerThatHangsDelaysAFailoverOnlyBriefly) {
   std::this_thread::sleep_for(hang);  // The lookups end, so that they cannot hinder later tests.
 }
 
-// Connecting and asking for the slots takes more than the 300 ms that a node gets at first.
+// With this latency, connecting and asking for the slot map take longer than the 300 ms that the Client allows a node
+// at first.
 TEST(ClusterFailover, DistantClientFindsReplacementOfDeadNode) {
   SimulatedServers cluster(sim::Topology::cluster);
   for (const sim::Node& node : cluster.nodes()) node.host().latency = 90ms;

@@ -1,4 +1,4 @@
-// Leases that count only once replicas have them (ClientOptions::acks).
+// Tests ClientOptions::acks, with which an acquire or a renewal succeeds only once enough replicas have confirmed it.
 #include <algorithm>
 #include <stdexcept>
 
@@ -19,7 +19,8 @@ class Acks : public OnItsOwnServer {
   Client client_with(unsigned acks) { return Client(server.unix_url(), {.acks = acks}); }
   bool replica_has(const std::string& name) { return at_replica.exists(name); }
 
-  // Otherwise the server waits five seconds for more replicas before it sends its data.
+  // Configures the primary before the replica starts. By default, the primary would wait five seconds for more replicas
+  // before it sends its data.
   const bool at_once{(raw.config_set("repl-diskless-sync-delay", "0"), true)};
   RedisServer replica{{"replicaof 127.0.0.1 " + std::to_string(server.port())}};
   RawClient at_replica{replica.unix_url()};
@@ -38,7 +39,7 @@ TEST_F(Acks, AReplicaHasTheLeaseWhenTheCallReturns) {
 }
 
 TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
-  Client client = client_with(2);  // there is one
+  Client client = client_with(2);  // the server has only one replica
   (void)client.ping();
   const Stopwatch watch;
   const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(2s)));
@@ -49,7 +50,8 @@ TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   EXPECT_FALSE(raw.exists(key));
 }
 
-// A replica counts for what a connection has written itself, and these come and go between threads.
+// WAIT confirms only the writes of its own connection, and the threads share connections. While the replica hangs, no
+// thread may take the confirmation of an earlier request for its own.
 TEST_F(Acks, AckCountsForNoOtherRequest) {
   Client client = client_with(1);
   for (int i = 0; i < 8; ++i) (void)acquire_lease(client, fresh_key());
@@ -99,7 +101,8 @@ TEST_F(Acks, WaitersLeaseIsReplicated) {
   }
 }
 
-// The release of a lease that did not count might arrive after the next grant, if its reply was lost.
+// The waiter must not release an unconfirmed lease and then ask again. If the release got no reply, it might reach the
+// server after the next grant and end that lease.
 TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
   Client client = client_with(1);
   std::optional<ServerPause> hung(std::in_place, replica);
@@ -138,13 +141,13 @@ TEST_F(Acks, LeaseThatIsHandedOverCountsOnlyOnceAReplicaHasIt) {
 }
 
 TEST_F(Acks, WaitEndingWithTooFewAcksReleasesLease) {
-  Client client = client_with(2);  // there is one
+  Client client = client_with(2);  // the server has only one replica
   const Error error = error_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_FALSE(raw.exists(key));
 }
 
-// Behind each batch of renewals goes one request about replicas.
+// The Client sends one WAIT for each batch of renewals, not one for each lease.
 TEST_F(Acks, ManyGuardsShareWaitCommands) {
   Client client = client_with(1);
   std::vector<LeaseGuard> guards;

@@ -1,4 +1,5 @@
-// Faults after which two clients hold a lease, although every replica had acknowledged it: see docs/guarantees.md.
+// Shows faults with Sentinel after which two clients hold the same lease, in some cases although the replica had
+// confirmed it. The second holder must get the higher fencing token. docs/guarantees.md describes these limits.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -15,7 +16,8 @@ namespace {
 
 using namespace testing_support;
 
-// Closes their connections, and refuses new ones. Those of clients stay open.
+// Closes the primary's connections to its replicas and sentinels, and makes it refuse all new connections. The existing
+// connections of clients stay open.
 void cut_off_from_replicas_and_sentinels(const RedisServer& primary) {
   RawClient client(primary.unix_url());
   client.config_set("maxclients", "1");
@@ -53,7 +55,7 @@ TEST_F(SentinelLimits, ClockAheadAtNewPrimaryAllowsSecondHolder) {
   EXPECT_GT(next.fencing_token(), lease.fencing_token());
 }
 
-// This client's only sentinel is away, so it does not learn of the failover.
+// The only sentinel that the client `cut_off` knows is killed, so that client does not learn of the failover.
 TEST_F(SentinelLimits, PrimaryPartitionedWithClientAllowsSecondHolder) {
   const std::size_t former = group.primary();
   const std::string port = std::to_string(group.sentinel(0).port());

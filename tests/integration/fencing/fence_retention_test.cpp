@@ -1,4 +1,5 @@
-// What a name leaves on the servers, and for how long.
+// Tests ClientOptions::fence_retention, which says how long the servers keep a name's helper key `meta`, with its last
+// fencing token, after the lease has ended.
 #include <future>
 #include <thread>
 #include <vector>
@@ -19,7 +20,8 @@ ClientOptions retaining(Millis retention) {
   return options;
 }
 
-// Ends a lease in each way. All have ended, or their min_hold has, within a minute.
+// Takes five leases and ends each in a different way. A minute later none of them is left, not even the one with a
+// min_hold.
 void end_leases_in_every_way(Client& client) {
   acquire_lease(client, "released", long_timeout).release();
   acquire_lease(client, "min_hold", {.op_timeout = 10s, .min_hold = 1min}).release();
@@ -34,7 +36,8 @@ void end_leases_in_every_way(Client& client) {
 
   Lease first = acquire_lease(client, "handed_over", long_timeout);
   auto waiter = std::async(std::launch::async, [&] { const LeaseGuard guard(client, "handed_over", {.wait = 20s}); });
-  (void)eventually([&] { return client.inspect("handed_over").value().waiters == 1; }, 300ms);  // a quorum has no queue
+  // Give the waiter time to join the queue. The result is ignored, because a quorum has no queue.
+  (void)eventually([&] { return client.inspect("handed_over").value().waiters == 1; }, 300ms);
   first.release();
   waiter.get();
 }
@@ -116,7 +119,8 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
   EXPECT_GT(fence_of(acquire_lease(client, "order", long_timeout)), fence);
 }
 
-// A release knows its fence, and says when meta may expire. Here the server has to work that out.
+// A client that releases a lease knows its fence, and tells the server when the helper key may expire. A client that
+// breaks a lease does not, so the server has to compute that time.
 TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackBeforeABreak) {
   acquire_everywhere().abandon();
   advance(-72h);
@@ -203,7 +207,7 @@ TEST(ClusterFenceRetention, RetentionCountsFromEndOfLease) {
   expect_retention(cluster.url(), {&cluster.node(0), &cluster.node(1), &cluster.node(2)});
 }
 
-// With so long a ttl each renewal also extends meta.
+// The ttl is so long that each renewal also extends the helper key `meta`.
 TEST(ClusterFenceRetention, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
   TestCluster cluster;
   ManualClock clock;

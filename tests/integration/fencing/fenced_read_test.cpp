@@ -1,4 +1,5 @@
-// fenced_get() with a fence, which makes a safe read-modify-write together with fenced_set().
+// Tests fenced_get() with a fencing token. Such a read shuts out earlier holders, so together with fenced_set() it
+// makes a safe read-modify-write.
 #include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::each_backend {

@@ -1,4 +1,5 @@
-// A fence with every acquire, which grows with every grant of a name.
+// Tests that each grant of a name gets a higher fencing token than the one before, and that fenced_set() uses the token
+// to reject a former holder.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"

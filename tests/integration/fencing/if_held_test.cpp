@@ -1,4 +1,5 @@
-// if_held() at real servers: which commands run, what the reply is, and what is refused before anything is sent.
+// Tests if_held() with real servers: when the guarded commands run, what the reply contains, and which mistakes are
+// refused before anything is sent.
 #include <algorithm>
 #include <cstdlib>
 #include <future>
@@ -137,7 +138,8 @@ TEST_F(IfHeld, WriteThatArrivesAfterTheReleaseIsRefusedDespiteMinHold) {
   expect_lost(write);
 }
 
-// A copy of the acquire arrives late, as it may on a connection that the Client has given up, or from a proxy.
+// A duplicate of the acquire arrives late, and puts the old owner token back into the key. That can happen on a
+// connection which the Client has given up, or behind a proxy.
 TEST_F(IfHeld, TokenThatReturnsAfterAnotherHolderCannotWrite) {
   client.acquire("connect", patient).release();
   Monitor monitor(server.unix_url());
@@ -173,7 +175,8 @@ TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
   data.command({"ACL", "SETUSER", "app", "+get"});
   EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
 
-  // The server takes each key of an EVAL for one that may be written. Redis 6 cannot tell reading from writing.
+  // The server assumes that EVAL may write each of its keys, so read access to the lease's key is not enough. Redis 6
+  // has no read-only key patterns and rejects this rule, so the test ends here on that version.
   if (data.command({"ACL", "SETUSER", "app", "resetkeys", "~count", "%R~app:*"}).text != "OK") return;
   EXPECT_TRUE(send(restricted, increment(lease)).text.starts_with("NOPERM"));
 }
@@ -342,7 +345,8 @@ TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
                                     words_of("xinfo STREAM a"),
                                     words_of("object ENCODING a"),
                                     words_of("memory USAGE a")};
-  // if_held finds none of the keys of these commands, or not all. They make no sense in a script, or are for operators.
+  // if_held() does not find all keys of these commands. That is accepted, because they make no sense in a script or are
+  // meant for operators.
   const std::set<std::string> left_out{"xread", "xreadgroup", "migrate", "lolwut", "trimslots", "stralgo"};
 
   int compared = 0;

@@ -1,4 +1,5 @@
-// Leases with LeaseOptions::fenced = false.
+// Tests leases with LeaseOptions::fenced = false, which have no fencing token and are usually taken with a plain SET
+// NX.
 #include <optional>
 #include <string>
 #include <vector>
@@ -57,7 +58,7 @@ TEST_P(Unfenced, LeaseCanBeAdopted) {
   EXPECT_EQ(taker.release(), ReleaseOutcome::released);
 }
 
-// A quorum always uses scripts, and so knows each holder.
+// These tests leave out the quorum. It always acquires with a script, and so records even a holder that has no fence.
 using UnfencedHolder = EachBackend;
 INSTANTIATE_TEST_SUITE_P(, UnfencedHolder, backends_with_queue, backend_name);
 
@@ -195,7 +196,8 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
                        "fenced = false"));
 }
 
-// The key moves to another node between SET and the read behind it, so that the read is answered with ASK for 5 s.
+// The key moves to another node between the SET and the GETRANGE that reads it back. So the read is redirected with ASK
+// until the migration ends 5 s later.
 TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
   BackendUnderTest backend{"cluster"};
   sim::Deployment& cluster = backend.servers;
@@ -217,8 +219,8 @@ TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
   EXPECT_GT(lease.remaining(), 5s);
 }
 
-// A proxy has passed SET on, but reports an error for it. The error of the next command proves only that that one has
-// not run.
+// A proxy reports an error for SET, although it may have passed the command on. The following commands get LOADING,
+// which proves only that they have not run themselves. So the SET stays in doubt.
 class UnfencedBehindProxy : public ::testing::Test {
  protected:
   std::ptrdiff_t count(const std::string& name) const {

@@ -1,4 +1,5 @@
-// A Client is a handle: its guards keep it alive, and the last handle waits for the releases. In virtual time.
+// Tests that a Client is a shared handle. Guards keep working after their Client has been destroyed, and destroying the
+// last handle waits until the queued releases have reached the server.
 #include <atomic>
 #include <optional>
 #include <thread>
@@ -26,7 +27,8 @@ struct ClientHandle : ::testing::Test, OwnServer, TwoClients {
     EXPECT_EQ(guard.loss(), LossCause::gone);
   }
 
-  // After this, a release is at the server only if somebody has waited for it.
+  // Delays all traffic, so that a check right after a release finds the lease free only if the code under test has
+  // waited for that release.
   void slow_down() { proxy.delay(200ms); }
 
   FaultProxy proxy{server.url()};

@@ -1,4 +1,4 @@
-// LeaseGuard: a lease tied to a scope.
+// Tests LeaseGuard, which holds a lease for a scope: how it releases, signals a loss, is moved, and takes over a Lease.
 #include <array>
 #include <thread>
 

@@ -1,4 +1,5 @@
-// Calls that would run work without its lease do not compile, and calls on a holder without a lease are defined.
+// Tests that calls which would run work without its lease do not compile. Also tests that a moved-from guard or lease,
+// and the result of a failed acquire, behave in a defined way.
 #include <mutex>
 #include <optional>
 #include <type_traits>
@@ -27,7 +28,8 @@ concept HasArrow = requires {
   std::declval<T>()->held();
 };
 
-// A temporary releases its lease before the work begins, so only a variable may be asked.
+// A temporary guard or result releases its lease at the end of the expression, before the protected work begins. So
+// owns(), held() and the conversion to bool must compile only for a named variable.
 template <class T>
 constexpr bool guard_needs_a_name =
     HasOwns<const T&>&& HasHeld<const T&> && !HasOwns<T> && !HasHeld<T> && !HasOwns<const T> && !HasHeld<const T>;
@@ -46,7 +48,8 @@ static_assert(kind_needs_a_name<MultiLeaseGuard>);
 static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> &&
               result_needs_a_name<BasicAcquireResult<Lease>>);
 
-// A guard cannot be made without its lease, so there is nothing to test, and `if (guard)` would be misread as held().
+// A guard's constructor gets the lease or throws, so there is no try_to_lock variant. A guard also has no conversion to
+// bool, because readers would mistake `if (guard)` for held().
 static_assert(!std::is_constructible_v<Guard, Client, LeaseKey, std::try_to_lock_t>);
 static_assert(!std::is_constructible_v<LeaseGuard, Client, LeaseKey, std::try_to_lock_t>);
 static_assert(!HasBool<const Guard&> && !HasBool<const LeaseGuard&>);

@@ -1,4 +1,5 @@
-// MultiLeaseGuard. In a cluster, "a", "b" and "c" are at three nodes.
+// Tests MultiLeaseGuard, which holds the leases of several names at once. In the tests with a cluster, the names "a",
+// "b" and "c" belong to three different nodes.
 #include <optional>
 #include <stop_token>
 #include <vector>
@@ -154,7 +155,8 @@ TEST(SeveralNamesFaults, LossAtTheEndOfTheWaitBlamesNoStop) {
   backend.servers.primary().host().resume();
 }
 
-// This Clock delays the thread that has created it by two seconds, after that thread has read it so many times.
+// A Clock that makes the thread which created it sleep for two seconds, once that thread has read the clock
+// `readings_left` times.
 struct DelayingClock final : Clock {
   Deadline now() const noexcept override {
     if (std::this_thread::get_id() == thread && --readings_left == 0) sleep_for(2s);
@@ -164,8 +166,9 @@ struct DelayingClock final : Clock {
   mutable int readings_left{0};
 };
 
-// The caller is delayed at each point of the acquire in turn, for so long that the names which it has by then are lost.
-// A program that has been told of a loss would take the guard for lost, and would never hear of its real loss.
+// Each round delays the caller at another point of the acquire, for so long that it loses the names which it has by
+// then. Once on_lost has been called, the acquire must not return a held guard. The program would regard that guard as
+// lost, and would never be told of its real loss.
 TEST(SeveralNamesFaults, NoGuardIsHeldAfterItsOnLostWasCalled) {
   int calls_with_a_loss = 0;
   for (int readings = 1;; ++readings) {
@@ -219,7 +222,8 @@ TEST_P(SeveralNames, OneOfTwoTriesForTheSameFreeNamesWins) {
   }
 }
 
-// The first names differ, so both pipelines run, and each may take a name that the other needs.
+// A guard acquires its first name alone, and the others in a pipeline. The first names differ here, so both callers get
+// as far as their pipelines, and each may take a name that the other needs.
 TEST(SeveralNamesFaults, OneOfTwoTriesForOverlappingNamesWins) {
   BackendUnderTest cluster("cluster");
   const auto my_names = multi_lease("0", "a", "b", "c"), their_names = multi_lease("1", "a", "b", "c");

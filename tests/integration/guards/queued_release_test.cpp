@@ -1,4 +1,5 @@
-// Guards with LeaseOptions::await_release = false.
+// Tests guards with LeaseOptions::await_release = false, whose destructor sends the release without waiting for the
+// reply.
 #include <optional>
 #include <stdexcept>
 

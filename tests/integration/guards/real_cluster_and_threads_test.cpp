@@ -1,4 +1,4 @@
-// The guards with a real cluster, and with real threads for ThreadSanitizer.
+// Tests guards with a real cluster, and with real threads so that ThreadSanitizer can find data races.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -37,15 +37,17 @@ TEST(RealGuards, NamesAtThreeNodesAndSharesSurviveSlotMigration) {
 
 TEST(RealGuards, LossesRaceWithWaitsAndReleases) {
   Client client("memory:");
-  // A guard starts again if its first name reaches max_hold before it has the second. So max_hold is as short as this
-  // machine allows: in an emulator, no guard would ever get both names within a millisecond.
+  // max_hold should be very short, so that leases are lost often. But a guard starts again if its first name reaches
+  // max_hold before it has the second, and on a slow machine it might never get both. So measure how long a guard
+  // takes, and allow twice that.
   const auto time_a_guard = [&] {
     const auto begun = std::chrono::steady_clock::now();
     (void)MultiLeaseGuard(client, {"0", "last"});
     return std::chrono::ceil<Millis>(2 * (std::chrono::steady_clock::now() - begun));
   };
   const Millis max_hold = std::min({time_a_guard(), time_a_guard(), time_a_guard()});
-  std::array<int, 2> turns{};  // only the slots protect them
+  // One counter for each slot of the semaphore. Only the semaphore protects them from data races.
+  std::array<int, 2> turns{};
   const auto take_turns = [&] {
     for (int turn = 0; turn < 50; ++turn) {
       std::atomic<int> losses{0};
@@ -68,7 +70,8 @@ TEST(RealGuards, LossesRaceWithWaitsAndReleases) {
   EXPECT_FALSE(client.inspect("last").value().held);
 }
 
-// Both threads need the Client's background services for the first time, and both may begin to make them.
+// A Client creates its background services on first use. Here two threads need them at the same moment, so both may
+// begin to create them.
 TEST(NewClient, FirstBlockingAndFirstAsynchronousGuardMayComeAtTheSameMoment) {
   for (int round = 0; round < 500; ++round) {
     const Client client{"memory:"};

@@ -1,4 +1,5 @@
-// The shortest calls are the safe ones.
+// Tests that the shortest and most natural way to write a call is also the safe one. For example, acquire() returns a
+// guard that is renewed, and a guard's stop token is stopped when the lease is released.
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -105,7 +106,8 @@ TEST_F(WithoutTheLease, TokenStopsBeforeAnybodyElseCanHaveTheLease) {
 TEST_F(WithoutTheLease, StopCallbackMayDestroyTheGuardThatIsReleased) {
   auto guard = std::make_unique<LeaseGuard>(client.acquire("job"));
   const std::stop_callback destroy(guard->stop_token(), [&] { guard.reset(); });
-  EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);  // the callback's release came first
+  // The stop callback destroys the guard, which releases the lease first. So this call finds nothing to release.
+  EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);
   EXPECT_FALSE(guard);
   EXPECT_FALSE(info("job").held);
 }

@@ -1,4 +1,5 @@
-// One grammar: blocking and asynchronous calls take the same targets, and give the same results.
+// Tests that blocking and asynchronous calls accept the same targets (a name, a semaphore, a shared lease or several
+// names), and give the same outcomes.
 #include <optional>
 #include <vector>
 
@@ -9,7 +10,8 @@
 namespace redlease::each_backend {
 namespace {
 
-// Work is no template, whatever the kind of its guard and the call that it came from.
+// These functions stand for a program's work. They accept guards from blocking and from asynchronous calls without
+// being templates, and works_under() accepts every kind of guard.
 bool works_under(const Guard& guard) { return guard.held() && guard.key().str() == "job"; }
 FencingToken fence_under(const LeaseGuard& guard) { return guard.fencing_token(); }
 
@@ -30,7 +32,8 @@ struct Targets : OneServer {
     EXPECT_EQ(result && works_under(*result), outcome == AcquireOutcome::acquired);
   }
 
-  // Calls `prepare` before each of the three calls for each kind.
+  // Acquires each kind of target in three ways: with one try, with a wait, and asynchronously. Calls `prepare` before
+  // each acquire, and expects `outcome` from all of them.
   void expect_from_all(AcquireOutcome outcome, const std::function<void()>& prepare) {
     const auto from_kind = [&](const auto& target) {
       prepare();

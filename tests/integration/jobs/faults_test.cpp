@@ -1,4 +1,4 @@
-// run_once while a run hangs, fails or is stopped, and while its server hangs or forgets.
+// Tests run_once() when a run hangs, fails or is stopped, and when the server hangs or loses its data.
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -22,7 +22,8 @@ int work_until_stopped(const LeaseGuard& guard, const RunRecord&) {
   return 0;
 }
 
-// A run that lasts until the thread is destroyed, or its lease is lost.
+// Starts a run of "job" on another thread. The run lasts until that thread is asked to stop, as its destructor does, or
+// until the lease is lost.
 std::jthread start_run(const Client& client, const OnceOptions& options, const LeaseOptions& lease = {}) {
   std::jthread thread(
       [=](const std::stop_token& stop) { (void)run_once(client, "job", options, lease, work_until_stopped, stop); });
@@ -207,7 +208,8 @@ TEST_F(JobFaults, WaiterCountsARunThatTheServerForgotAsInterrupted) {
   servers.primary().restart(sim::Node::Data::lost);
 }
 
-// With cron, all machines read the record before any has written it.
+// When cron starts a job on several machines at once, they all read the job's record before the winner has written its
+// start there.
 TEST_F(JobFaults, WaiterSeesAStartThatCameAfterItsFirstRead) {
   const LeaseGuard winner(other, "job");
   auto waiter =
@@ -248,7 +250,7 @@ TEST_F(JobFaults, WaitersAtAFullServerLearnOfTheSuccess) {
   servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
   const auto never_queued = wait_for_result(1h);
   sleep_for(5s);
-  // This wait ends before the record would be read beside it.
+  // A waiter first rereads the job's record after a second. This wait is too short for that.
   const auto brief = wait_for_result(500ms);
   run.finish(winner, 0);
   winner.release();

@@ -1,4 +1,5 @@
-// run_once: its rules in memory, and its record at a server.
+// Tests the rules of run_once() with the memory backend, and tests the record of the last run that it keeps on a real
+// server.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -41,7 +42,7 @@ class OnceTest : public ::testing::Test {
 
 class OnceRules : public OnceTest {
  protected:
-  ManualClock clock;  // 01:00
+  ManualClock clock;  // starts at 01:00 on 1970-01-01
   Client client{"memory:", {.clock = &clock}};
 };
 
@@ -75,7 +76,8 @@ TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
   Millis wait{0};
   ASSERT_TRUE(waiter.prepare(wait, {}));
   EXPECT_EQ(call(client, hourly).outcome, succeeded);
-  for (int i = 0; i < 2'000; ++i) (void)client.try_acquire<Lease>(std::to_string(i));  // unused names are swept
+  // Use so many names that the memory backend removes its unused entries. The job's record must survive that.
+  for (int i = 0; i < 2'000; ++i) (void)client.try_acquire<Lease>(std::to_string(i));
   for (const OnceOutcome outcome : {succeeded_earlier, superseded}) {
     clock.advance(1h);
     const LeaseGuard guard(client, "job", patient);
@@ -254,7 +256,7 @@ TEST_F(OnceAtServer, AnyLostReplyStillGivesOneRecordedRun) {
     proxy.on_next({.down = {.cut_after = bytes}});
     Client through(proxy.url());
     const OnceResult result = call(through);
-    // A repeated release finds nothing, which is no loss.
+    // If the release's reply is cut, the repeated release finds the key gone. That must not count as a lost lease.
     EXPECT_EQ(result.outcome, succeeded) << bytes << ": " << result.message;
     EXPECT_EQ(call(client).outcome, succeeded_earlier);
     ASSERT_EQ(starts.exchange(0), 1) << bytes;

@@ -1,4 +1,5 @@
-// The record of run_once moves with its lease.
+// Tests that run_once() does not repeat a job after a failover or a slot migration, because the job's record moves to
+// the new server together with its lease.
 #include <gtest/gtest.h>
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// run_as_leader, and what followers see.
+// Tests leader election with run_as_leader(), and what followers see through watch_leader() and current_leader().
 #include <stop_token>
 #include <utility>
 
@@ -8,6 +8,8 @@
 namespace redlease::each_backend {
 namespace {
 
+// Starts candidates and followers on threads. `history` gets "+a" when candidate "a" begins to lead, and "-a" when its
+// work ends. `seen` gets the label of each leader that a follower sees, or "?" if there is none.
 struct Replicas {
   std::jthread candidate(Client& client, const std::string& label) {
     const auto work = [this, label](const LeaseGuard& guard) {
@@ -114,7 +116,8 @@ TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
   EXPECT_THROW(run_as_leader(client, "leader", {.wait = 1s}, {}, fail), AcquireError);
 }
 
-// After the pause, the stop token stops only when another thread has run. held() is false at once.
+// After the pause, the guard's stop token is stopped only once a background thread has run. held() is false at once, so
+// a leader that checks it before each step begins no further step.
 TEST_F(ElectionAtServer, PausedLeaderBeginsNoStepUnderItsSuccessor) {
   sim::Host& host = sim::Host::add("10.9.0.1");
   for (int round = 0; round < 10; ++round) {

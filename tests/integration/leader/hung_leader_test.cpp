@@ -1,4 +1,5 @@
-// A leader whose work hangs, and its standby, as two real processes.
+// Tests that LeaseOptions::progress_timeout lets a standby replace a leader whose work hangs. The leader and the
+// standby are two real processes.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -17,13 +18,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The timeout is short so that twenty of them pass quickly. A report that a busy machine delays does no harm, as long
-// as it comes before the deadline.
+// The progress timeout is short, because a test waits for twenty of them. If a busy machine delays a progress report
+// beyond it, that does no harm as long as the report comes before the lease's deadline.
 constexpr Millis ttl{3s}, timeout{200ms};
 
 class HungLeader : public ::testing::Test {
  protected:
-  // The counters of the shared page. The times are those of LeaseClock, which all processes share.
+  // The counters in the memory page that the test shares with its child processes. Times are stored as ticks of
+  // LeaseClock, which is the same in all processes.
   enum Counter : std::uint8_t { leads, must_hang, last_report, old_deadline, is_lost_by_hang, replaced_at };
 
   static std::int64_t ticks(Deadline time) { return time.time_since_epoch().count(); }
@@ -40,7 +42,8 @@ class HungLeader : public ::testing::Test {
     });
   }
 
-  // Reports until it is told to hang. From then on it only watches its guard, until the process is killed.
+  // The leader's work. It reports progress until the test sets must_hang. It also keeps writing the guard's deadline
+  // and loss to the shared page, until the process is killed.
   [[noreturn]] void lead(const LeaseGuard& lease) {
     page.counter(leads) = 1;
     for (;; std::this_thread::sleep_for(10ms)) {
@@ -73,7 +76,8 @@ TEST_F(HungLeader, StandbyLeadsAfterTheOldDeadline) {
   ASSERT_TRUE(eventually([&] { return page.counter(replaced_at) != 0 && page.counter(is_lost_by_hang) != 0; }, 30s));
   EXPECT_LE(time_of(old_deadline), time_of(last_report) + timeout + ttl);
   EXPECT_GE(time_of(replaced_at), time_of(old_deadline));
-  // Progress.HungLeaderIsReplacedAndStandsAgainIfItRecovers has the exact limit, in virtual time.
+  // This limit has 2 s to spare for a busy machine. Progress.HungLeaderIsReplacedAndStandsAgainIfItRecovers checks the
+  // exact limit in virtual time.
   EXPECT_LT(time_of(replaced_at), time_of(last_report) + timeout + ttl + 2s);
 }
 

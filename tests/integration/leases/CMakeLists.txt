@@ -5,7 +5,7 @@ redlease_test(
     retry_and_doubt_test.cpp unknown_outcome_test.cpp validity_test.cpp withdrawal_test.cpp
   MIXED destructor_test.cpp token_comparison_test.cpp
   REAL_TIME
-    # What a real server does.
+    # These tests check the behaviour of a real server.
     *.ScriptsMayBeFlushed* *.EarlyExpiryByServerClock*
-    # Real signals.
+    # This test needs real signals.
     *.NothingIsPrintedAndNoSignalIsRaised*)

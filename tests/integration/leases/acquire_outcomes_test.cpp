@@ -1,4 +1,4 @@
-// Four outcomes, never merged.
+// Tests that an acquire keeps its four outcomes apart: acquired, busy, unavailable and unknown.
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/scripted_server.hpp"
 
@@ -96,7 +96,8 @@ TEST_P(FourOutcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
 }
 
 TEST_P(FourOutcomes, ABareErrorFromWithinAScriptIsUnknown) {
-  // It does run scripts, so that this may come from the middle of one.
+  // This server answers the acquire with a plain ERR. Such an error may come from the middle of the script, so the
+  // client cannot know whether the lease was granted.
   ScriptedServer odd([](const ScriptedServer::Command& command) -> std::string {
     if (command[0] == "TIME") return "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
     if (command[0] == "EVALSHA" && command[1] == std::string(40, '0')) return "-NOSCRIPT none\r\n";

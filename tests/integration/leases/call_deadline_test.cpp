@@ -1,4 +1,5 @@
-// Every call has one absolute deadline, and every call that can wait obeys a stop token.
+// Tests that one timeout covers a whole call, including connecting and the handshake, however slowly the server's bytes
+// arrive.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
@@ -10,7 +11,8 @@ using namespace testing_support;
 
 class OneDeadlinePerCall : public EachTransport {
  protected:
-  // Each verb in turn, on a connection that stands and that this does harm to.
+  // Times try_acquire(), acquire(), renew() and release() in turn, and expects each to return within `maximum`. Before
+  // each call, `harm` injects a fault into the open connection.
   template <class Harm>
   void expect_each_call_within(Millis maximum, Harm harm) {
     const LeaseOptions options = with_op_timeout(100ms);
@@ -20,7 +22,9 @@ class OneDeadlinePerCall : public EachTransport {
       const Stopwatch watch;
       call(lease);
       EXPECT_LE(watch.elapsed_ms(), maximum) << what;
-      proxy.cut_all();  // a stalled connection that recovers would be used, although its replacement is the newest
+      // Close all connections. Otherwise the Client might go on using a stalled connection that has recovered, while
+      // `harm` acts on the newest one.
+      proxy.cut_all();
     };
     const std::string free = key + "free";
     time("try_acquire", [&](const Lease&) {
@@ -40,7 +44,7 @@ TEST_P(OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
     Faults dribbling;
     dribbling.down.dribble = 1;
-    dribbling.down.every = 40ms;  // ":1" and a line end takes longer than the limit
+    dribbling.down.every = 40ms;  // at this rate, even a reply of four bytes takes longer than the limit
     proxy.on_newest(dribbling);
   });
 }

@@ -31,7 +31,7 @@ class DataKey : public ::testing::TestWithParam<std::size_t> {
 
   bool is_everywhere(const std::string& value) { return servers.holding(key, value) == servers.size(); }
 
-  // Returns why the break was refused.
+  // Expects that break_lease() refuses the key as not being a lease, and returns that error.
   Error expect_refusal(BreakMode mode) {
     const Result<bool> broken = client.break_lease(key, mode);
     EXPECT_FALSE(broken.has_value());

@@ -1,4 +1,5 @@
-// Destructors never throw and never take longer than one operation timeout; no signals, no output.
+// Tests that the destructors of leases, guards and Clients never throw, and take at most one op_timeout. Also tests
+// that the library prints nothing and raises no signal when a connection breaks.
 #include <csignal>
 #include <thread>
 
@@ -99,7 +100,7 @@ TEST_P(Destructors, DestroyingLostLeaseCostsNothing) {
 }
 
 TEST_P(Destructors, NothingIsPrintedAndNoSignalIsRaised) {
-  // SIGPIPE's default would end this program.
+  // SIGPIPE must have its default action, so that the test program would end if the library raised it.
   struct sigaction before {};
   ASSERT_EQ(::sigaction(SIGPIPE, nullptr, &before), 0);
   ASSERT_EQ(before.sa_handler, SIG_DFL);

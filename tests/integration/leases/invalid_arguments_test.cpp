@@ -1,4 +1,5 @@
-// Every bound is refused with a clear error before anything is sent.
+// Tests that invalid names, options and URLs are refused with a clear error before anything is sent, and that the
+// values at the limits are accepted.
 #include <poll.h>
 
 #include <cmath>
@@ -13,7 +14,7 @@ namespace {
 
 using namespace testing_support;
 
-// What std::invalid_argument said; empty if it was not thrown.
+// Returns the message of the std::invalid_argument that `call` throws, or an empty string if it throws nothing.
 template <class Call>
 std::string refusal(Call call) {
   try {
@@ -24,7 +25,7 @@ std::string refusal(Call call) {
   return "";
 }
 
-// A server that nobody may as much as connect to.
+// The Client's URL leads to a socket that only listens. The test fails if anything has connected to it.
 class Bounds : public ::testing::Test {
  public:
   ~Bounds() override {
@@ -203,7 +204,8 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
       {.wait = 60s, .max_hold = 1ms}};
   for (const LeaseOptions& options : accepted) {
     EXPECT_EQ(validate(options), std::nullopt);
-    // The shortest may be over before its reply is here; nothing may be refused.
+    // None of these options may be refused. But the lease with a ttl of 10 ms may expire before its reply arrives, so
+    // its outcome is not checked.
     std::string name = fresh_key();
     name.resize(12, 'x');
     auto result = client.try_acquire(name, options);

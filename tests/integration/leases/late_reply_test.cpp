@@ -1,4 +1,4 @@
-// Answers that come when the deadline has passed, and requests that the server executes after the release.
+// Tests replies that arrive after the lease's deadline, and requests that the server executes after the release.
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -19,7 +19,8 @@ using namespace testing_support;
 
 class LateLeaseReply : public ::testing::Test {
  protected:
-  // Time passes while the backend does this.
+  // Makes each request of the kind `what` ("acquire", "renew" or "release") seem to take `time`, by advancing the clock
+  // when the backend has carried it out.
   void take_for(std::string_view what, LeaseClock::duration time) {
     spy.after = [=, this](std::string_view verb) {
       if (verb == what) clock.advance(time);
@@ -40,7 +41,8 @@ TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
   EXPECT_EQ(lease.loss(), LossCause::deadline);
 }
 
-// The server may say that another holds it now. That is due to the deadline, and not to anybody who took it away.
+// The server replies that the lease is no longer the caller's. If that reply arrives after the deadline, the lease may
+// simply have expired, so the cause of the loss must be the deadline.
 TEST_F(LateLeaseReply, LateReleaseReplyReportsPassedDeadline) {
   for (const auto& [late, cause] : {std::pair(4s, LossCause::gone), std::pair(6s, LossCause::deadline)}) {
     Lease lease = acquire_lease(client, "key", {.ttl = 10s});
@@ -70,8 +72,8 @@ TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
   EXPECT_EQ(seen.lost_by_deadline, 1U) << "the other may only have expired";
 }
 
-// The holder looks at the clock, and before it goes on, the Renewer learns that the lease is gone, and the deadline
-// passes.
+// While loss() is reading the clock, the Renewer learns that the lease is gone, and then the deadline passes too. This
+// call and all later ones must report the first of these two causes.
 TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
   struct : Clock {
     Deadline now() const noexcept override {
@@ -95,7 +97,8 @@ TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
   EXPECT_EQ(guard.loss(), LossCause::gone);
 }
 
-// The first renewal of an adopted lease has no earlier deadline.
+// An adopted lease has no deadline before its first renewal. That renewal must still fail if its reply arrives after
+// the deadline that it would set.
 TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
   Lease giver = acquire_lease(client, "key", {.ttl = 10s});
   giver.abandon();
@@ -105,7 +108,8 @@ TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
   EXPECT_FALSE(lease.held());
 }
 
-// The call must not last for another op_timeout.
+// The release of a grant that came too late must share the acquire's deadline. Otherwise the call could last for a
+// second op_timeout.
 TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
   Deadline asked{}, withdrawn{};
   spy.before = [&](std::string_view verb) { (verb == "acquire" ? asked : withdrawn) = spy.limit; };
@@ -129,7 +133,8 @@ TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
   EXPECT_EQ(error_of(client.try_acquire<Lease>("other", {.ttl = 10s, .wait = 30s})).code, Errc::timed_out);
 }
 
-// The wait releases a grant that had expired when it was read, and asks again. A copy of that release arrives late.
+// A waiter releases a grant that has expired by the time its reply is read, and asks again. The test then repeats that
+// release, as if a copy of it had arrived late.
 TEST_F(LateLeaseReply, LateReleaseOfAnExpiredGrantDoesNotEndTheNextLease) {
   RawClient raw(shared_server().url());
   const std::string key = fresh_key();
@@ -150,7 +155,9 @@ TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {
   RawClient raw(shared_server().url());
   Client client(proxy.url());
   ASSERT_TRUE(reachable(client));
-  proxy.cut_after(1, 0);  // for all that the waiter knows, its first request may arrive within the op_timeout
+  // Cut the connection during the first request. The waiter has to assume that this request may still reach the server
+  // until its op_timeout is over.
+  proxy.cut_after(1, 0);
   Lease lease = lease_of(client.try_acquire<Lease>("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
   const std::string token = lease.token().str();
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);

@@ -1,4 +1,4 @@
-// The state table of lease.hpp, row by row, and what a lease says about itself.
+// Tests each row of the table of states in lease.hpp, and what a Lease's accessors return in each state.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
@@ -15,6 +15,7 @@ class LeaseStates : public ::testing::Test {
  protected:
   Lease held() { return acquire_lease(client, key, with_op_timeout(500ms)); }
   void pass_deadline(const Lease& lease) { clock.advance(lease.deadline() - clock.now()); }
+  // Returns how many requests the server has received since the last call. Tests also call it to reset the count.
   std::size_t requests() {
     std::size_t count = 0;
     for (const auto& line : monitor.lines()) count += !line.by_script();

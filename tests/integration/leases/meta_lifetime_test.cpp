@@ -1,4 +1,5 @@
-// The helper key `meta` describes a lease's grant, and must last for as long as the lease is held.
+// Tests that the helper key `meta`, which stores a lease's fence and describes its grant, lasts for as long as the
+// lease is held.
 #include <optional>
 
 #include "framework/fixtures/each_backend.hpp"
@@ -28,7 +29,8 @@ TEST_F(MetaLifetime, LeaderStaysKnownAfterTheScriptsWereFlushed) {
   EXPECT_EQ(known.term, leader.fencing_token());
 }
 
-// Another Client has loaded renew.lua again, so this one's renewal gets no NOSCRIPT.
+// After each flush, another Client loads renew.lua again. So the renewal under test gets no NOSCRIPT that would reveal
+// the flush, although the script that extends `meta` is still missing.
 TEST_F(MetaLifetime, NoRenewalMissesMetaAfterTheScriptsWereFlushed) {
   auto lease = forgetful.acquire<Lease>("job");
   for (int i = 0; i < 2; ++i) {

@@ -1,4 +1,5 @@
-// A lease with a min_hold is released no sooner, however its work ends.
+// Tests LeaseOptions::min_hold, which keeps a name busy for a minimum time, however early and in whatever way its
+// holder's work ends.
 #include "framework/fixtures/renewal.hpp"
 
 namespace redlease {
@@ -12,7 +13,8 @@ LeaseOptions short_job(Millis ttl = 3s, Millis min_hold = minimum) { return {.tt
 
 class MinHold : public OnItsOwnServer {
  protected:
-  // The key is there with its token for what is left of the minimum, and for no longer.
+  // Expects that the lease is marked as released, but that its key keeps `token` for the rest of `min_hold` and no
+  // longer.
   void expect_still_held(const std::string& token, Millis min_hold = minimum) {
     EXPECT_EQ(raw.get(key), token);
     EXPECT_GT(raw.pttl(key), min_hold.count() / 2);
@@ -68,7 +70,7 @@ TEST_F(MinHold, LeaseHeldPastMinHoldIsFreedImmediately) {
 }
 
 TEST_F(MinHold, CrashedHolderLeavesKeyForMinHold) {
-  acquire_lease(client, key, short_job()).abandon();  // nothing more is sent, as by one that died
+  acquire_lease(client, key, short_job()).abandon();  // sends nothing more, like a holder that has crashed
   EXPECT_GT(raw.pttl(key), minimum.count() / 2);
   raw.del(key);
   acquire_lease(client, key, short_job(minimum, 1s)).abandon();
@@ -125,7 +127,7 @@ TEST_F(MinHold, MinHoldCountsFromGrantAfterHandOver) {
   expect_still_held(token.str());
 }
 
-// The background, over a connection that fails.
+// Tests min_hold over a connection that fails, so that releases and withdrawals have to be sent in the background.
 class MinHoldFaults : public MinHold {
  protected:
   MinHoldFaults() {

@@ -1,4 +1,5 @@
-// An option takes effect, or is refused.
+// Tests that no option is silently ignored: it either takes effect or is refused. The cases are a guard that takes over
+// a Lease, an adopted lease, and the longest possible durations.
 #include <atomic>
 #include <chrono>
 #include <stdexcept>

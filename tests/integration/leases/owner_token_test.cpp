@@ -1,4 +1,5 @@
-// A token is one acquisition, and revoked once withdrawn.
+// Tests that each acquire has an owner token of its own. Retries within one call keep the token, and a token that was
+// withdrawn is never used again.
 #include <set>
 #include <vector>
 
@@ -20,7 +21,7 @@ class OwnerTokenUse : public EachTransport {
     };
     return runs(detail::Scripts::acquire) || runs(detail::Scripts::queue_acquire);
   }
-  // The token of an acquire follows its keys.
+  // Returns the owner tokens of the acquires among `lines`. The token is the first argument after the script's keys.
   static std::vector<std::string> tokens_of(const std::vector<MonitorLine>& lines) {
     std::vector<std::string> tokens;
     for (const auto& line : lines) {
@@ -29,8 +30,8 @@ class OwnerTokenUse : public EachTransport {
     return tokens;
   }
 
-  // Waits for the lease through a proxy that withholds the replies. `meanwhile` runs on another thread, after the first
-  // request has got the lease and has timed out, and is given its token.
+  // Waits for the lease through a proxy that withholds the replies. After the first request has been granted and has
+  // timed out, `meanwhile` is called on another thread with that request's owner token.
   BasicAcquireResult<Lease> acquire_unanswered(FaultProxy& proxy,
                                                const std::function<void(const std::string&)>& meanwhile) {
     const Client doubtful(proxy.url());
@@ -56,7 +57,8 @@ TEST_P(OwnerTokenUse, BusyReplyAlsoConsumesToken) {
   EXPECT_EQ(std::set<std::string>(tokens.begin(), tokens.end()).size(), tokens.size());
 }
 
-// Both requests have one token. The withdrawal takes back what the first got, and the second comes later.
+// The acquire and its retry have the same owner token. After the withdrawal has removed the first grant, the test sends
+// the retry again, as if it had been delayed. The Client must withdraw that grant too.
 TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
@@ -113,7 +115,8 @@ TEST_P(OwnerTokenUse, WaitWithdrawsNothingWhileItGoesOn) {
   EXPECT_EQ(lease.token().str(), token);
 }
 
-// A withdrawal of the token might arrive after the retry, and end the lease under its holder.
+// The Client must not withdraw the token between the two tries. That withdrawal might arrive after the retry, and end a
+// lease that the caller believes it holds.
 TEST_P(OwnerTokenUse, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
   FaultProxy proxy(url);
   std::string token;

@@ -1,4 +1,4 @@
-// Lease::renew(ttl), for a holder that learns only later how long it needs.
+// Tests Lease::renew(ttl), which is for a holder that learns only after the acquire how long it needs the lease.
 #include "framework/fixtures/each_backend.hpp"
 
 namespace redlease::each_backend {
@@ -76,7 +76,8 @@ TEST_F(RenewWithTtlAtServer, FailedReleaseIsRepeatedForTheLongerTtl) {
   EXPECT_EQ(metrics->snapshot().withdrawn, 1U);
 }
 
-// Each server in turn loses the key, so that only restored keys are left when the holder stops renewing.
+// Each server in turn loses the key, and a renewal with a short ttl restores it. So only restored keys are left when
+// the holder stops renewing.
 TEST(RenewWithTtlAtQuorum, KeyThatAShortRenewalRestoresLastsUntilTheLongDeadline) {
   BackendUnderTest quorum("quorum");
   auto lease = quorum.client.acquire<Lease>("job", {.ttl = 10min});

@@ -1,4 +1,5 @@
-// What a call proves, and until when an unanswered one may still be executed. The server says what the test wants.
+// Tests when a request is sent again, and how long an unanswered request stays in doubt. An acquire carries a cutoff,
+// which is the time after which the server must refuse it. The server here is a fake whose replies each test chooses.
 #include <string>
 #include <thread>
 #include <variant>
@@ -33,7 +34,8 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   EXPECT_GE(in_doubt_requests.refused_after(), cancellation.deadline + 300ms);
 }
 
-// The server may have read its clock as soon as the request for it was sent.
+// The client computes the cutoff from a reading of the server's clock. It must assume that the server took that reading
+// as early as possible, at the moment when the request for it was sent.
 TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
   proxy.delay(150ms);
   set_replies({granted});
@@ -45,7 +47,8 @@ TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
   EXPECT_GE(cutoff, cancellation.deadline - clock_read_by);
 }
 
-// The server's clock may run slower than ours until the end.
+// The server's clock may run 1 % slower than the client's. So the client can be sure only after 101 s that the server
+// has reached a cutoff which is 100 s away.
 TEST(PendingRequestRules, PendingRequestCutoffAllowsForSlowServerClock) {
   std::string output;
   ConnectionState connection;
@@ -76,7 +79,8 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
   EXPECT_EQ(backend.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
-// The first copy of release.lua may still arrive, and delete the key once the waiters are gone.
+// The first attempt at release.lua got no reply. It may still arrive, and would delete the key once the waiters are
+// gone. So the outcome is unknown, although the server has refused the script that hands the lease over.
 TEST_F(Retry, ReleaseStaysInDoubtIfItsSecondScriptIsRefused) {
   set_replies({closed, script_result({"waiters"}), "-LOADING the data\r\n"});
   const ReleaseRequest release{.key = "key", .token = "token", .fence = FencingToken{7}};
@@ -90,7 +94,8 @@ TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 
-// The server has forgotten a script that this connection has sent.
+// The connection has already run the renewal's script once. The tests then make the server reply NOSCRIPT, as if it had
+// lost its script cache.
 class ForgottenScript : public ScriptedBackend {
  protected:
   ForgottenScript() {
@@ -130,7 +135,8 @@ class InDoubtAcquireRules : public ScriptedBackend {
   ReleaseOutcome withdraw(const Cancellation& cancellation) {
     return backend.withdraw(request, in_doubt_requests, cancellation).outcome;
   }
-  // On the proxy's second connection.
+  // Makes `client` try an acquire that gets no reply. It uses the proxy's connection number 1, because the fixture's
+  // backend has number 0.
   void try_without_reply() {
     EXPECT_TRUE(reachable(client));
     unknown_of(client.try_acquire<Lease>("key", with_op_timeout(300ms)));
@@ -147,7 +153,8 @@ TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
   EXPECT_EQ(in_doubt_requests.refused_after(), later);
 }
 
-// Some servers drop the commands of a closed connection.
+// Some servers drop the pending commands of a closed connection, which could include the withdrawal. So the Client must
+// leave the connection open.
 TEST_F(InDoubtAcquireRules, InDoubtAcquireLeavesConnectionOpen) {
   try_without_reply();
   ASSERT_TRUE(reachable(client));
@@ -160,7 +167,8 @@ TEST_F(InDoubtAcquireRules, InDoubtAcquireIsWithdrawnBehindItsRequest) {
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
-// The connection is closed, so the first withdrawal may overtake the acquire.
+// The acquire's connection is closed, so the first withdrawal uses another one and may overtake the acquire. The Client
+// must therefore withdraw again once the server would refuse the acquire as too late.
 TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
   set_replies({closed, gone});
   const Deadline refused_after = deadline_in(300ms);

@@ -1,4 +1,5 @@
-// Release and renew compare the token in the server; nothing is resurrected, nothing shortened.
+// Tests that a release and a renewal compare the owner token on the server. They must neither change another holder's
+// key nor bring back a key that is gone.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"

@@ -1,4 +1,5 @@
-// A request is in doubt only until a known time, and the Client withdraws what it may have left on the server.
+// Tests requests that get no reply. Such a request is in doubt only until a known time, and the Client withdraws the
+// owner token that it may have left on the server.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
@@ -26,7 +27,7 @@ TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndLeavesNoKey) {
   EXPECT_GE(watch.elapsed_ms(), 299ms);
   stopped.resume();
   expect_gone_within_a_second(key);
-  // By token: whoever comes next is left alone by whatever is still on its way.
+  // A withdrawal removes only its own owner token, so one that is still in flight must not harm the next holder.
   const Lease next = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   std::this_thread::sleep_for(500ms);
   EXPECT_EQ(raw.get(key), next.token().str());
@@ -81,7 +82,7 @@ TEST_P(UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
   Monitor monitor(server.url());
   ServerPause stopped(server);
   const std::jthread resumer([&] {
-    std::this_thread::sleep_for(400ms);  // the not-after of the first request is over
+    std::this_thread::sleep_for(400ms);  // by then, the server must refuse the first request as too late
     stopped.resume();
   });
   Lease lease = lease_of(client.try_acquire<Lease>(key, {.wait = 5s, .op_timeout = 150ms}));
@@ -102,7 +103,7 @@ TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRe
   proxy.withhold_requests();
   const Deadline begun = LeaseClock::now();
   (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(300ms)));
-  proxy.cut_all();  // the request dies on the way, which nobody here can know
+  proxy.cut_all();  // the request is lost, but the Client cannot know that
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";

@@ -1,4 +1,5 @@
-// Nobody is told "yours" in error.
+// Tests that a holder never believes in a lease that may have ended on the server. Its deadline counts from before the
+// request, and includes a margin for clock drift.
 #include <thread>
 
 #include "framework/clients/spy.hpp"
@@ -57,7 +58,7 @@ TEST_P(LeaseValidity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
     EXPECT_LE(lease.deadline(), LeaseClock::now() + 10s - margin);
     const Millis mine = lease.remaining();
     const Millis theirs(raw.pttl(key));
-    // The server rounds, and was asked later.
+    // Allow for some slack, because the server rounds the remaining time and was asked after the holder.
     EXPECT_LT(mine - std::chrono::duration_cast<Millis>(margin) - 1s, theirs);
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   }

@@ -1,4 +1,5 @@
-// What nobody wants any more is withdrawn in the background.
+// Tests that the Client withdraws, in the background, an owner token that an unanswered acquire or a failed release may
+// have left on the server. Also tests how long destroying the Client waits for that.
 #include "framework/fixtures/renewal.hpp"
 
 namespace redlease {
@@ -9,13 +10,15 @@ using namespace testing_support;
 class TokenLeftOnServer : public OnItsOwnServer {
  protected:
   TokenLeftOnServer() {
-    // So that the server knows the scripts, and a request whose reply is withheld was carried out.
+    // Load the scripts into the server. Otherwise a request whose reply is withheld would only get NOSCRIPT, instead of
+    // being executed.
     Client first(server.unix_url());
     Lease lease = acquire_lease(first, "first");
     (void)lease.release();
   }
 
-  // Gone in a moment, told once, and no longer in anybody's way.
+  // Expects that the key is soon deleted, that the observer is told of `times` withdrawals, and that the Client leaves
+  // the next holder's key alone.
   void expect_withdrawn(int times = 1) {
     EXPECT_TRUE(eventually([&] { return !raw.exists(key); })) << "it stands";
     EXPECT_TRUE(eventually([&] { return events->withdrawn == times; })) << "told " << events->withdrawn << " times";
@@ -103,7 +106,8 @@ class WithdrawalsAtShutdown : public TokenLeftOnServer {
  protected:
   static constexpr Millis op_timeout = 150ms;
 
-  // `prepare` leaves something to be withdrawn.
+  // Creates a Client and calls `prepare`, which must leave it with a pending withdrawal. Returns how long it then takes
+  // to destroy the Client.
   template <class Prepare>
   Millis end_of_client(const std::string& url, Prepare prepare) {
     std::optional<Client> client(std::in_place, url);
@@ -148,7 +152,7 @@ TEST_F(WithdrawalsAtShutdown, ShutdownGivesWithdrawalOneOpTimeoutDespiteBackoff)
     std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
     raw.config_set("min-replicas-to-write", "1");
     lease.reset();
-    sleep_for(1'700ms);  // five tries, each with a longer pause behind it
+    sleep_for(1'700ms);  // the withdrawal fails several times meanwhile, so its backoff grows
     raw.config_set("min-replicas-to-write", "0");
     stopped.emplace(server);
   });

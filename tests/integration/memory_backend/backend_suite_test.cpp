@@ -1,3 +1,5 @@
+// Runs the test suite that all backends share against the `memory:` backend. Further tests cover what is special to
+// that backend, such as exact expiry and Clients that share a backend by its name.
 #include <gtest/gtest.h>
 
 #include <chrono>

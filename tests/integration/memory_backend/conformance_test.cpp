@@ -1,4 +1,5 @@
-// The backend of `memory:` keeps the rules of a server: each call has the same outcome, and leaves the same behind.
+// Checks that the `memory:` backend behaves like the Lua scripts on a real server. Both get the same random sequences
+// of calls, and each call must have the same outcome and leave the same state.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,8 +28,8 @@ constexpr std::array<std::string_view, 2> names{"lease", "lease or resource"};
 
 Cancellation generous_timeout() { return {deadline_in(Millis(60'000)), {}}; }
 
-// Fences follow the clock of this machine on one side, and that of the server on the other: only their order is the
-// same.
+// Describes each fence of a name by comparing it with the previous one. The memory backend and the server derive their
+// fences from different clocks, so only the order of the fences can be compared, and not their values.
 class Fences {
  public:
   std::string text_of(FencingToken fence) {
@@ -40,6 +41,8 @@ class Fences {
   std::uint64_t latest_{0};
 };
 
+// The model for ServerComparison. Each step makes a random call to the memory backend, and queues the same request for
+// the server.
 class MemoryModel {
  public:
   explicit MemoryModel(std::uint64_t seed) : has_shares_(seed % 2 == 1) {
@@ -65,8 +68,9 @@ class MemoryModel {
     server.move_clock(now_);
     Asker* asker = &askers_[dice.one_of(askers_.size())];
     std::uint64_t what = dice.one_of(100);
-    // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this backend also does so at
-    // other calls.
+    // If the first waiter could have the lease now, it makes the next request, as a real waiter does when the lease
+    // ends. Another call could give different results, because a server hands an expired lease over only when somebody
+    // asks for it, while the memory backend also does so in other calls.
     const Result<LeaseInfo> info = backend_.inspect(names[asker->name], generous_timeout());
     if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
@@ -91,14 +95,16 @@ class MemoryModel {
     Share share{};
     Millis ttl{}, min_hold{};
     std::int64_t arrival{};
-    bool served{false};  // its wait is over
+    // This is true once the asker's wait has ended, with or without the lease.
+    bool served{false};
     std::unique_ptr<BlockingWaiter> waits;
   };
 
   static constexpr Millis lifetime{1'000'000};
 
-  // Everything happens at multiples of 10 ms, and no time ends there, because a server keeps what expires for up to a
-  // millisecond longer.
+  // Returns a random duration of 5 ms, 15 ms, 25 ms and so on. All calls happen at multiples of 10 ms, so nothing
+  // expires at the very moment of a call. That matters because a server keeps a key for up to 1 ms longer than the
+  // memory backend does.
   static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
   static Share random_share(Dice& dice) {
     if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_limit};
@@ -128,7 +134,7 @@ class MemoryModel {
             .holder = "host:1",
             .label = asker.label};
   }
-  // It waits again, with another token.
+  // Gives the asker a new waiter, with a new owner token.
   void begin(Asker& asker) {
     asker.waits = std::make_unique<BlockingWaiter>(backend_, request_of(asker), asker.share);
     asker.token = asker.waits->token().str();
@@ -154,7 +160,8 @@ class MemoryModel {
     return "queued, behind " + std::to_string(position.ahead) + ", busy for " + ms(position.remaining);
   }
 
-  // All requests are sent before any reply is read, so each goes to a script that can deal with all that it may find.
+  // The library may choose a script by the previous reply, but this test sends all requests before it reads any reply.
+  // So it always uses the script that can handle every state that may occur in the sequence.
   ScriptKind script_kind() const { return has_shares_ ? ScriptKind::shares : ScriptKind::queue; }
   void add_acquire(FrozenClockServer& server, const Asker& asker, const QueueRequest& queue) {
     encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), FrozenClockServer::deadline,
@@ -198,7 +205,8 @@ class MemoryModel {
                                       : backend_.release(name, asker.token, generous_timeout());
     begin(asker);
 
-    // Only the queue's script knows min_hold. It leaves the rest to that of the shares, unless the key remains.
+    // Only queue/release.lua supports min_hold, and it leaves shares to shares/release.lua. So if there may be shares,
+    // we send both scripts. The second is left out if the key must remain for its min_hold.
     const Result<LeaseInfo> info = backend_.inspect(name, generous_timeout());
     const bool remains = info.has_value() && info.value().released;
     const bool sends_both = has_shares_ && min_hold && !remains;
@@ -216,15 +224,17 @@ class MemoryModel {
             answered};
   }
 
-  // A renewal does not look at other shares, so the server may call a name taken whose shares have all expired.
+  // Describes a renewal's outcome. With `is_vague`, the text leaves out the cause of a loss. The renewal script does
+  // not look at other holders' shares, so the server may reply `taken` although all of them have expired.
   static std::string text_of(const Renewal& reply, bool is_vague) {
     if (reply.outcome == RenewOutcome::renewed) return "renewed";
     if (is_vague) return "lost";
     return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
-  // A lease with a min_hold is renewed by adopt, which knows what was released.
+  // Renews or adopts the asker's lease. A lease with a min_hold is always renewed by the adopt script, because its key
+  // remains after a release, and the ordinary renewal script cannot see that it was released.
   ComparedStep renew(FrozenClockServer& server, Asker& asker, bool adopts) {
-    // A share is adopted by a renewal, with a script in front that only extends meta.
+    // Shares have no adopt script. Adopting one only extends `meta` and then renews it, so we send a plain renewal.
     adopts = (adopts || asker.min_hold > Millis(0)) && asker.share.kind == Share::Kind::exclusive;
     const std::string_view name = names[asker.name];
     const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;

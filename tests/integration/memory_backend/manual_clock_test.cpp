@@ -1,4 +1,5 @@
-// When ManualClock::advance returns, what was due has happened. So no test here sleeps or retries after an advance.
+// Tests that ManualClock::advance() returns only after everything that became due has happened, such as renewals,
+// losses and timeouts. That is why no test here sleeps or retries after an advance.
 #include "redlease/testing/manual_clock.hpp"
 
 #include <gtest/gtest.h>
@@ -21,7 +22,7 @@ using namespace std::chrono_literals;
 
 class ManualClockAdvance : public ::testing::Test {
  protected:
-  // Returns when the call waits in the queue.
+  // Starts an acquire on another thread, and returns its future once the acquire is waiting in the queue.
   std::future<BasicAcquireResult<Lease>> start_waiter(Millis wait) {
     auto result =
         std::async(std::launch::async, [this, wait] { return other.try_acquire<Lease>("job", {.wait = wait}); });

@@ -1,5 +1,6 @@
 #pragma once
-// The fixture for tests of the queue of `memory:`.
+// The fixture for tests of the `memory:` backend's queue of waiters. The tests make each waiter's requests themselves,
+// and move the time with a ManualClock.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -18,7 +19,7 @@ using namespace std::chrono_literals;
 
 class MemoryQueue : public testing::Test {
  protected:
-  // The key is another's to begin with.
+  // Each test begins with the lease held by the owner token "another".
   void SetUp() override { ASSERT_TRUE(try_is_granted("another", 1min)); }
 
   std::unique_ptr<BlockingWaiter> make_waiter(std::string_view label = {}, Millis ttl = 1min,
@@ -26,7 +27,7 @@ class MemoryQueue : public testing::Test {
     return std::make_unique<BlockingWaiter>(
         backend, AcquireRequest{.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
   }
-  // In the queue already.
+  // Returns a new waiter that has already joined the queue.
   std::unique_ptr<BlockingWaiter> queued(std::string_view label = {}, Millis ttl = 1min,
                                          std::optional<FencingToken> floor = {}) {
     auto one = make_waiter(label, ttl, floor);
@@ -41,7 +42,7 @@ class MemoryQueue : public testing::Test {
     return position ? std::optional(position->ahead) : std::nullopt;
   }
   static bool acquires(BlockingWaiter& one) { return std::holds_alternative<Granted>(ask(one)); }
-  // What is there to be received at once.
+  // Returns the waiter's pending notification, if it has one, without blocking.
   static std::optional<detail::Notification> receive(BlockingWaiter& one) {
     return one.listen({.deadline = LeaseClock::now(), .stop = {}});
   }

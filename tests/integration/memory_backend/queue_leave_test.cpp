@@ -1,4 +1,4 @@
-// The queue of `memory:`, waiter by waiter: those that leave it, and those that cannot be served.
+// Tests how the queue of the `memory:` backend deals with waiters that leave it, or that cannot be given the lease.
 #include <cstdint>
 #include <stop_token>
 #include <string>
@@ -32,7 +32,8 @@ TEST_F(MemoryQueue, DestroyedWaiterLeavesOnlyAnAcceptedLease) {
   second.reset();
   EXPECT_EQ(info().waiters, 2U);
   release();
-  first.reset();  // granted and not received
+  // The first waiter is destroyed after it was granted the lease, but before it has read the notification.
+  first.reset();
   EXPECT_TRUE(granted(*third));
   const std::string token = third->token().str();
   third.reset();

@@ -1,4 +1,4 @@
-// The queue of `memory:`, waiter by waiter, on a clock that the test moves: whose turn it is.
+// Tests the order in which the queue of the `memory:` backend serves its waiters, and what it tells them.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -68,7 +68,8 @@ TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
 
 TEST_F(MemoryQueue, TryAcquireDoesNotOvertakeQueue) {
   const auto one = queued("first");
-  clock.advance(1min);  // the lease is over, and nobody has called since
+  // The lease expires, but no call has handed it over to the waiter yet.
+  clock.advance(1min);
   EXPECT_FALSE(info().held);
   EXPECT_EQ(info().waiters, 1U);
   const auto busy = take("b");

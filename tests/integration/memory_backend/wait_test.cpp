@@ -1,4 +1,4 @@
-// Client::acquire with a wait, over `memory:`.
+// Tests acquires that wait for a busy lease, through a Client of the `memory:` backend.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -35,7 +35,7 @@ class MemoryWait : public testing::Test {
 
 TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
   Lease lease = acquire_lease(client, key, long_wait());
-  std::vector<std::size_t> served;  // guarded by the lease
+  std::vector<std::size_t> served;  // Only the lease's holder writes this.
   std::vector<FencingToken> fences;
   std::vector<std::jthread> workers;
   for (std::size_t i = 0; i < 50; ++i) {
@@ -175,7 +175,7 @@ TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
   std::array<int, 2> acquired{};
   for (int i = 0; i < 200; ++i) {
     Lease lease = acquire_lease(client, key, long_wait());
-    // Every other one ends by its deadline.
+    // Half of the waits are ended by a stop request, and the others time out.
     const bool by_stop = i % 2 == 0;
     std::jthread waiter([&](const std::stop_token& stop) {
       const AcquireOutcome outcome =
@@ -219,14 +219,15 @@ TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
 
 TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
   std::atomic<int> inside{0};
-  std::vector<std::pair<FencingToken, bool>> entered;  // guarded by the lease
+  std::vector<std::pair<FencingToken, bool>> entered;  // Only the lease's holder writes this.
   std::atomic<int> acquired{0};
   std::vector<std::jthread> workers;
   for (unsigned i = 0; i < 200; ++i) {
     workers.emplace_back([&, i] {
       std::minstd_rand random(i + 1);
       for (int turn = 0; turn < 20; ++turn) {
-        // A try, a short wait, one that is stopped on the way, and one that gets its turn.
+        // The kinds of call are a single attempt (0), a short wait (1), a wait that another thread stops (2), and a
+        // wait that lasts until it gets the lease (3).
         const unsigned kind = random() % 4;
         std::stop_source source;
         std::jthread stopper;

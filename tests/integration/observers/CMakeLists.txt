@@ -4,7 +4,7 @@ redlease_test(
     stop_request_test.cpp
   MIXED background_events_test.cpp logger_repeats_test.cpp metrics_test.cpp
   REAL_TIME
-    # Processes and real threads.
+    # These tests need real processes or real threads.
     LoggerInAProcess.* MetricsEvents.* *.AForkedChild* *MayOwnLast* */BackgroundClientShutdown.*
-    # Races, for ThreadSanitizer.
+    # This test runs on real threads, so that ThreadSanitizer can find data races.
     *.ObserverReceivesBackgroundEventsInOrder)

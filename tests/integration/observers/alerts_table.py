@@ -1,7 +1,7 @@
-"""Tests docs/alerts.yml with a table of failures and rates of calling.
+"""Tests docs/alerts.yml against a table of scenarios, which combine kinds of failure with how often a service makes calls.
 
-Each row plays one service for some hours, and keeps the numbers that its Metrics would show. promtool then evaluates the rules over
-these series. tests/integration/observers/failure_streak_test.cpp checks that the real Metrics counts in the same way.
+Each row simulates one service for some hours, and records the numbers that its Metrics would show. promtool then evaluates the
+alerting rules over these series. failure_streak_test.cpp checks that the real Metrics counts in the same way.
 """
 import collections
 import json
@@ -35,7 +35,7 @@ RARE_CALLERS = {rate: pause for rate, pause in PAUSE_BETWEEN_CALLS.items() if pa
 
 
 class Streak:
-    """Like FailureStreak in the library."""
+    """A run of failures without a success in between. It models the library's class FailureStreak."""
 
     def __init__(self):
         self.end()
@@ -55,7 +55,7 @@ class Streak:
 
 
 class Process:
-    """The Metrics of one process. Each method stands for something that can happen to it."""
+    """Models the Metrics of one process. Each method records something that can happen to the process."""
 
     def __init__(self):
         self.calls = collections.Counter()
@@ -132,12 +132,13 @@ class Process:
         return values
 
 
-# The life of a process is a list of events, each of which is a time and a method of Process. EXIT in place of a method ends it.
+# The life of a process is a list of events. Each event is a time and the method of Process to call then. An event with EXIT in
+# place of a method ends the process.
 EXIT = None
 
 
 def every(pause, method, start, stop):
-    """The events from `start` until just before `stop`, on a schedule that has an event at BEGIN."""
+    """Returns an event every `pause` seconds, from `start` until just before `stop`. The times are aligned to BEGIN."""
     first = int((start - BEGIN) // pause)
     last = int((stop - BEGIN) // pause)
     times = (round(BEGIN + i * pause, 1) for i in range(first, last + 2))
@@ -145,7 +146,7 @@ def every(pause, method, start, stop):
 
 
 def outage(pause, failure, start=BEGIN, stop=END, otherwise=Process.works):
-    """The life of a process that meets a failure from `start` to `stop`."""
+    """Returns the events of a process that calls every `pause` seconds, and meets `failure` from `start` to `stop`."""
     return every(pause, otherwise, 0, start) + every(pause, failure, start, stop) + every(pause, otherwise, stop, LAST_SCRAPE)
 
 
@@ -158,12 +159,13 @@ def until(stop, life):
 
 
 def one_in(n, failure):
-    """The life of a busy process, of whose calls every nth one fails from BEGIN to END."""
+    """Returns the events of a process that makes ten calls a second. From BEGIN to END, every nth call fails."""
     life = outage(0.1, failure)
     return [(time, method if i % n == 0 else Process.works) for i, (time, method) in enumerate(life)]
 
 
-# A row names the alerts that must fire, and all others must stay silent. None may fire before the time `second_call`.
+# A row is one scenario. Its `alerts` must fire, and all others must stay silent. None may fire before `second_call`, the time of
+# the second failed call, and all must fire within `delay` after it.
 Row = collections.namedtuple("Row", "name lives alerts second_call delay", defaults=[[], BEGIN, SOON])
 
 
@@ -181,7 +183,8 @@ def failing_rows():
             life = outage(pause, failure)
             row = Row(f"{name}: {rate}", [life], alerts, BEGIN + pause)
             if failure is Process.gets_no_reply and pause <= MINUTE:
-                # This warning adds the cause for frequent callers, and takes longer.
+                # For frequent callers, LeaseOutcomesUnknown fires as well, to name the cause. It takes longer than the other
+                # alert.
                 row = row._replace(alerts=[*alerts, "LeaseOutcomesUnknown"], delay=8 * MINUTE)
             yield row
             yield row._replace(name=f"{name} from the first call on: {rate}", lives=[since(BEGIN, life)])
@@ -223,7 +226,7 @@ def healthy_rows():
 
 
 def leader_rows():
-    """These rows are also tested with the rule from leader.md."""
+    """Yields the scenarios of leader election, which also test the alerting rule in docs/cookbook/leader.md."""
     leader = [(0, Process.leads)]
     standby = every(2, Process.stands_by, 0, LAST_SCRAPE)
     yield Row("a leader with standbys", [leader, standby, standby])
@@ -241,7 +244,10 @@ def leader_rows():
 
 
 def input_series(job, instance, life):
-    """Plays the life of one process. Its series appear with its first event, as those of a group or a server do."""
+    """Simulates one process, and returns its scraped series in promtool's format.
+
+    The series begin at the process's first event, since the library exports those of a group or a server only after its first use.
+    """
     process = Process()
     events = collections.deque(life)
     samples = {series: [] for series in process.scrape()}
@@ -261,14 +267,14 @@ def input_series(job, instance, life):
 
 
 def expect(row, selector, start, stop, alerts):
-    """Expects that exactly these alerts fire from `start` to `stop`, each without a break."""
+    """Returns a promtool check that exactly these alerts fire from `start` to `stop`, each without a break."""
     # The range begins between two evaluations, since versions of Prometheus differ in whether it includes its first instant.
     first = -int(-start // SCRAPE_INTERVAL)
     last = int(stop // SCRAPE_INTERVAL)
     evaluations = last - first + 1
     window = f"{evaluations * SCRAPE_INTERVAL - 1}s"
     return {
-        # The comment makes promtool name the row if the test fails.
+        # The PromQL comment at the end of the expression makes promtool print the row's name if the test fails.
         "expr": f'sum by (alertname) (count_over_time(ALERTS{{alertstate="firing"{selector}}}[{window}]))  # {row.name}',
         "eval_time": f"{last * SCRAPE_INTERVAL}s",
         "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": evaluations} for alert in alerts],
@@ -290,13 +296,13 @@ def series_of(row, job):
 
 
 def main():
-    # Most rows share one test, in which each is a job of its own, because promtool would otherwise take minutes.
+    # Most rows share one promtool test, each under its own `job` label, because separate tests would take minutes.
     rows = [*failing_rows(), *healthy_rows()]
     tests = [{
         "input_series": [series for job, row in enumerate(rows) for series in series_of(row, job)],
         "promql_expr_test": [check for job, row in enumerate(rows) for check in expectations(row, f', job="{job}"')],
     }]
-    # The rule from leader.md names the job "billing", and the group that all series have.
+    # The rule from leader.md selects the job "billing" and the group "leader", which Process.scrape() uses too.
     tests += [{"input_series": series_of(row, "billing"), "promql_expr_test": expectations(row, "")} for row in leader_rows()]
     for test in tests:
         test["interval"] = f"{SCRAPE_INTERVAL}s"

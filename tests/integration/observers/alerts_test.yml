@@ -1,4 +1,5 @@
-# What docs/alerts.yml makes of some series: `promtool test rules` runs this. For the rates of calling, see alerts_table.py.
+# Tests which alerts of docs/alerts.yml fire for given series of metrics. metrics_text_test.cpp runs this file with `promtool test
+# rules`. alerts_table.py tests the same alerts for callers that call more or less often.
 rule_files: [../../../docs/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -317,7 +318,8 @@ tests:
       - series: redlease_oldest_held_seconds{job="leader", instance="new"}
         values: _x16 0x14
     promql_expr_test:
-      # The first ten minutes are left out. promtool's clock starts at 0, so it takes a timestamp of 0 for a recent loss.
+      # We ignore the first ten minutes. promtool's clock starts at 0, so at first the timestamp 0, which means "no loss yet",
+      # looks like a recent loss.
       - expr: last_over_time(ALERTS[19m])
         eval_time: 30m
         exp_samples: []

@@ -1,4 +1,5 @@
-// An Observer may take long and may end the Client, whatever it is told of, and is told in the end.
+// Tests the delivery of events to an Observer, mostly from the library's background threads. The observer may be slow,
+// or may destroy the Client while it handles any event, and the events must still arrive in order.
 #include <algorithm>
 #include <set>
 
@@ -13,7 +14,8 @@ namespace {
 using namespace testing_support;
 using Kind = Event::Kind;
 
-// Takes long over everything that the library's own threads report, except for the count of what it has missed.
+// An observer that sleeps for each event that one of the library's threads delivers, except for `dropped`, which
+// reports how many events it has missed. `misplaced` counts calls on the renewal thread, which must never happen.
 struct Slow : Observer {
   explicit Slow(Millis each) : takes(each) {}
   void on_event(const Event& event) noexcept override {
@@ -42,8 +44,10 @@ TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
   const LeaseGuard other = acquire_guard(client, "other", with_ttl(900ms));
   const LeaseGuard lost = acquire_guard(client, "lost", without_renewal(1'200ms));
   const StopTime stop(lost.stop_token());
-  sleep_for(400ms);  // it is told of the first renewal by now
-  proxy.cut_all();   // and will be of a new connection
+  // By the end of this sleep, the observer is busy with the event of the first renewal.
+  sleep_for(400ms);
+  // Cutting the connections forces a reconnect, which is another event for the slow observer.
+  proxy.cut_all();
   sleep_for(3s);
   EXPECT_TRUE(other.held());
   EXPECT_EQ(slow->misplaced, 0);
@@ -104,13 +108,14 @@ TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
   EXPECT_EQ(order->keys, names);
 }
 
-// All that keeps a Client alive.
+// A Client and its guards. Destroying this object drops every reference to the Client's state.
 struct Handles {
   Client client;
   std::vector<LeaseGuard> guards{};
 };
 
-// Destroys a Client when it is told of something for the first time; then it looks at itself, so it has to be there.
+// An observer that destroys its own Client at the first matching event. It uses its members afterwards, so the library
+// must keep the observer alive until on_event() has returned.
 class EndsTheClient final : public Observer {
  public:
   struct Report {
@@ -118,7 +123,8 @@ class EndsTheClient final : public Observer {
     std::atomic<bool> ended{false}, gone{false};
     std::atomic<int> misplaced{0}, behind{0};
   };
-  // `kind`: none for any. `background`: only where it is told by a thread of the library.
+  // Only events of the given `kind` match, or all events if `kind` is empty. They must be delivered on one of the
+  // library's threads if `background` is true, and on the caller's thread otherwise.
   EndsTheClient(Report& report, std::optional<Kind> kind, bool background)
       : report_(report), kind_(kind), background_(background) {}
   ~EndsTheClient() override {
@@ -179,7 +185,8 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     if (kind == Kind::renew_failed || kind == Kind::connected) proxy.cut_all();
     clock.advance(kind == Kind::withdrawn ? long_lease.ttl : long_lease_renewal_time);
     ASSERT_TRUE(eventually([&] { return report.handles == nullptr; }));
-    proxy.refuse(false);  // or each release would wait for an attempt to connect
+    // We allow connections again, or else each guard's release would have to wait for a failing attempt to connect.
+    proxy.refuse(false);
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
     EXPECT_TRUE(eventually([&] { return report.gone.load(); })) << "something of the Client is left";
     EXPECT_EQ(report.misplaced, 0);

@@ -1,5 +1,5 @@
-// What Metrics and Logger say about whole calls, and about the leases and waits that are still in progress. The alerts
-// on outages rest on these numbers.
+// Tests what Metrics and Logger report about whole acquire calls, as opposed to single attempts, and about the leases
+// and waits that are still in progress. The alerts for outages depend on these numbers.
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -14,7 +14,7 @@ namespace {
 using testing_support::outcome_of;
 
 struct CallMetrics : EachBackend {
-  // In the order of LeaseMetrics::Calls.
+  // Returns the counters of LeaseMetrics::Calls as one text, so that a test can compare all of them at once.
   std::string calls() const {
     const LeaseMetrics::Calls c = metrics->snapshot().calls;
     return fmt::format("{} acquired, {} busy, {} timed out, {} unknown, {} unavailable, {} cancelled", c.acquired,
@@ -108,7 +108,8 @@ TEST_P(CallMetrics, LongLivedWaitsCountAsAStandbys) {
   EXPECT_EQ(calls(), "0 acquired, 2 busy, 0 timed out, 0 unknown, 0 unavailable, 0 cancelled");
 }
 
-// All these leases begin within the same second, so that the end of one could remove another from the gauge.
+// Metrics tracks the ages of leases by the second in which they began. All these leases begin in the same second, so
+// the end of a long-lived one could wrongly remove the ordinary one from the gauge `oldest_held`.
 TEST_P(CallMetrics, LongLivedLeasesStayOutOfTheOldestHold) {
   const LeaseOptions long_lived{.long_lived = true};
   std::optional<LeaseGuard> ordinary = client.acquire("ordinary");

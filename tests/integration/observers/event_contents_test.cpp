@@ -1,4 +1,5 @@
-// What events and errors say: enough to log them without further knowledge.
+// Tests that events and errors carry all that a log line needs, such as the key, the server, the fence and the reason
+// for a loss.
 #include <unistd.h>
 
 #include <map>
@@ -32,7 +33,7 @@ class LatestEvents final : public Observer {
                        e.fence,
                        e.elapsed};
   }
-  // Waits for an event of this kind, and forgets it.
+  // Waits until there is an event of this kind, and then removes and returns it.
   Copy take(Event::Kind kind) {
     std::map<Event::Kind, Copy>::node_type found;
     const auto has_come = [&] {
@@ -133,7 +134,8 @@ TEST_F(EventContents, FailedRenewalReportsTheTimeThatItTook) {
   EXPECT_LT(elapsed, 500ms);
 }
 
-// The stop signal is due while the renewal is in flight, and from then on the lease's own timer ends the renewal.
+// With this stop_before, the guard asks its work to stop while a renewal is in flight. From then on, the lease's own
+// timer has to time that renewal out, and the observer must still get `renew_failed`.
 TEST_F(EventContents, RenewalThatIsInFlightAtTheStopSignalIsReportedWhenItTimesOut) {
   LeaseOptions options{.ttl = 3s, .op_timeout = 1s};
   options.stop_before = 1500ms;

@@ -1,4 +1,5 @@
-// For how long Metrics says that calls have only failed. With these gauges the alerts see callers that seldom call.
+// Tests the gauges that show for how long calls have failed without a success in between, which is called a streak. The
+// alerts need these gauges to notice the failures of programs that call only rarely.
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -14,12 +15,12 @@ struct FailureStreaks : BackendUnderTest {
 
   double acquires_failing() const { return static_cast<double>(metrics->snapshot().acquires_failing.count()); }
   double waits_failing() const { return static_cast<double>(metrics->snapshot().waits_failing.count()); }
-  // Returns whether the call has got the lease.
+  // Tries to acquire the lease and releases it at once. Returns whether it was acquired.
   bool call(const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
     const auto result = client.try_acquire("k", options, stop);
     return result.outcome() == AcquireOutcome::acquired;
   }
-  // Returns after the wait has been stopped.
+  // Starts a wait for the lease on another thread, and stops it after 5 s.
   void wait_and_stop() const {
     const std::jthread waiter([&](const std::stop_token& stop) { call({.wait = 1h}, stop); });
     sleep_for(5s);
@@ -123,7 +124,7 @@ TEST_F(FailingCalls, OldConnectionThatWorksAgainEndsTheStreakOfItsServer) {
   sim::block(sim::Host::current(), server);
   for (int i = 0; i < 10; ++i) EXPECT_FALSE(client.ping().has_value());
   EXPECT_GT(metrics->snapshot().servers.at(0).failing, 0s);
-  // From now on, only the old connection works.
+  // Changing the server's address makes new connections fail, so from now on only the existing connection works.
   servers.primary().host().ip = "10.9.9.9";
   sim::unblock(sim::Host::current(), server);
   sleep_for(10min);

@@ -1,4 +1,4 @@
-// What a Logger writes when many requests fail in the same way.
+// Tests that a Logger summarizes repeated failures of the same kind, instead of writing a line for each.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -28,7 +28,8 @@ class LoggerRepeats : public ::testing::Test {
     logger->on_event({.kind = Event::Kind::renew_failed, .server = server, .error = &error});
   }
 
-  // The number of failed renewals that the lines stand for.
+  // Returns how many failed renewals the log reports. A line with `repeats=N` counts as N, and a line without it as
+  // one.
   std::uint64_t logged_failures() const {
     std::uint64_t failures = 0;
     for (const std::string& line : lines) {
@@ -165,7 +166,8 @@ TEST_F(LoggerInAProcess, ChildDoesNotReportTheRepeatsOfItsParent) {
   EXPECT_EQ(run_children(1, child), std::vector<int>{0});
 }
 
-// Like spdlog, this sink creates its state on first use. So exit() destroys that state before the global Logger.
+// Calls exit() while a static Logger still has repeats to report. Like spdlog, the Logger's sink creates its state on
+// first use, so exit() destroys that state before the Logger. The sink aborts if it is called after that.
 void exit_with_counts_in_a_global_logger() {
   static bool is_destroyed = false;
   struct Registry {
@@ -181,7 +183,8 @@ void exit_with_counts_in_a_global_logger() {
 }
 
 TEST_F(LoggerInAProcess, GlobalLoggerDoesNotCallASinkThatExitHasDestroyed) {
-  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, in which no other test has used a Logger
+  // This style runs the death test in a fresh process, in which no other test has used a Logger.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(exit_with_counts_in_a_global_logger(), ::testing::ExitedWithCode(0), "");
 }
 

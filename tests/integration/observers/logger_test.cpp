@@ -1,4 +1,4 @@
-// The lines of a Logger, and Clients with several observers.
+// Tests the format and the levels of the lines that a Logger writes, and Clients that have several observers.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -26,7 +26,7 @@ class LoggerTest : public ::testing::Test {
   using Level = Logger::Level;
   using Lines = std::vector<std::string>;
 
-  // Its lines begin with `prefix`.
+  // Returns a Logger that appends each line to `lines`, with `prefix` in front.
   std::shared_ptr<Logger> make_logger(Level threshold = Level::debug, const std::string& prefix = "") {
     const auto sink = [this, prefix](Level level, std::string_view line) {
       last_level = level;
@@ -73,7 +73,8 @@ TEST_F(LoggerTest, LineHasTheKindAndEveryMemberThatIsSet) {
   EXPECT_EQ(line_of({.kind = Kind::connected}), "connected");
 }
 
-// Keys, labels and holders may come from other clients.
+// Keys, labels and holders may come from other clients, so they must not be able to inject a field or a line into the
+// log.
 TEST_F(LoggerTest, NoTextCanForgeAPairOrALine) {
   const Error error{Errc::server_error, "ERR \"x\"\r\n"};
   EXPECT_EQ(line_of({.kind = Kind::busy, .key = "a\"b\\", .label = "one\nlost", .error = &error}),
@@ -85,7 +86,8 @@ TEST_F(LoggerTest, NoTextCanForgeAPairOrALine) {
   EXPECT_EQ(line_of({.kind = Kind::busy, .key = "{}"}), R"(busy key="{}")") << "a text is no format";
 }
 
-// Some readers of logs end a line at U+0085 or U+2028, and a terminal obeys U+009B as it obeys ESC [.
+// Some log readers treat U+0085 and U+2028 as line breaks, and a terminal treats U+009B as the start of an escape
+// sequence.
 TEST_F(LoggerTest, HiddenCharactersBeyondAsciiAreEscaped) {
   EXPECT_EQ(line_of({.kind = Kind::busy, .key = "\u0085\u009b", .holder = "\u2028\u2029", .label = "\u200f\x9b é"}),
             R"(busy key="\u0085\u009b" holder="\u2028\u2029" label="\u200f\x9b é")");

@@ -1,4 +1,5 @@
-// A Metrics that counts by groups of names.
+// Tests a Metrics object that is given a function which maps lease names to groups, and that counts each group
+// separately.
 #include <gtest/gtest.h>
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What a Metrics counts, over real runs and event by event.
+// Tests what Metrics counts, both as the observer of a real Client and for events that the tests pass to it directly.
 #include "redlease/metrics.hpp"
 
 #include <atomic>
@@ -38,14 +38,14 @@ TEST_F(MetricsEndToEnd, MemoryBackendMetricsAreExactToTheNanosecond) {
   for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire<Lease>(name)));
   EXPECT_EQ(metrics->snapshot().held, 5U);
   busy_of(client.try_acquire<Lease>("a"));
-  busy_of(client.try_acquire<Lease>("a"));  // tries once
+  busy_of(client.try_acquire<Lease>("a"));
   for (int i = 0; i < 3; ++i) {
     clock.advance(2s);
     EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
   }
   EXPECT_TRUE(client.break_lease("b").value());
   EXPECT_EQ(five[1].renew(), RenewOutcome::lost);
-  five[1].release();  // nothing more to say
+  five[1].release();  // The loss was already reported, so this must change no counter.
   EXPECT_EQ(five[2].release(), ReleaseOutcome::released);
   EXPECT_TRUE(client.break_lease("d").value());
   EXPECT_EQ(five[3].release(), ReleaseOutcome::not_held);
@@ -272,7 +272,8 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::deadline});
   metrics.on_event({.kind = Kind::released, .elapsed = 1ms, .held = 1s, .loss = LossCause::deadline});
   metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .held = 1s, .loss = LossCause::max_hold});
-  metrics.on_event({.kind = Kind::released, .elapsed = 1ms});  // adopted, never renewed
+  // An event without `held` comes from an adopted lease that was never renewed, and so never counted as held.
+  metrics.on_event({.kind = Kind::released, .elapsed = 1ms});
   EXPECT_EQ(metrics.snapshot().held, 5U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 1U);
   metrics.on_event({.kind = Kind::abandoned, .held = 1s});
@@ -280,7 +281,8 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .held = 1s, .loss = LossCause::taken});
   EXPECT_EQ(metrics.snapshot().held, 3U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 3U);
-  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms});  // adopted, never renewed
+  // An event without `held` comes from an adopted lease that was never renewed, and so never counted as held.
+  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms});
   const MetricsSnapshot s = metrics.snapshot();
   EXPECT_EQ(s.held, 3U);
   EXPECT_EQ(s.lost_by_deadline, 1U);
@@ -288,7 +290,8 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   EXPECT_EQ(s.lost_gone + s.lost_by_max_hold, 0U);
 }
 
-// All these leases begin at the same time, so that the end of a long-lived one could remove the ordinary one's age.
+// Metrics tracks the ages of leases by the second in which they began. All these leases begin at the same time, so the
+// end of a long-lived one could wrongly remove the ordinary one from the gauge `oldest_held`.
 TEST(MetricsEvents, LongLivedLeaseIsHeldButNeverTheOldest) {
   Metrics metrics;
   const Deadline since = LeaseClock::now() - 1h;

@@ -1,4 +1,5 @@
-// What Prometheus reads, judged by its own promtool; and that the dashboard and the alerts ask for what there is.
+// Tests the text that Metrics exports for Prometheus, partly with Prometheus's own checker, promtool. It also tests the
+// alerts, and checks that the dashboard, the alerts and the documentation name only metrics that exist.
 #include <gtest/gtest.h>
 
 #include <clocale>
@@ -22,7 +23,8 @@ namespace {
 using namespace std::chrono_literals;
 using Kind = Event::Kind;
 
-// 0 if promtool finds nothing wrong. A promtool that is missing is a failure too.
+// Runs `promtool check` on the text, and returns 0 if it finds nothing wrong. The result is not 0 if promtool is
+// missing.
 int promtool(const std::string& check, const std::string& text) {
   const TempDir dir;
   const std::string file = dir.path() + "/input";
@@ -49,7 +51,7 @@ std::string replaced(const std::string& text, const std::string& pattern, const 
   return std::regex_replace(text, std::regex(pattern), by);
 }
 
-// Some of everything.
+// Returns the Prometheus text of a Metrics object that has seen a variety of events.
 std::string some_text(std::string_view labels = {}) {
   Metrics metrics;
   metrics.on_event({.kind = Kind::acquired, .elapsed = 1234567ns});
@@ -108,7 +110,7 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
   }
 }
 
-// The alerts tell the losses apart by this label.
+// The alerts distinguish the kinds of loss by the label `cause`.
 TEST(MetricsText, EachLossShowsOnlyInTheSeriesOfItsCause) {
   using enum LossCause;
   for (const LossCause cause : {deadline, gone, taken, max_hold, no_progress}) {
@@ -134,7 +136,8 @@ TEST(MetricsText, EachStopRequestShowsOnlyInTheSeriesOfItsCause) {
   }
 }
 
-// The node exporter drops a number that two files have under the same name and labels.
+// Prometheus's node exporter drops a sample if two of its text files have it with the same name and labels. So the
+// labels that a job passes to to_prometheus() must appear on every sample.
 TEST(MetricsText, LabelledJobsShareNoSeries) {
   const std::string text = some_text(R"(task="report",of="a")");
   const auto samples = all_of(text, "\n(redlease_[^\n]+)"), plain = all_of(some_text(), "\n(redlease_[^\n]+)");
@@ -153,20 +156,21 @@ TEST(MetricsText, MetricsTextIsLocaleIndependent) {
   };
   const std::string plain = some_text();
   const std::locale before = std::locale::global(std::locale(std::locale(), new Commas));
-  for (const char* german : {"de_DE.UTF-8", "de_DE"}) std::setlocale(LC_ALL, german);  // where there is one
+  // German uses a decimal comma. These calls have no effect if no German locale is installed.
+  for (const char* german : {"de_DE.UTF-8", "de_DE"}) std::setlocale(LC_ALL, german);
   EXPECT_EQ(some_text(), plain);
   std::setlocale(LC_ALL, "C");
   std::locale::global(before);
 }
 
-// Samples' names, as "redlease_losses_total" and "redlease_wait_duration_seconds_bucket".
+// Returns all metric names in the text, such as "redlease_losses_total" and "redlease_wait_duration_seconds_bucket".
 std::set<std::string> names_in(const std::string& text) {
   const auto names = all_of(text, "(redlease_[a-z_]+)");
   return {names.begin(), names.end()};
 }
 
 TEST(MetricsText, MetricNamesMatchDocumentation) {
-  // The alerts on jobs use the series that a script in the cookbook writes.
+  // The alerts on cron jobs use metrics that a script in the cookbook writes, so those count as existing too.
   const std::set<std::string> there =
       names_in(replaced(some_text() + document("cookbook/cron-job.md"), "# [^\n]*\n", ""));
   for (const char* name : {"grafana-dashboard.json", "alerts.yml"}) {
@@ -192,7 +196,8 @@ TEST(Promtool, AlertsFireAtEachRateOfCalling) {
 
 TEST(Promtool, PromtoolAcceptsAlertAndDashboardQueries) {
   EXPECT_EQ(promtool("rules", document("alerts.yml")), 0);
-  // The dashboard's queries as rules, with what Grafana would put in.
+  // promtool checks only rules, so we turn each query of the dashboard into a recording rule, and replace Grafana's
+  // variables with a fixed interval.
   std::string rules = "groups:\n- name: dashboard\n  rules:\n";
   const auto queries = all_of(document("grafana-dashboard.json"), R"re("expr": "((\\.|[^"\\])+)")re");
   EXPECT_GE(queries.size(), 15U);

@@ -1,4 +1,5 @@
-// What an observer sees, and that a prefix stands before every name.
+// Tests which events an observer gets for the calls of a Client and a Lease. It also tests that
+// ClientOptions::key_prefix is put in front of every key.
 #include <atomic>
 #include <cmath>
 
@@ -49,7 +50,8 @@ class ObservedLeaseCalls : public ::testing::Test {
  protected:
   RedisServer& server{shared_server()};
   RawClient raw{server.url()};
-  const std::string key{fresh_key() + "/"};  // with numbers behind it, it is no other key
+  // The tests append numbers to this key. The slash keeps the results distinct from the keys of other tests.
+  const std::string key{fresh_key() + "/"};
   std::shared_ptr<Counts> seen{std::make_shared<Counts>()};
 };
 
@@ -130,7 +132,8 @@ TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   int checked = 0;
   for (const auto& line : monitor.lines()) {
     if (line.argv.size() < 2 || line.name() == "CLIENT") continue;
-    if (line.client != "lua" && !line.name().starts_with("EVAL")) continue;  // the test's own
+    // Skip the commands that the test itself has sent, since the library's are all scripts.
+    if (line.client != "lua" && !line.name().starts_with("EVAL")) continue;
     if (line.name() == "TIME") continue;
     const std::size_t first = line.by_script() ? 1 : 3;
     const std::size_t keys = line.by_script() ? 1 : std::stoul(line.argv.at(2));

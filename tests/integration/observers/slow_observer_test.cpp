@@ -1,5 +1,5 @@
-// An observer may block, for example on a log whose pipe is full. That delays calls, but costs no guard its lease,
-// unless the guard has a progress_timeout.
+// Tests observers that block, as one does that logs to a full pipe. Such an observer delays calls, but must not make a
+// guard lose its lease, unless the guard has a progress_timeout.
 #include <atomic>
 #include <optional>
 #include <string>
@@ -11,7 +11,8 @@
 namespace redlease::each_backend {
 namespace {
 
-// Blocks for several ttls at the first event of one kind.
+// An observer that blocks once, at the first event of the given kind. It blocks for 5 s, which is several times the ttl
+// that these tests use.
 class BlocksOnce final : public Observer {
  public:
   explicit BlocksOnce(Event::Kind kind) : kind_(kind) {}
@@ -54,7 +55,8 @@ TEST_P(SlowObserver, AllAsynchronousGuardsAreHeldAfterItBlockedOnTheFirstGrant) 
 
 using SlowObserverAtOneServer = OneServer;
 
-// The first call of a Client reports its connection when it ends, which is after the grant.
+// A Client's first call delivers the event `connected` at its end, so the observer blocks when the lease has already
+// been granted.
 TEST_F(SlowObserverAtOneServer, GuardIsHeldAfterItBlockedOnTheConnection) {
   const auto log = std::make_shared<BlocksOnce>(Event::Kind::connected);
   const Client observed{url, {.observer = log}};
@@ -80,8 +82,8 @@ TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
   EXPECT_THROW((void)LeaseGuard(observed, observed.adopt("report", giver.token()), {.ttl = 1s}), LeaseLost);
 }
 
-// Blocks at the first event of one kind for the name "b", for much longer than a watched guard can last. It then notes
-// which names are still held.
+// A fixture whose observer blocks at the first event of a given kind for the name "b". It blocks for much longer than
+// the progress_timeout and the ttl of the options `watched`, and then records which of "a" and "b" are still held.
 class BlockedLog : public OneServer {
  protected:
   struct Log final : Observer {

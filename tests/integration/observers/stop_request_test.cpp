@@ -1,5 +1,5 @@
-// Work that obeys its stop token releases its lease at stop_before, and so is never lost. The observers must learn all
-// the same that it was cut short.
+// Tests the event `stop_requested`. Work that obeys its stop token ends `stop_before` ahead of the deadline and
+// releases its lease, so no loss is ever reported. The observers must still learn that the work was cut short.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -80,7 +80,8 @@ TEST_F(StopRequest, WorkThatTakesTurnsByALeaseWithoutRenewalsStaysSilent) {
   EXPECT_EQ(warnings_with(""), 0);
 }
 
-// The first ttl lasts until max_hold, so no renewal is ever withheld.
+// The ttl is longer than max_hold, so this lease needs no renewal. The hang must be reported although the guard never
+// has to skip a renewal for lack of progress.
 TEST_F(StopRequest, HangIsReportedEvenIfMaxHoldEndsIt) {
   const LeaseGuard guard{logged, "job", {.ttl = 30s, .max_hold = 20s, .progress_timeout = 5s, .stop_before = 1s}};
   block_until_stopped(guard.stop_token());

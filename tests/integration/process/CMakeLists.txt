@@ -1,4 +1,5 @@
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")  # its malloc may stay locked in a forked child
+# AddressSanitizer's malloc may stay locked in a child that is forked while other threads allocate.
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
   set(unsuitable fork_load_test.cpp)
 endif()
 add_compile_definitions(REDLEASE_EXITING_PROGRAM="$<TARGET_FILE:exiting_program>")

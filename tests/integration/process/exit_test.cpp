@@ -1,4 +1,5 @@
-// A normal exit leaves no lease behind whose guard was destroyed, wherever the program keeps its Client.
+// Tests that a program which exits normally has released the leases of all guards that it has destroyed, wherever it
+// keeps its Client.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -13,7 +14,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-// exiting_program.cpp interprets these.
+// Each of these texts tells exiting_program.cpp where to keep its Client and its guard, and how to exit.
 const std::vector<std::string> ways_to_end{
     "global Client, return",
     "global Client, exit",
@@ -31,7 +32,8 @@ const std::vector<std::string> ways_to_end{
     "local Client, global guard, own OpenSSL, exit",
 };
 
-// Each release takes a while to get through the proxy, so a program that does not wait for it ends too soon.
+// Runs exiting_program in each of the ways above, and checks that its lease is free afterwards. A proxy delays all
+// requests, so a program that does not wait for its release ends before the release reaches the server.
 void expect_no_lease_left(const std::string& scheme, std::uint16_t port, const ClientOptions& options) {
   const auto url_of = [&](std::uint16_t at) { return scheme + "://127.0.0.1:" + std::to_string(at); };
   FaultProxy proxy("redis://127.0.0.1:" + std::to_string(port));

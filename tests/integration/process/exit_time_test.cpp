@@ -1,4 +1,5 @@
-// How long exit() waits for queued releases. Each test runs in a forked child, which simulates its own server.
+// Tests how long exit() waits for releases that are still queued in the background. The tests that call exit() do so in
+// a forked child, which simulates its own server.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,10 +15,10 @@
 namespace redlease::testing_support::exit_time {
 
 constexpr Millis round_trip{100};
-constexpr Millis one_timeout{1'050};  // with a little to spare
+constexpr Millis one_timeout{1'050};  // the op_timeout of 1 s, plus some slack
 const LeaseOptions queued{.op_timeout = 1s, .await_release = false};
 
-// These are set only in the child.
+// These variables are set only in the forked child.
 SimulatedServers* servers = nullptr;
 Deadline exit_began;
 std::function<void()> final_check;
@@ -43,7 +44,8 @@ void expect_success_of_child(const std::function<void()>& child) {
   EXPECT_EQ(status, 0);
 }
 
-// Runs `program`, which must lead to exit_now(). `check` runs after the program's static objects are destroyed.
+// Runs `program` in a forked child, where it must end by calling exit_now(). The child runs `check` during exit(),
+// after the program's static objects have been destroyed.
 void after_exit_of(const std::function<void()>& program, const std::function<void()>& check) {
   expect_success_of_child([&] {
     servers = new SimulatedServers(sim::Topology::single);

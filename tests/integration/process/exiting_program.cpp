@@ -1,9 +1,10 @@
-// A program that takes a lease and ends, for exit_test.cpp. A test cannot do that in a forked child, which has no
-// main() to return from, and whose globals and OpenSSL are set up already.
+// A program that acquires a lease and exits, for exit_test.cpp. A forked child of the test cannot take its place,
+// because that child cannot return from main(), and its globals and OpenSSL are initialized already.
 //
 // usage: exiting_program URL CA_FILE NAME
 //
-// The lease's name also name_has where the Client and the guard live, and how the program ends.
+// NAME is the lease's name. The words in it also choose where the Client and the guard are kept, and how the program
+// exits.
 #include <openssl/ssl.h>
 
 #include <cstdlib>
@@ -20,12 +21,13 @@ namespace {
 using namespace redlease;
 using namespace std::chrono_literals;
 
-// It is destroyed last, and so after a global Client.
+// The global guard is defined first, so that it is destroyed after the global Client.
 std::optional<LeaseGuard> global_guard;
 std::unique_ptr<Client> global_client;
 Client* volatile leaked_client = nullptr;
 
-// Like a logging library, it creates a static object on first use, and must not be called once that is destroyed.
+// Like many logging libraries, this observer creates a static object on first use. It aborts the program if it is
+// called after exit() has destroyed that object.
 class ObserverWithStaticState final : public Observer {
  public:
   void on_event(const Event&) noexcept override {
@@ -40,7 +42,8 @@ class ObserverWithStaticState final : public Observer {
 
 }  // namespace
 
-// A Client that is never destroyed does not join its threads, and that is what some of these ways to end are about.
+// Some cases deliberately never destroy their Client, whose threads are then not joined. ThreadSanitizer must not
+// report that as a leak.
 extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }  // NOLINT: the sanitizer's name
 
 int main(int count, char** words) {

@@ -1,4 +1,5 @@
-// What fork() leaves of leases: all of them to the parent, a fresh start to the child.
+// Tests what happens to leases in a fork(). The parent keeps all of them. The child holds none, but can go on using the
+// Client to acquire its own.
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -102,8 +103,8 @@ TEST_F(ForkedLease, LeaseSurvivesChildExitWithStaticDestructors) {
   parents.emplace(server.unix_url());
   held.emplace(*parents, "static", long_lease);
   expect_success_in_child([] {
-    // The child's statics are destroyed: those that it inherited, too. Sanitizers need not look for leaks, which are
-    // meant.
+    // This object makes exit() destroy the guard and the Client that the child has inherited. It then calls _exit(),
+    // which skips the sanitizers' check for leaks, because a child leaks its parent's state on purpose.
     static const struct Statics {
       ~Statics() {
         held.reset();
@@ -184,7 +185,8 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
 }
 
 TEST_F(ForkedLease, NoDescriptorLeaksThroughExec) {
-  // Forked without a word to us, as posix_spawn and system() may: only close-on-exec protects.
+  // popen(), posix_spawn() and system() may start a process without running the library's fork handlers. Then only the
+  // close-on-exec flag keeps our sockets out of that process.
   const auto sockets_after_exec = [] {
     std::FILE* listing = ::popen("ls -l /proc/self/fd | grep -c socket:", "r");
     int count = -1;

@@ -1,5 +1,5 @@
-// fork() while the parent's threads are in the middle of calls and hold whatever locks there are. Apart from the other
-// tests of fork, since it is not built for AddressSanitizer: its malloc may stay locked in the child.
+// Tests fork() while the parent's threads are in the middle of calls, and may hold any of the library's locks. These
+// tests have their own file because they are left out with AddressSanitizer, whose malloc may stay locked in the child.
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <sys/wait.h>
@@ -65,10 +65,10 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   EXPECT_TRUE(raw.keys("load:?").empty());
 }
 
-// ThreadSanitizer does not allow threads after a fork from among several.
+// ThreadSanitizer does not let a child start threads if its parent had several threads at the fork.
 #ifndef REDLEASE_THREAD_SANITIZED
-// While this is set, each fork takes 20 ms, as that of a process with much memory does. The handler is registered
-// before the library's, so it runs while the library keeps other threads out of OpenSSL.
+// While this flag is set, each fork takes 20 ms, as it does in a process that uses much memory. Our fork handler is
+// registered before the library's, so it runs after it, while the library keeps other threads out of OpenSSL.
 std::atomic<bool> forks_are_slow{false};
 [[gnu::constructor(101)]] void slow_down_forks() {
   const auto before_fork = [] {
@@ -112,7 +112,8 @@ TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
   std::atomic<int> connections{0};
   const std::jthread connecting([&](const std::stop_token& stop) {
     while (!stop.stop_requested()) {
-      std::ofstream(changing.tls.ca_file, std::ios::app) << '\n';  // so that it is parsed again
+      // Changing the CA file makes the library parse it again for the next connection.
+      std::ofstream(changing.tls.ca_file, std::ios::app) << '\n';
       const Client client(server.url(), changing);
       EXPECT_EQ(testing_support::outcome_of(client.try_acquire<Lease>("parents", long_lease)),
                 AcquireOutcome::acquired);

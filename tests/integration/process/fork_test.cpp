@@ -1,3 +1,5 @@
+// Tests the building blocks in os/fork.hpp that make the library safe across fork(): fork_generation(), OwnedFd and
+// PerProcess.
 #include "redlease/detail/os/fork.hpp"
 
 #include <fcntl.h>
@@ -32,7 +34,8 @@ struct Pair {
 
 bool is_open(int fd) { return ::fcntl(fd, F_GETFD) >= 0; }
 
-// What the child's check returned; 0 is well.
+// Runs `check` in a forked child and returns its result, where 0 means success. Returns -1 if a signal killed the
+// child.
 template <class Check>
 int in_child(Check check) {
   const pid_t child = ::fork();

@@ -1,4 +1,5 @@
-// What the library's descriptors and threads must not inherit from the program.
+// Tests that the library's descriptors and threads are not affected by the program's setup, such as closed standard
+// streams or the CPU affinity and scheduling policy of the calling thread.
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -57,7 +58,7 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
     CPU_SET(::sched_getcpu(), &one);
     ASSERT_EQ(::sched_setaffinity(0, sizeof one, &one), 0);
     const sched_param parameters{};
-    // Unlike a real-time policy, this one needs no privileges.
+    // We use SCHED_BATCH because, unlike a real-time policy, it needs no privileges.
     (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
     guard.emplace(client, "job", long_lease);
   }).join();
@@ -67,11 +68,12 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
   ASSERT_EQ(::sched_getaffinity(0, sizeof expected, &expected), 0);
   ASSERT_EQ(::sched_getaffinity(renewals, sizeof found, &found), 0);
   EXPECT_TRUE(CPU_EQUAL(&expected, &found));
-  // musl's sched_getscheduler() would return -1 for both.
+  // We make the system call directly, because musl's sched_getscheduler() would return -1 for both threads.
   EXPECT_EQ(::syscall(SYS_sched_getscheduler, renewals), ::syscall(SYS_sched_getscheduler, 0));
 }
 
-// Does what systemd's SystemCallFilter=~@resources does to the calls that change a thread's scheduling.
+// Installs a seccomp filter that kills the process if it tries to change a thread's scheduling. systemd does the same
+// for a service with SystemCallFilter=~@resources.
 void kill_process_on_scheduling_calls() {
   std::vector<sock_filter> rules{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr))};
   for (const int call :
@@ -88,7 +90,8 @@ void kill_process_on_scheduling_calls() {
 TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
   const RedisServer server;
   expect_success_in_child([&] {
-    // This is what renice and chrt do from outside. The second also has an effect if the test runs at nice 19.
+    // We change the nice value and the scheduling policy, as renice and chrt would from outside. Changing the policy
+    // has an effect even if the test already runs at the highest nice value, 19.
     require(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 1) == 0, "setpriority");
     const sched_param parameters{};
     (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
@@ -100,7 +103,8 @@ TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
   });
 }
 
-// A thread of low priority could be preempted while it holds that lock.
+// If checking a guard took the renewal loop's lock, a thread of low priority could be preempted while it holds the
+// lock, and so delay the renewals.
 TEST(ThreadScheduling, PollingAGuardDoesNotTakeTheLockOfTheRenewals) {
   Client client("memory:");
   const LeaseGuard guard(client, "job", long_lease);

@@ -1,4 +1,5 @@
-// What a process that uses leases can rely on: how it exits, its signals, its stdout and stderr.
+// Tests how the library behaves towards the process that uses it. exit() releases the leases of static guards, signals
+// break no calls, SIGPIPE is never raised, and nothing is written to stdout or stderr.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -71,7 +72,8 @@ TEST_F(ProcessEnd, QuickExitLeavesLeaseToExpire) {
 TEST_F(ProcessEnd, ExitDoesNotBlockOnWaitingThread) {
   raw.set("held for ever", "another's");
   expect_success_in_child([&] {
-    auto* client = new Client(server.unix_url());  // outlives the statics: a thread still uses it
+    // This Client is leaked on purpose, because the waiting thread still uses it during exit().
+    auto* client = new Client(server.unix_url());
     LeaseOptions waiting = long_lease;
     waiting.wait = forever;
     std::thread([client, waiting] { (void)client->try_acquire<Lease>("held for ever", waiting); }).detach();
@@ -92,7 +94,7 @@ TEST_F(ProcessEnd, SigpipeIsNeverRaised) {
       Lease lease = acquire(client, "piped");
       RawClient own(server.unix_url());
       for (int i = 0; i < 50; ++i) {
-        // The server's end is closed between and during our writes.
+        // The server closes our connection, so that the next renewal may write to a socket whose peer is gone.
         own.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
         require(lease.renew() == RenewOutcome::renewed, "renew: " + lease.last_error().detail);
       }
@@ -115,7 +117,8 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
     expect_success_in_child([&] {
       RawClient own(server.unix_url());
       struct sigaction action {};
-      action.sa_handler = [](int) { alarms = alarms + 1; };  // and no SA_RESTART
+      // We do not set SA_RESTART, so each signal makes a blocking system call fail with EINTR.
+      action.sa_handler = [](int) { alarms = alarms + 1; };
       require(::sigaction(SIGALRM, &action, nullptr) == 0, "sigaction");
       const itimerval every{{0, 2'000}, {0, 2'000}};
       require(::setitimer(ITIMER_REAL, &every, nullptr) == 0, "setitimer");
@@ -126,14 +129,15 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
       for (int i = 0; i < 1'000 || alarms < 500; ++i) {
         Lease lease = acquire(client, "stormy");
         if (i % 100 == 0) {
-          ::sigprocmask(SIG_BLOCK, &alarm, nullptr);  // the test's own client is no part of this
+          // The test's own RawClient is not under test, so we block the signal while it runs.
+          ::sigprocmask(SIG_BLOCK, &alarm, nullptr);
           own.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
           ::sigprocmask(SIG_UNBLOCK, &alarm, nullptr);
         }
         require(lease.renew() == RenewOutcome::renewed, "renew: " + lease.last_error().detail);
         require(lease.release() == ReleaseOutcome::released, "release: " + lease.last_error().detail);
       }
-      // Deadlines are kept as well.
+      // The signals must not end a wait before its time limit either.
       Lease held = acquire(client, "stormy");
       LeaseOptions waiting = long_lease;
       waiting.wait = Millis(300);

@@ -1,4 +1,4 @@
-// Kept leases in processes that fork and end.
+// Tests guards, whose leases are renewed in the background, in processes that fork or exit.
 #include <unistd.h>
 
 #include "framework/fixtures/renewal.hpp"
@@ -56,7 +56,7 @@ TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
   EXPECT_EQ(loss.times, 0);
 }
 
-// ThreadSanitizer does not allow threads after a fork from among several.
+// ThreadSanitizer does not let a child start threads if its parent had several threads at the fork.
 #ifndef REDLEASE_THREAD_SANITIZED
 TEST_F(RenewerExitAndFork, InheritedClientRenewsLeasesInForkedChild) {
   Client client(server.url(), {.clock = &clock});

@@ -1,4 +1,4 @@
-// The process has no threads or descriptors left.
+// Tests how the library behaves when the process cannot start another thread or open another descriptor.
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/resource.h>
@@ -18,6 +18,7 @@ namespace {
 
 using namespace testing_support;
 
+// While this object exists, no thread can be started, because the default stack size is far too large to allocate.
 class NoThreads {
  public:
   NoThreads() {
@@ -81,7 +82,8 @@ TEST_F(ResourceExhaustion, ErrorSaysThatNoThreadCouldBeStarted) {
   }
 }
 
-// One thread stands by for losses. The first on_lost keeps it, and no other can be started.
+// The library keeps one thread ready for on_lost callbacks. The first callback blocks that thread, so the second has to
+// wait until another thread can be started.
 TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
   PolledClock clock;
   Client client("memory:", {.clock = &clock});
@@ -129,7 +131,8 @@ TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   LossRecorder loss;
   const LeaseGuard guard = acquire_guard(client, key, {.ttl = 1s, .on_lost = loss.recorder()});
-  const ServerPause stopped(server);  // else the guard is renewed over the connection that it has
+  // We pause the server, since the guard could otherwise be renewed over a connection that is already open.
+  const ServerPause stopped(server);
   EXPECT_TRUE(eventually([&] { return loss.times == 1; }));
   EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
 }

@@ -1,4 +1,4 @@
-// The kinds of thread that a Client has.
+// Tests that a busy Client starts at most five kinds of thread, and gives each thread a name.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -18,7 +18,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A thread has its creator's name until it has named itself, so the names of the test's own threads come up too.
+// Adds the names of all threads of this process to `names`. A new thread has its creator's name until it has named
+// itself, so even a thread of the library may appear under the name of a thread of the test.
 void add_thread_names(std::set<std::string>& names) {
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
     std::string name;
@@ -26,7 +27,7 @@ void add_thread_names(std::set<std::string>& names) {
   }
 }
 
-// Counts the threads that have no name of the library's.
+// Counts the threads whose names do not begin with "redlease-".
 std::ptrdiff_t other_threads() {
   std::ptrdiff_t count = 0;
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
@@ -38,7 +39,8 @@ std::ptrdiff_t other_threads() {
 
 TEST(ThreadNames, BusyClientHasAtMostFiveKindsOfThread) {
   const testing_support::TlsRedisServer server;
-  std::thread([] {}).join();  // a sanitizer starts a thread of its own with the first
+  // A sanitizer may start a thread of its own along with the program's first one. That must happen before we count.
+  std::thread([] {}).join();
   const std::ptrdiff_t of_the_test = other_threads();
   std::set<std::string> names;
   add_thread_names(names);

@@ -1,4 +1,4 @@
-// The threads and descriptors that a Client uses, and leaves behind.
+// Tests how many threads and descriptors a Client uses, and that it leaves none behind.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -26,7 +26,8 @@ using testing_support::outcome_of;
 
 class Lifetime : public ::testing::Test {
  protected:
-  // ThreadSanitizer starts a thread of its own with the first, and the kernel forgets ours a little after it has ended.
+  // ThreadSanitizer starts a thread of its own along with the program's first one, so we start one before any test
+  // counts threads. We then sleep, because a thread stays listed in /proc for a moment after it was joined.
   static void SetUpTestSuite() {
     std::thread([] {}).join();
     std::this_thread::sleep_for(Millis(50));
@@ -65,7 +66,8 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
     server.pause();
     for (int i = 0; i < 100; ++i) (void)mortal.try_acquire<Lease>("doubtful", brisk);
     server.resume();
-    // Replaced connections are kept until they have answered.
+    // The Client keeps a connection that it has replaced until the outstanding replies have arrived, so the number of
+    // descriptors takes a moment to fall.
     constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe
     ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_file_count() <= before + 2L * per_loop; }))
         << open_file_count() - before << " descriptors";

@@ -4,8 +4,8 @@ redlease_test(
     server_faults_test.cpp
   MIXED client_test.cpp guard_test.cpp quarantine_test.cpp recovery_test.cpp votes_test.cpp waiting_test.cpp
   REAL_TIME
-    # What real servers do.
+    # These tests depend on the behaviour of real servers.
     *.ServersThatForgetTheScripts* QuorumQuarantine.DurableServer* QuorumRestart.* *.RunningMinHold* *LaggingClockEstimate
-    # Processes, races, descriptors, and symbolic links to sockets.
+    # These tests need real processes, threads, descriptors, or symbolic links to sockets.
     *.AForkedChild* *AllGetTheirTurns QuorumGuardOfAnotherClient.* QuorumDescriptors.* *OneOfThemIsCorrected
     *.AConnectionToTheFormerServer*)

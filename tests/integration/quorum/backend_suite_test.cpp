@@ -1,3 +1,4 @@
+// Runs the test suite that all backends share against a quorum of three servers.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -15,14 +16,16 @@ std::string three() {
   return servers.url();
 }
 
-// The suite compares the fences that several calls report, so all three servers must store the same one.
+// The suite's environment for a quorum. The suite compares the fences that several calls report, so this environment
+// makes sure that all three servers store the same fence.
 struct ConnectedQuorum : RealTimeEnv {
   static constexpr bool refuses_fenced_get = true;
-  // Far above the clocks. A fence that follows them differs at a server that runs the acquire 10 ms after the others.
+  // This floor is far above any fence that a server derives from its clock. Without it, a server that runs the acquire
+  // 10 ms after the others would choose a different fence.
   static constexpr FencingToken floor{4'000'000'000'000'000};
 
   ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
-    // The first lease would miss a server that is slow to connect.
+    // We wait for a reply from every server, because one that is slow to connect would otherwise miss the first lease.
     auto& quorum = static_cast<detail::QuorumBackend&>(backend().backend());
     const Cancellation none;
     quorum.loop().run([&] { return quorum.inspect_each("any", none, detail::VoteCount::Until::all); });

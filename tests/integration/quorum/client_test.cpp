@@ -1,4 +1,4 @@
-// What leases can do, through a Client of a quorum.
+// Tests basic properties of a Client of a quorum: growing fences, the key prefix, fork(), and reloading scripts.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -63,7 +63,8 @@ TEST_F(QuorumClient, AForkedChildHasConnectionsOfItsOwnAndNoLease) {
   EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_lease)), "");
 }
 
-// Each server's answer to a raise says that it does not know the script.
+// If the servers grant different fences, an acquire sends a second script, which raises the lower ones. After a SCRIPT
+// FLUSH, the servers reply NOSCRIPT to that script too, and the Client must send its text.
 TEST_F(QuorumClient, ServersThatForgetTheScriptsAreSentThemAgain) {
   const std::string meta = detail::helper_name("job", detail::meta_suffix);
   std::uint64_t fence = std::uint64_t{1} << 51;
@@ -71,7 +72,7 @@ TEST_F(QuorumClient, ServersThatForgetTheScriptsAreSentThemAgain) {
     for (std::size_t j = 0; j < servers.size(); ++j) {
       RawClient raw(servers[j].unix_url());
       raw.command({"SCRIPT", "FLUSH"});
-      // Each grants another fence, so they are raised.
+      // Each server gets a different last fence, so the Client has to raise the fences to the highest one.
       raw.set(meta, "v1 " + std::to_string(fence += 1'000) + " another 0 ");
     }
     auto lease = client.try_acquire<Lease>("job", long_lease).lease();

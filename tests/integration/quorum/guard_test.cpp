@@ -1,4 +1,4 @@
-// A LeaseGuard whose servers restart, forget the lease, or go away.
+// Tests a LeaseGuard at a quorum whose servers restart, forget the lease, or become unreachable.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -25,7 +25,7 @@ class QuorumGuard : public ::testing::Test {
     const Stopwatch watch;
     ASSERT_TRUE(eventually([&] { return servers.holding("job", "") == servers.size(); }));
     EXPECT_LE(watch.elapsed(), ttl / 4) << "left at a minority";
-    // For more than a ttl, in which the Client would have renewed it several times.
+    // We watch for more than a ttl. In that time, a Client that still renewed the lease would have restored its key.
     const Deadline end = deadline_in(ttl * 5 / 4);
     while (LeaseClock::now() < end) {
       ASSERT_EQ(servers.holding("job", guard.token().str()), 0U);
@@ -83,7 +83,7 @@ TEST_F(QuorumGuard, BrokenLeaseIsNotRestored) {
 }
 
 TEST_F(QuorumGuard, LeaseForgottenByMajorityIsLostAndNotRestored) {
-  // After the first renewals all five can be asked at once.
+  // We wait for the first renewals, so that the next one finds its connections to all five servers open.
   const Deadline first = guard.deadline();
   ASSERT_TRUE(eventually([&] { return guard.deadline() > first + ttl / 2 && all_hold_it(); }, 2 * ttl));
   for (const std::size_t i : {1U, 2U, 4U}) RawClient(servers[i].unix_url()).flushall();
@@ -92,7 +92,8 @@ TEST_F(QuorumGuard, LeaseForgottenByMajorityIsLostAndNotRestored) {
   expect_it_stays_gone();
 }
 
-// Each request of the waiter leaves a newer fence at the server that was flushed.
+// A flushed server grants the lease to the waiter, which gets no majority and releases it again. That leaves a fence
+// there which is higher than the guard's, and the guard's renewals must restore the lease despite that.
 TEST_F(QuorumGuard, LeaseIsRestoredDespiteWaiter) {
   ASSERT_TRUE(eventually([&] { return all_hold_it(); }, 2 * ttl));
   std::stop_source stop;
@@ -104,7 +105,7 @@ TEST_F(QuorumGuard, LeaseIsRestoredDespiteWaiter) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     RawClient(servers[i].unix_url()).flushall();
     EXPECT_TRUE(eventually([&] { return all_hold_it(); }, 2 * ttl)) << "after flush " << i;
-    // Where it was put back, it has the fence of a grant that the waiter asked for.
+    // The restored key has the fence of the waiter's failed attempt, but inspect() must report the majority's fence.
     if (i == 0) {
       EXPECT_EQ(client.inspect("job").value().fence, guard.fencing_token());
     }
@@ -149,7 +150,7 @@ TEST_F(QuorumGuard, ReleaseIsFinalDespitePendingRenewal) {
     const std::string key = "short-" + std::to_string(i);
     LeaseGuard brief(client, key, {.ttl = Millis(60), .op_timeout = Millis(20)});
     const std::string token = brief.token().str();
-    // The first renewal is due between 18 and 22 ms after the grant.
+    // The first renewal is due 18 to 22 ms after the grant, so these sleeps make the release race with it.
     std::this_thread::sleep_for(std::chrono::microseconds(17'000 + i * 60));
     (void)brief.release();
     ASSERT_TRUE(eventually([&] { return servers.holding(key, "") == servers.size(); }));

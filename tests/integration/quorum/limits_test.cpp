@@ -1,3 +1,5 @@
+// Tests three rules of the quorum backend. No ttl may exceed the quarantine, the Client's table of grants must not grow
+// without limit, and a waiter must not reuse an owner token.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -35,7 +37,7 @@ TEST(QuorumLimits, NoLeaseIsLengthenedBeyondTheQuarantine) {
   }
 }
 
-// A lease that is abandoned is never released, so nobody else forgets it.
+// An abandoned lease is never released, so QuorumGrants itself has to remove the entries of leases that have ended.
 TEST(QuorumLimits, OnlyLeasesThatMayBeHeldAreRemembered) {
   detail::QuorumGrants grants;
   const Deadline now = LeaseClock::now();
@@ -53,7 +55,8 @@ TEST(QuorumLimits, OnlyLeasesThatMayBeHeldAreRemembered) {
   EXPECT_LE(ended, 64);
 }
 
-// The withdrawal of an earlier request may arrive when the next one has been granted.
+// The release that cleans up after a failed request may reach a server after the waiter's next request was granted. If
+// both requests had the same owner token, that release would delete the new grant.
 TEST(QuorumLimits, WaiterUsesFreshTokenForEachRequest) {
   QuorumServers servers(3);
   BlockingBackend backend(servers.url(), without_quarantine());

@@ -1,4 +1,5 @@
-// The waiters of one Client queue in the process, and Clients take turns.
+// Tests the order of waiters at a quorum, whose servers keep no queue. The waiters of one Client queue up inside the
+// process, and a Client that releases a lease lets other Clients go first.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -26,7 +27,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The fence of the lease, which is released at once. Fences show the order of the grants.
+// The result of a waiter that runs on another thread: the fence of its lease, or nothing if it got none. The waiter
+// releases the lease at once. The tests compare these fences to learn the order of the grants.
 using FutureFence = std::future<std::optional<FencingToken>>;
 
 std::optional<Lease> wait_for_lease(Client& client, const std::string& name = "job", Millis limit = 50s,
@@ -43,7 +45,7 @@ FutureFence wait_in_thread(Client& client, Millis limit = 50s, const std::stop_t
   });
 }
 
-// Counts the waits, and the threads whose requests were refused.
+// Counts the waits that have started, and the threads that have sent a request and found the lease busy.
 class WaitCounter final : public Observer {
  public:
   void on_event(const Event& event) noexcept override {
@@ -72,7 +74,8 @@ class QuorumLocalQueue : public ::testing::Test {
     const int before = counter->waits();
     FutureFence fence = wait_in_thread(client, limit, stop);
     EXPECT_TRUE(eventually([&] { return counter->waits() > before && counter->requesters() > 0; }));
-    std::this_thread::sleep_for(250ms);  // it joins the queue just after the event
+    // The waiter joins the local queue just after the event `wait_started`, so we give it time to do that.
+    std::this_thread::sleep_for(250ms);
     return fence;
   }
   void expect_turn_of(FutureFence& second) {
@@ -140,7 +143,8 @@ TEST_F(QuorumLocalQueue, WaiterTimedOutBeforeItsTurnReportsBusy) {
   EXPECT_TRUE(first.get());
 }
 
-// The Client that releases would win a race: its next request could arrive one round trip after the release.
+// A Client that releases a lease must let another Client's waiter go first. These tests hold the rival's requests back
+// for a while, so the releasing Client would win if it sent its next request right after the release.
 class QuorumFairness : public ::testing::Test {
  protected:
   std::string url_through(std::deque<FaultProxy>& proxies, Millis each_way) {
@@ -160,7 +164,8 @@ class QuorumFairness : public ::testing::Test {
       EXPECT_TRUE(eventually([&] { return subscribers() == count; }, 20s));
     }
     EXPECT_TRUE(servers.renew_until_all_hold(held.value()));
-    EXPECT_EQ(held->renew(), RenewOutcome::renewed);  // meanwhile the subscriptions are confirmed
+    // This renewal takes a round trip, during which the Clients receive the confirmations of their subscriptions.
+    EXPECT_EQ(held->renew(), RenewOutcome::renewed);
     for (FaultProxy& proxy : rival_proxies) proxy.withhold_requests();
     EXPECT_EQ(held->release(), ReleaseOutcome::released);
   }

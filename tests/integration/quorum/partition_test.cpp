@@ -1,4 +1,4 @@
-// Clients that reach different servers of a quorum.
+// Tests a quorum in a network partition, where Clients reach different servers, and requests may arrive late.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -26,7 +26,8 @@ namespace {
 
 using namespace testing_support;
 
-// A client whose way to each server can be cut.
+// One side of a partition: a Client that reaches each server through its own proxy, so that a test can cut it off from
+// some servers.
 class Side {
  public:
   explicit Side(QuorumServers& servers) {
@@ -87,14 +88,17 @@ TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   Client client(quorum_url({proxy.url(), servers[1].url(), servers[2].url()}), without_quarantine());
   ASSERT_TRUE(client.ping().has_value());
   proxy.withhold_requests();
-  (void)client.try_acquire<Lease>("overdue", {.op_timeout = 100ms});  // so the connection is replaced
+  // The first server does not answer this request in time, so the Client will replace its connection to that server.
+  (void)client.try_acquire<Lease>("overdue", {.op_timeout = 100ms});
   Lease lease = lease_of(client.try_acquire<Lease>("job", {.ttl = 1h, .op_timeout = 3s}));
   std::this_thread::sleep_for(200ms);
   ASSERT_TRUE(eventually([&] { return client.ping().has_value() && proxy.connections() > 1; }));
   std::this_thread::sleep_for(20ms);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  std::this_thread::sleep_for(20ms);                 // the release is retried at once
-  (void)lease_of(client.try_acquire<Lease>("job"));  // the server forgets that the first token is revoked
+  // The Client retries the release at the first server immediately, so a short sleep is enough.
+  std::this_thread::sleep_for(20ms);
+  // A new grant makes the server forget that the first token was revoked, so it will accept the delayed acquire.
+  (void)lease_of(client.try_acquire<Lease>("job"));
   std::this_thread::sleep_for(2s);
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 1; }));
@@ -123,7 +127,8 @@ TEST_F(QuorumSplit, DelayedRequestOfAFailedAttemptLeavesNoKey) {
 
   (void)lease_of(client.try_acquire<Lease>("job", {.ttl = 1h, .wait = 10s, .op_timeout = 3s}));
   std::this_thread::sleep_for(500ms);
-  (void)lease_of(client.try_acquire<Lease>("job"));  // The server forgets which token was released before.
+  // A new grant makes the server forget which token was released before, so it will accept the delayed request.
+  (void)lease_of(client.try_acquire<Lease>("job"));
   std::this_thread::sleep_for(500ms);
   RawClient raw(servers[0].url());
   raw.command(delayed.value());

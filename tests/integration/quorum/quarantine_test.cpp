@@ -1,4 +1,5 @@
-// Servers of a quorum that have restarted, or that do not say whether they have.
+// Tests the quarantine, which is the time after a server's start in which Clients acquire nothing from it, because it
+// may have forgotten leases. It also tests what happens to a held lease when its servers restart.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -25,12 +26,13 @@ TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
   QuorumServers servers;
   Client client(servers.url(), quarantine_of_2s);
   ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
-  ASSERT_TRUE(eventually([&] {  // the last of them
+  // Wait until all five servers have left the quarantine that followed their first start.
+  ASSERT_TRUE(eventually([&] {
     auto lease = client.try_acquire<Lease>("job", {.ttl = longest_ttl}).lease();
     return lease && eventually([&] { return servers.holding("job", lease->token().str()) == 5; }, Millis(100));
   }));
 
-  // It gets no new lease until its quarantine is over.
+  // A restarted server must not be given a new lease until its quarantine is over.
   const Stopwatch since_restart;
   servers[0].restart();
   ASSERT_TRUE(eventually([&] {
@@ -66,7 +68,8 @@ TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
   EXPECT_TRUE(contains(failure, "nothing was sent")) << failure;
 }
 
-// A client cannot see whether a server has really started with all its data, so the settings make no difference.
+// A client cannot see whether a server has really started with all its data, so even a server with durable settings is
+// quarantined.
 TEST(QuorumQuarantine, DurableServerThatRestartsEmptyGrantsNoHeldLease) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   const Client holder(servers.url(), without_quarantine());
@@ -92,7 +95,8 @@ TEST(QuorumQuarantine, DurableServersNeedNoQuarantineIfTheyKeepTheirData) {
   EXPECT_EQ(second.outcome(), AcquireOutcome::busy);
 }
 
-// The clock of the first server was set forward after its restart, so it says that it has been up for long.
+// These tests pretend that the first server has restarted and that its clock was then set forward, so that it reports
+// an uptime of an hour. The Client can then tell how young the server is only from the last reply before the restart.
 class QuorumWrongUptime : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -101,7 +105,8 @@ class QuorumWrongUptime : public ::testing::Test {
       engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop, quorum, detail::NodeConfig(), "quorum");
     }
     call_all();
-    std::this_thread::sleep_for(quarantine);  // that of their first start
+    // Wait for the end of the quarantine that follows the servers' first start.
+    std::this_thread::sleep_for(quarantine);
   }
   void call_all() {
     auto& backend = static_cast<detail::QuorumBackend&>(*engine.calls);
@@ -137,7 +142,8 @@ TEST_F(QuorumWrongUptime, ServerMayHaveRestartedSinceReplyThatIsReadLate) {
   EXPECT_FALSE(quarantined_after_a_restart());
 }
 
-// These tests tell the Client's record of its servers what new connections have found, and at which time.
+// These tests need no server. They call QuorumNodes, the Client's record of its servers, directly with the run_id and
+// the uptime that a new connection would have read from INFO.
 class QuorumUptime : public ::testing::Test {
  protected:
   void connect(const std::string& run_id, Millis uptime, Millis at) {
@@ -150,16 +156,16 @@ class QuorumUptime : public ::testing::Test {
   detail::QuorumNodes nodes{detail::parse_quorum("quorum:redis://a,redis://b,redis://c"), quarantine};
 };
 
-// A server subtracts whole seconds to get its uptime. So it reports one second as soon as its clock's second changes,
-// which may be just after its start.
+// A server computes its uptime from timestamps in whole seconds. So it reports an uptime of one second as soon as its
+// clock reaches the next second, which may be just after its start.
 TEST_F(QuorumUptime, ServerThatReportsOneSecondGetsTheWholeQuarantine) {
   connect("first", /*uptime=*/Millis(1'000), /*at=*/Millis(0));
   EXPECT_TRUE(is_quarantined(quarantine - Millis(1)));
   EXPECT_FALSE(is_quarantined(quarantine));
 }
 
-// The second reply names no process, so the Client forgets which one it has seen. The third was delayed, and comes from
-// the process that ran before the restart.
+// The second reply has no run_id, so the Client forgets which server process it has seen. The third reply was delayed,
+// and comes from the process that ran before the restart.
 TEST_F(QuorumUptime, ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine) {
   connect("restarted", /*uptime=*/Millis(0), /*at=*/Millis(0));
   connect("", /*uptime=*/Millis(0), /*at=*/Millis(1'000));
@@ -167,8 +173,8 @@ TEST_F(QuorumUptime, ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine) {
   EXPECT_TRUE(is_quarantined(quarantine - Millis(1)));
 }
 
-// The two event loops may report their replies in any order. The server's clock was set forward at its restart, so only
-// the time of the latest reply shows how young it is.
+// The Client's two event loops may report the old process's replies in any order. The restarted server reports too long
+// an uptime, so only the time of the latest of those replies shows how recently it has started.
 TEST_F(QuorumUptime, OlderReplyDoesNotMakeARestartedServerSeemOlder) {
   const Millis hour{3'600'000};
   connect("first", /*uptime=*/hour, /*at=*/Millis(0));
@@ -178,12 +184,13 @@ TEST_F(QuorumUptime, OlderReplyDoesNotMakeARestartedServerSeemOlder) {
   EXPECT_TRUE(is_quarantined(Millis(49'000) + quarantine));
 }
 
-// Two of three servers have the lease, and one of them loses its data.
+// In these tests, only two of three servers grant the lease, because the third has another holder's key. Then one or
+// two servers restart without their data.
 class QuorumBareMajorityLease : public ::testing::Test {
  protected:
   void SetUp() override {
     RawClient(servers[2].unix_url()).set("job", "another");
-    // Their first quarantine is over.
+    // This acquire waits until the quarantine after the servers' first start is over.
     ASSERT_EQ(failure_of(client.try_acquire<Lease>("other", {.ttl = ttl, .wait = Millis(20'000)})), "");
   }
 
@@ -200,7 +207,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterEmptyRestart) {
   EXPECT_EQ(servers.holding("job", lease->token().str()), 2U);
 }
 
-// An old copy of the data, in which a former holder has the lease.
+// The server seems to restart from an old copy of its data, in which a former holder still has the lease.
 TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterRestartWithStaleData) {
   auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
@@ -214,11 +221,12 @@ TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterEmptyRestart) {
   auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
-  (void)client.ping();  // so that all are connected to
+  (void)client.ping();  // This makes the Client reconnect to the restarted server.
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
 }
 
-// redlease renew and release, and guards with a min_hold, renew so. It does not put the lease back.
+// The commands `redlease renew` and `redlease release` adopt a lease by its owner token, as this test does. A server
+// that has restarted empty must not make the adopted lease count as lost.
 TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
   auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
@@ -228,7 +236,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
   EXPECT_EQ(adopted.release(), ReleaseOutcome::released);
 }
 
-// The server that has it answers last.
+// The only server that still has the lease replies last, after the two restarted servers have said that they lack it.
 TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterMajorityRestarts) {
   auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
@@ -264,7 +272,8 @@ TEST_F(QuorumBareMajorityLease, GuardKeepsLeaseAfterEmptyRestart) {
   const auto ends_later = [&, before = guard.deadline()](int times) {
     return eventually([&] { return guard.deadline() > before + times * ttl / 4 || !guard.held(); }, 2 * ttl);
   };
-  ASSERT_TRUE(ends_later(1));  // then the connections for renewals are open
+  // We wait for the first renewal, so that the connections for renewals are open before the restart.
+  ASSERT_TRUE(ends_later(1));
   servers[0].restart();
   EXPECT_TRUE(ends_later(3));
   EXPECT_TRUE(guard.held());

@@ -1,4 +1,5 @@
-// A quorum whose servers are slow, restart, or have wrong clocks.
+// Tests that a quorum recovers from servers that are slow, restart, lose their data or have wrong clocks, and from a
+// lack of descriptors.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
@@ -98,7 +99,8 @@ class QuorumRepair : public ::testing::Test {
 };
 
 TEST_F(QuorumRepair, BareMajorityIsRepairedLongBeforeTheFirstRenewalIsDue) {
-  // A rival has the last server, with a higher fence, and is slow to withdraw.
+  // A rival holds the key at the last server, with a higher fence, and releases it only after our guard has acquired
+  // the lease from the other two.
   Client rival(servers[2].unix_url());
   Lease minority =
       rival.try_acquire<Lease>("job", {.ttl = 60s, .fence_floor = FencingToken{3ULL << 50}}).lease().value();

@@ -31,7 +31,8 @@ class QuorumReleaseRetry : public ::testing::Test {
     return lease;
   }
 
-  // The limit is far below the op_timeout, after which the release is repeated in any case.
+  // Returns whether the first server loses the key within 500 ms. That is far below the op_timeout, after which the
+  // Client would repeat the release in any case.
   bool first_server_is_soon_free() {
     return eventually([&] { return !first_server.exists("job"); }, 500ms);
   }

@@ -1,4 +1,5 @@
-// Renewals in the background, where late replies still count.
+// Tests the quorum backend's renewals as a guard sends them in the background, where a reply still counts if it arrives
+// after the request's timeout.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -29,14 +30,16 @@ RenewOutcome renew_in_background(BlockingBackend& backend, Millis timeout = Mill
   return renewals.loop().run([&] { return renewals.renew(request, cancellation); }).outcome;
 }
 
-// Two of three servers refuse a renewal, and their replies are late.
+// SetUp() starts a renewal that two of the three servers refuse. Proxies hold their replies back beyond the renewal's
+// timeout, until the test calls refusal_arrives().
 class QuorumBatchLateRefusal : public ::testing::Test {
  protected:
   void SetUp() override {
     const Acquisition granted =
         backend.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, {deadline_in(Millis(5'000)), {}});
     ASSERT_TRUE(std::holds_alternative<Granted>(granted));
-    servers_have("other", "mine");  // so that both proxies are connected afterwards
+    // This first renewal needs both servers behind the proxies for its majority, so both are connected afterwards.
+    servers_have("other", "mine");
     ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
 
     servers_have("mine", "other");
@@ -72,7 +75,7 @@ TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsLeaseFromMinority) {
   EXPECT_TRUE(eventually([&] { return servers.holding("job", "mine") == 0; }));
 }
 
-// The late refusal no longer counts: a later renewal has kept the lease.
+// A later renewal has succeeded before the refusal arrives, so the refusal must not make the Client delete its keys.
 TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
   servers_have("mine", "mine");
   ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
@@ -102,7 +105,8 @@ TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
   EXPECT_EQ(renew_in_background(backend), RenewOutcome::unavailable);
 }
 
-// The request is still in the backlog by then. If it were dropped, the lease would end at that server.
+// When the majority has replied, the slow server's request is still waiting for a connection. If the Client dropped the
+// request then, that server would never get the lease.
 TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   QuorumServers servers(3);
   FaultProxy slow(servers[2].unix_url());
@@ -119,8 +123,9 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   EXPECT_EQ(servers.holding("job", "mine"), 3U);
 }
 
-// The third server has granted the lease to a rival since, so only a second request would restore our key there. The
-// renewal is stopped, as it is by a release, after that server's reply has arrived and before it is read.
+// The third server has lost our key and granted the lease to a rival since, so the renewal would need a second request
+// to restore the key there. We stop the renewal, as a release would, after that server's reply has arrived but before
+// the Client has read it. The second request must then not be sent.
 TEST(QuorumBatch, StoppedRenewalRestoresNoKey) {
   QuorumServers servers(3);
   BlockingBackend backend(servers.url(), without_quarantine());
@@ -152,7 +157,8 @@ TEST(QuorumBatch, StoppedRenewalRestoresNoKey) {
   EXPECT_FALSE(eventually([&] { return third.exists("job"); }, Millis(200)));
 }
 
-// The first server is connected late in the time that a call waits for all of them.
+// A call waits briefly for the connections to all servers. The first server's handshake uses up most of that time, and
+// the second server's takes longer still. The Client must not conclude that the second connection hangs.
 TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
   QuorumServers servers(3);
   FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());

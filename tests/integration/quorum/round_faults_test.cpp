@@ -1,4 +1,5 @@
-// Faults that strike between the two requests which one acquire may send to a server of a quorum.
+// One acquire may send two requests to a server of a quorum: it repeats a request that arrived too late, and it asks a
+// server to raise its fence. These tests cause faults between the two requests.
 #include <stop_token>
 
 #include "framework/contains.hpp"
@@ -41,7 +42,8 @@ TEST(QuorumRoundFaults, ErrorSaysThatTheFenceWasNotConfirmed) {
   SimulatedServers servers(sim::Topology::quorum);
   const Client client(servers.url(), {.quarantine = 0ms});
   ASSERT_TRUE(reachable(client));
-  // Each server grants another fence, so two of them are asked to raise theirs. By then they hang.
+  // Each server grants a different fence, so the Client asks two of them to raise theirs. But each server hangs right
+  // after its grant, so those requests get no reply.
   std::uint64_t fence = std::uint64_t{1} << 51;
   for (sim::Node& node : servers.nodes()) {
     fence += 1'000;

@@ -1,4 +1,4 @@
-// Five servers, some of which are failing.
+// Tests a quorum in which some servers hang, are down, reject requests, or are behind slow links.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -21,7 +21,9 @@ constexpr Millis op_timeout{500};
 struct Fault {
   std::string name;
   std::function<void(RedisServer&)> begin, end;
-  std::string reason;  // in the error of a quorum that is lost; empty: such a server still serves
+  // The text that the error must contain if a majority has this fault. It is empty if such a server still grants
+  // leases.
+  std::string reason;
 
   friend void PrintTo(const Fault& fault, std::ostream* out) { *out << fault.name; }
 };
@@ -61,7 +63,7 @@ std::vector<Fault> all_faults() {
   };
 }
 
-// Acquires, renews and releases.
+// Checks that the Client can acquire, renew and release a lease, all within `limit`.
 void expect_cycle(Client& client, Millis limit = op_timeout) {
   const Stopwatch watch;
   Lease lease =
@@ -95,7 +97,8 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
   expect_cycle(client);
   for (const std::size_t bad : {0U, 2U, 3U}) fault.begin(servers[bad]);
   if (fault.reason.empty()) return expect_cycle(client);
-  // What was sent before the fault was known may have been executed.
+  // Each attempt uses a new name, because a request that was sent before the Client knew of the fault may have been
+  // executed.
   for (int i = 0; i < 3; ++i) {
     const Stopwatch watch;
     const std::string failure =
@@ -104,7 +107,7 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
     for (const std::size_t bad : {0U, 2U, 3U}) {
       const auto named = failure.find(servers[bad].socket_path());
       EXPECT_NE(named, std::string::npos) << failure;
-      // The first attempt may only have found a connection broken.
+      // The first attempt may only report a broken connection, so we expect the real reason from the second on.
       if (i > 0 && named != std::string::npos) {
         EXPECT_NE(failure.find(fault.reason, named), std::string::npos) << failure;
       }
@@ -123,8 +126,8 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
 INSTANTIATE_TEST_SUITE_P(All, QuorumServerFaults, ::testing::ValuesIn(all_faults()),
                          [](const auto& each) { return each.param.name; });
 
-// Requests wait in the sockets of a hung server, and it executes them when it goes on. The ttl is so long that only a
-// release can end what they get.
+// Requests to a hung server wait in its sockets, and the server executes them when it resumes. The ttl is longer than
+// the test, so the keys that these late requests create disappear only if the Client releases them.
 TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
   QuorumServers servers;
   Client client(servers.url(), without_quarantine());
@@ -155,7 +158,7 @@ TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
   }
 }
 
-// 200 ms there and back.
+// Returns the proxy settings for a link with a round trip of 200 ms.
 Faults slow_link() {
   Faults faults;
   faults.up.delay = faults.down.delay = Millis(100);
@@ -188,7 +191,7 @@ TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
   EXPECT_GE(watch.elapsed_ms(), Millis(200));
 }
 
-// Its reply decides, since another server has lost the lease.
+// One of the three servers has lost the lease, so the renewal needs the slow server's reply for its majority.
 TEST(QuorumOnSlowLinks, AdoptedLeaseIsRenewedDespiteSlowDecidingReply) {
   QuorumServers servers(3);
   FaultProxy slow(servers[1].unix_url());

@@ -1,4 +1,4 @@
-// A quorum of servers that are reached over TLS.
+// Tests a quorum whose servers are reached over TLS.
 #include <gtest/gtest.h>
 
 #include <array>

@@ -1,4 +1,5 @@
-// Which URLs of a quorum have a vote: not two of one server, and none of a replica.
+// Tests which of a quorum's URLs count towards a majority, that is, have a vote. If two URLs lead to the same server,
+// neither has a vote, and a replica has none either.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -25,7 +26,7 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
   QuorumServers servers(4);
   const std::string twice = servers[0].url();
   Client three(quorum_url({servers[0].unix_url(), twice, servers[1].unix_url()}), without_quarantine());
-  // The connections are made at the same time, so the first call may not know yet.
+  // The Client connects to all URLs in parallel, so its first call may not know yet that two lead to the same server.
   std::string failure;
   EXPECT_TRUE(
       eventually([&] { return contains(failure = failure_of(three.try_acquire<Lease>("job")), "same server"); }));
@@ -50,7 +51,8 @@ TEST(QuorumVotes, NoLeaseIsGrantedByOneServerUnderTwoUrls) {
   }
 }
 
-// A URL whose server can be changed, as behind a name.
+// A URL that a test can point to another server, like a host name whose address changes. It names a symbolic link to
+// the server's socket.
 class ChangingUrl {
  public:
   explicit ChangingUrl(RedisServer& server) { lead_to(server); }
@@ -84,7 +86,8 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected) {
 
 class QuorumUrlVotes : public ::testing::Test {
  protected:
-  // Returns what closes the connection.
+  // Reports a new connection from the URL with this index to the server with this run_id. Returns the stop token with
+  // which QuorumNodes closes that connection.
   std::stop_token connect(std::size_t url, const std::string& run_id) {
     return nodes.admit(url, {.run_id = run_id, .primary = {}, .uptime = Millis(3'600'000)}, now).value();
   }
@@ -124,7 +127,8 @@ TEST_F(QuorumUrlVotes, CorrectedUrlIsNotQuarantined) {
   EXPECT_FALSE(nodes.quarantined(0, now));
 }
 
-// If another URL led to the former server, that would have two votes.
+// Once a URL leads to a new server, the Client must stop using its connections to the former one. Otherwise the former
+// server would have two votes if another URL led to it.
 TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   QuorumServers servers(4);
   ChangingUrl name(servers[0]);

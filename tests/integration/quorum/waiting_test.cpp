@@ -1,4 +1,4 @@
-// Waiting for a lease of a quorum.
+// Tests acquires that wait for a busy lease at a quorum.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -34,9 +34,11 @@ class QuorumWaiting : public ::testing::Test {
     }
   }
 
-  // A release returns at the majority. The Client retries it at the other servers, so it must live until they are free.
-  // That is usually at once. But a delayed renewal can restore the key for up to one op_timeout, and only the release
-  // after that time is final. Our limit is still far below the ttl, so a key that nobody removes fails the test.
+  // Waits until all turns have been taken and no server has the key. A release returns once a majority has confirmed
+  // it, and the Client retries it at the other servers, so the Client must live until then.
+  //
+  // The servers are usually free at once. But a delayed renewal can restore the key for up to one op_timeout, and only
+  // the release after that time is final. Our limit is far below the ttl, so a key that nobody removes fails the test.
   bool finish_releases() {
     const auto all_are_done = [&] { return page.entries() == all_turns; };
     const auto all_are_free = [&] { return servers.holding("turn", "") == servers.size(); };
@@ -49,7 +51,7 @@ class QuorumWaiting : public ::testing::Test {
     expect_nothing_left();
   }
 
-  // No lease, nothing that never expires, and nobody subscribed.
+  // Checks that no server has the lease's key, a key without an expiry, or a subscriber.
   void expect_nothing_left() {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient raw(servers[i].unix_url());
@@ -93,7 +95,8 @@ TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
       const auto next = client.try_acquire<Lease>("turn", {.wait = Millis(10'000)}).lease();
       acquired = next ? LeaseClock::now() : Deadline::max();
     });
-    std::this_thread::sleep_for(Millis(900));  // by now it would ask every 250 ms
+    // After this long, the waiter polls only every 250 ms, so a prompt grant shows that the release has woken it.
+    std::this_thread::sleep_for(Millis(900));
     const Deadline released = LeaseClock::now();
     EXPECT_EQ(lease->release(), ReleaseOutcome::released);
     waiter.join();
@@ -117,13 +120,14 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
     stop.request_stop();
     waiter.join();
     EXPECT_LE(watch.elapsed_ms(), Millis(50));
-    // If the stop comes while a request is on its way, its outcome is unknown.
+    // If the stop comes while a request is in flight, the acquire's outcome is unknown.
     EXPECT_TRUE(failure.starts_with("unknown") || failure.find("a stop was requested") != std::string::npos) << failure;
     if (one_is_hung) servers[2].resume();
   }
 }
 
-// The stop comes at each step of a wait in turn: while it connects, has requests in flight, subscribes and sleeps.
+// The growing delay makes the stop arrive in each phase of a wait: while it connects, has requests in flight,
+// subscribes and sleeps.
 TEST_F(QuorumWaiting, AStopIsNotBlamedOnHealthyServers) {
   const LeaseGuard holder(Client(servers.url(), without_quarantine()), "turn");
   std::deque<FaultProxy> proxies;
@@ -145,7 +149,8 @@ TEST_F(QuorumWaiting, AStopIsNotBlamedOnHealthyServers) {
   }
 }
 
-// A waiter releases what it has got at a minority, and that must wake no other waiter.
+// Two servers have lost the holder's key, so they grant each request of a waiter. The waiter gets no majority and
+// releases these keys again. That release must not wake waiters, or they would keep sending requests.
 TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
   Client client(servers.url(), without_quarantine());
   auto lease = client.try_acquire<Lease>("turn", {.ttl = Millis(60'000)}).lease();
@@ -167,8 +172,8 @@ TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
     const long long asked = commands() - before;
     stop.request_stop();
     threads.clear();
-    // Each asks about 5 times a second, and a request takes a few commands. While the hung server could make up a
-    // majority, each asks up to 6 times in a row.
+    // The limit allows each waiter 5 requests a second, of 12 commands each. If a hung server could complete a
+    // majority, a waiter repeats each request up to 6 times.
     EXPECT_LT(asked, waiters * 5 * 12 * (one_is_hung ? 6 : 1));
     if (one_is_hung) servers[2].resume();
   }

@@ -6,9 +6,9 @@ redlease_test(
     loss_signal_test.cpp lost_lease_test.cpp mixed_options_test.cpp on_lost_captures_test.cpp on_lost_test.cpp
     renewer_lifetime_test.cpp survived_faults_test.cpp
   REAL_TIME
-    # What a real server does.
+    # These tests need the behaviour of a real server.
     *OverTls.* *.LeaseSurvivesServerBlockedByScript
-    # Processes, and counts of threads.
+    # These tests start processes or count threads.
     *.LeaseLostDuringSuspend* RenewerLifecycle.Renewer* OnLostThreadExit.* *MayOwnLast* */ConcurrentOnLost.* OnLost*Cycle.*
-    # Races, for ThreadSanitizer.
+    # These tests look for data races, so ThreadSanitizer must be able to run them.
     */OnLostReentrancy.* OnLostGuardDestruction.* *.CapturesAreNeverDestroyed* *.OnLostIsNeverCalledAfter*)

@@ -1,4 +1,5 @@
-// A machine that is suspended while leases are kept: LeaseClock leaps, and the clock of timeouts stays behind.
+// Tests what happens to leases and waiters when the machine is suspended. During a suspend, LeaseClock advances, but
+// the clock that measures timeouts does not.
 #include "framework/fixtures/renewal.hpp"
 #include "framework/sim/kernel/kernel.hpp"
 
@@ -14,14 +15,15 @@ class HostSuspend : public OnItsOwnServer {
 };
 
 TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
-  constexpr Millis ttl = 60s;  // whose next renewal is far away
+  // With such a long ttl, no renewal is due that would wake the Renewer soon after the suspend.
+  constexpr Millis ttl = 60s;
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
   LeaseOptions options = with_ttl(ttl);
   options.on_lost = loss.recorder();
   LeaseGuard guard = acquire_guard(client, key, options);
   const StopTime stop(guard.stop_token());
-  sleep_for(200ms);  // its Renewer sleeps
+  sleep_for(200ms);  // Let the Renewer go to sleep.
   ASSERT_TRUE(guard.held());
 
   suspend(61s);
@@ -33,7 +35,7 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_EQ(loss.cause, LossCause::deadline);
 
-  // The server's time did not leap with it: what it still keeps is released.
+  // The server's clock has not jumped, so the key is still there. The Client releases it in the background.
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   const LeaseGuard next = acquire_guard(client, key, options);
   EXPECT_TRUE(next.held());

@@ -1,5 +1,5 @@
-// Each loss is told once to on_lost and to the observers, even if the release comes before anything has noticed it. If
-// only the release's reply shows the loss, on_lost is left out.
+// Tests that each loss is reported once to on_lost and to the observers, even if the lease is released before anything
+// has noticed the loss. If only the reply to the release reveals the loss, on_lost is not called.
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -35,7 +35,7 @@ struct LossAtRelease : OneServer {
     events->causes.clear();
   }
 
-  // Advancing this clock is like a pause of the process, after which the work is the first to run.
+  // Advancing this clock simulates a pause of the process, after which the test's thread runs before the Renewer does.
   PolledClock clock;
   Causes called;
   const std::shared_ptr<LossEvents> events{std::make_shared<LossEvents>()};

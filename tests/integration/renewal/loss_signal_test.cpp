@@ -1,4 +1,4 @@
-// Loss is an event of a timer: it comes on time whatever the server and the network do.
+// Tests that the loss of a lease is signalled on time, whatever the server and the network do.
 
 #include "framework/fixtures/renewal.hpp"
 #include "framework/polled_clock.hpp"
@@ -17,7 +17,8 @@ class SignalOfLoss : public OnItsOwnServer {
  protected:
   static constexpr Millis ttl = 600ms;
 
-  // The network fails before the first renewal, or after one.
+  // Makes the network fail, and expects the stop request and on_lost at the lease's deadline. A black hole begins
+  // before the first renewal, and the other outages begin after it.
   void expect_loss_at_deadline(Outage outage) {
     FaultProxy proxy(server.url());
     LossRecorder loss;
@@ -27,7 +28,7 @@ class SignalOfLoss : public OnItsOwnServer {
     const LeaseGuard guard = acquire_guard(client, key, options);
     const StopTime stop(guard.stop_token());
     if (outage == Outage::black_hole) {
-      proxy.on_new(black_hole());  // the renewer has no connection yet
+      proxy.on_new(black_hole());  // The Renewer has no connection yet, so its attempt to connect will hang.
       proxy.withhold_replies();
     } else {
       ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
@@ -56,7 +57,7 @@ TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectsAreRefused) { expect_los
 
 TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectionsHang) { expect_loss_at_deadline(Outage::black_hole); }
 
-// A handshake or a renewal is pending, and far from its timeout.
+// The deadline passes while a TLS handshake or a renewal is in flight, and long before that would time out.
 TEST(SignalOfLossOverTls, LossIsSignalledAtDeadlineOverTls) {
   const TlsRedisServer server;
   for (const bool connected : {false, true}) {

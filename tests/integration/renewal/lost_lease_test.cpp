@@ -1,4 +1,4 @@
-// Leases that are lost: who learns of it, when, and what happens no more.
+// Tests how and when a holder learns that its lease is lost, and what the Client does with the lease afterwards.
 #include "framework/fixtures/renewal.hpp"
 #include "framework/process/in_child.hpp"
 #include "framework/process/shared_page.hpp"
@@ -11,7 +11,7 @@ using namespace testing_support;
 
 class LostLease : public OnItsOwnServer {
  protected:
-  // Renewed every 700 ms or so; what it is told goes to `loss`.
+  // Returns options whose on_lost records its calls in `loss`. With a ttl of 2 s, a renewal is due about every 700 ms.
   static LeaseOptions reporting_to(LossRecorder& loss, Millis ttl = 2s) {
     LeaseOptions options = with_ttl(ttl);
     options.on_lost = loss.recorder();
@@ -79,7 +79,7 @@ TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
   LeaseGuard guard = acquire_guard(client, key, reporting_to(loss, 1s));
   const StopTime stop(guard.stop_token());
   Contender next(server.unix_url(), key);
-  sleep_for(500ms);  // it was renewed at least once
+  sleep_for(500ms);  // By now the lease has been renewed at least once.
   Deadline deadline;
   {
     const ServerPause stopped(server);
@@ -91,7 +91,8 @@ TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
   EXPECT_GT(next.at(), deadline);
   EXPECT_FALSE(guard.held());
   EXPECT_EQ(guard.loss(), LossCause::deadline);
-  // What the stopped server had been sent by the loser takes nothing from the next.
+  // The resumed server executes the requests that the old holder sent during the pause. They must not affect the new
+  // holder's lease.
   sleep_for(300ms);
   EXPECT_EQ(raw.get(key), next.token());
   EXPECT_EQ(loss.times, 1);
@@ -99,7 +100,8 @@ TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
   EXPECT_EQ(timing_error("the stop", stop.at(), deadline), "");
 }
 
-// In a process of its own, which is stopped in the middle of it all.
+// The holder is a child process that checks its guard in a tight loop. The test stops it with SIGSTOP, takes the lease
+// once it has expired, and then lets the holder continue.
 TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
   enum : std::size_t { holds, taken_by_another, loss_observed, wrong };
   for (int round = 0; round < 2; ++round) {
@@ -148,7 +150,7 @@ TEST_F(LostLease, LostLeaseIsReleasedInBackgroundIfHolderHangs) {
   LeaseOptions options = without_renewal(1s);
   options.on_lost = loss.recorder();
   LeaseGuard guard = acquire_guard(client, key, options);
-  // Somebody, or a renewal whose reply was lost, has made it live on.
+  // Make the key outlive the holder's deadline, as a renewal whose reply was lost would do.
   ASSERT_EQ(raw.command({"PEXPIRE", key, "60000"}).integer, 1);
   ASSERT_TRUE(eventually([&] { return loss.times == 1; }));
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));

@@ -1,4 +1,5 @@
-// What the program hands in (functions, and what they captured): where it runs and where it dies.
+// Tests on which threads on_lost and its captures are run and destroyed, and that callbacks may destroy guards and
+// Clients without a deadlock.
 #include <deque>
 #include <latch>
 
@@ -12,7 +13,8 @@ namespace {
 
 using namespace testing_support;
 
-// Something that an on_lost captures: counts what is done to it on the thread that renews.
+// An object for on_lost to capture. It increments `misplaced` whenever it is copied, used or destroyed on the renewal
+// thread, which must never run the program's code. Its destructor takes the time `dies_for`.
 class Captured {
  public:
   explicit Captured(std::atomic<int>& misplaced, Millis dies_for = 0ms) : misplaced_(misplaced), dies_for_(dies_for) {}
@@ -41,7 +43,8 @@ TEST(OnLostCaptures, CapturesAreNeverDestroyedOnRenewerThread) {
         LeaseOptions options = without_renewal(10s);
         options.on_lost = [&guards, &over, i, captured = Captured(misplaced)](LossCause) {
           captured.look();
-          guards[static_cast<std::size_t>(i)].reset();  // from now on nobody but the caller knows of this function
+          // With the guard gone, the thread that is calling this function is its only owner, and has to destroy it.
+          guards[static_cast<std::size_t>(i)].reset();
           ++over;
         };
         guards[static_cast<std::size_t>(i)].emplace(client, "lease " + std::to_string(i), options);
@@ -75,7 +78,8 @@ TEST(OnLostCaptures, SlowCaptureDestructorDelaysNoRenewal) {
   EXPECT_EQ(misplaced, 0);
 }
 
-// An object of a thread's own, which takes long to die.
+// A thread-local object that delays the exit of its thread. If it has been used, its destructor blocks until the test
+// sets `may_go`.
 struct SlowToGo {
   static inline std::atomic<int> going{0}, gone{0};
   static inline std::atomic<bool> may_go{false};
@@ -144,7 +148,7 @@ INSTANTIATE_TEST_SUITE_P(NotifiedBy, ConcurrentOnLost, ::testing::Values(Notifie
                          [](const auto& of) { return of.param == NotifiedBy::on_lost ? "OnLost" : "StopToken"; });
 
 TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
-  constexpr int crowd = 200;  // more than are told at once
+  constexpr int crowd = 200;  // more than the number of threads that run callbacks
   const auto before = thread_count();
   for (int round = 0; round < 5; ++round) {
     PolledClock clock;
@@ -170,15 +174,14 @@ TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
   EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
-// Leases that are lost at the same moment, whose on_lost all go on at the same time. Left behind where they wait for
-// ever, since whoever ended them would as well.
+// A set of leases that are all lost at the same moment, and whose on_lost callbacks run concurrently.
 struct Ring {
   explicit Ring(int size, int clients_wanted) : loss(size), guards(static_cast<std::size_t>(size)) {
     for (int i = 0; i < clients_wanted; ++i)
       clients.emplace_back(std::in_place, "memory:", ClientOptions{.clock = &clock});
   }
 
-  // `act(i)` is called when all have been told.
+  // Acquires the leases and lets them all expire. Once every on_lost has begun, that of lease `i` calls `act(i)`.
   void lose_all(const std::function<void(std::size_t)>& act) {
     for (std::size_t i = 0; i < guards.size(); ++i) {
       LeaseOptions options = without_renewal(10s);
@@ -200,6 +203,7 @@ struct Ring {
   std::vector<std::optional<LeaseGuard>> guards;
 };
 
+// Expects all callbacks to return. If they are deadlocked, the Ring is leaked, because its destructor would hang too.
 void expect_to_end(std::unique_ptr<Ring> ring) {
   const int all = static_cast<int>(ring->guards.size());
   const bool ended = eventually([&] { return ring->over == all; });

@@ -1,4 +1,5 @@
-// What a program may do when it is told of a loss, on whichever thread that is.
+// Tests what a program may do in on_lost or in a stop callback, and that slow or throwing callbacks do not affect other
+// leases.
 #include <random>
 
 #include "framework/fixtures/renewal.hpp"
@@ -13,7 +14,8 @@ using namespace testing_support;
 
 class OnLostReentrancy : public ::testing::TestWithParam<NotifiedBy> {
  protected:
-  // A guard that is lost in a moment, upon which `act` is called once.
+  // Acquires `guard` and lets its lease expire. `acting` is then called once, by on_lost or by a stop callback,
+  // depending on the test's parameter.
   void hold(Client& client, const std::function<void()>& acting) {
     const auto act = [this, acting] {
       acting();
@@ -27,6 +29,7 @@ class OnLostReentrancy : public ::testing::TestWithParam<NotifiedBy> {
     if (GetParam() == NotifiedBy::stop_token) stop.emplace(guard->stop_token(), act);
     clock.advance(long_lease.ttl);
   }
+  // Waits for the callback to return, and returns whether it has set `done`.
   bool soon() {
     return eventually([&] { return over.load(); }) && done;
   }
@@ -36,7 +39,8 @@ class OnLostReentrancy : public ::testing::TestWithParam<NotifiedBy> {
   RawClient raw{server.url()};
   const std::string key{fresh_key()};
   std::atomic<bool> done{false}, over{false};
-  std::mutex mutex;  // what acts is called when all is set up
+  // The callbacks lock this mutex, so that they do not act before hold() has finished.
+  std::mutex mutex;
   std::optional<LeaseGuard> guard;
   std::optional<std::stop_callback<std::function<void()>>> stop;
 };
@@ -157,7 +161,8 @@ TEST(OnLost, SlowOnLostDelaysNoOtherLossSignal) {
     EXPECT_EQ(timing_error("an on_lost", loss[i]->at, begun, 250ms), "");
   }
   EXPECT_EQ(finished, 0) << "they waited for the slow one";
-  guards.clear();  // waits for the slow one, which uses what dies with this scope
+  // This waits for the slow callback, which uses local variables of this test.
+  guards.clear();
   EXPECT_EQ(finished, 1);
 }
 
@@ -207,7 +212,8 @@ TEST(OnLost, ThrowingOnLostIsHarmless) {
   EXPECT_TRUE(renewed_on.held());
 }
 
-// What it captured is freed the moment the guard is destroyed, around the time of the loss.
+// Each guard is destroyed at about the time of its loss, and the object that its on_lost uses is freed right
+// afterwards.
 TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
   Client client("memory:");
   std::atomic<int> wrong{0}, called{0}, uncalled{0};
@@ -224,7 +230,7 @@ TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
           auto captured = std::make_unique<Captured>();
           LeaseOptions options = without_renewal(12ms);
           options.on_lost = [&, mine = captured.get()](LossCause) {
-            sleep_for(100us);  // still under way when the guard goes
+            sleep_for(100us);  // The guard may be destroyed during this sleep.
             if (!mine->alive || ++mine->calls > 1) ++wrong;
           };
           try {
@@ -232,7 +238,7 @@ TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
             std::this_thread::sleep_until(std::chrono::steady_clock::now() + (guard.deadline() - LeaseClock::now()) +
                                           std::chrono::microseconds(static_cast<int>(random() % 600) - 200));
           } catch (const AcquireError&) {
-            continue;  // granted too late to be of use
+            continue;  // With so short a ttl, the grant may arrive too late to be used.
           }
           ++(captured->calls == 0 ? uncalled : called);
           captured->alive = false;

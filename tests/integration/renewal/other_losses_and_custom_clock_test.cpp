@@ -1,4 +1,5 @@
-// Leases next to others that are lost, and leases where no server is.
+// Tests that a lease is not affected by the loss of other leases of its Client, and that renewals and losses follow a
+// custom Clock.
 #include "framework/fixtures/renewal.hpp"
 #include "framework/polled_clock.hpp"
 
@@ -37,7 +38,7 @@ TEST_F(CustomClockLeases, LeasesAreRenewedAsClockAdvances) {
   LeaseOptions options = with_ttl(30s);
   options.on_lost = lost_signal.recorder();
   const LeaseGuard guard = acquire_guard(client, "lease", options);
-  for (int i = 0; i < 40; ++i) {  // ten minutes
+  for (int i = 0; i < 40; ++i) {  // The steps add up to ten minutes.
     const int before = events->renewals;
     const Deadline deadline = guard.deadline();
     clock.advance(15s);

@@ -1,4 +1,5 @@
-// LeaseOptions::progress_timeout and Guard::report_progress(): work that hangs loses its lease, and no other work does.
+// Tests LeaseOptions::progress_timeout and Guard::report_progress(). Work that hangs must lose its lease, and work that
+// reports progress must keep it.
 #include <atomic>
 #include <optional>
 #include <stdexcept>
@@ -22,7 +23,8 @@ void work_for(const Guard& guard, Millis duration) {
   guard.report_progress();
 }
 
-// Call this right after the last report.
+// Reports no further progress, and expects the guard to lose its lease after the progress timeout and within one more
+// ttl. Call this right after the last report.
 void expect_lost_by_hang(const Guard& guard) {
   const std::stop_token stop = guard.stop_token();
   sleep_for(timeout + ttl / 2);
@@ -137,7 +139,8 @@ TEST_F(ProgressAtServer, MaxHoldEndsWorkThatReportsAndTheTimeoutWorkThatHangs) {
   expect_lost_by_hang(LeaseGuard(client, "b", both));
 }
 
-// The timeout is far below a twentieth of the ttl, which is how often a withheld renewal is due again.
+// While the Renewer withholds a renewal, it looks for new reports every twentieth of the ttl, here every 30 s. A report
+// must count even if its timeout of 10 s has run out again by the next look.
 TEST_F(ProgressAtServer, NoReportIsOverlookedHoweverShortTheTimeout) {
   std::vector<LeaseGuard> guards;
   guards.reserve(20);
@@ -161,7 +164,7 @@ TEST_F(ProgressAtServer, WaitOfASecondAcquireCountsAndSoBreaksADeadlock) {
 
 TEST_F(ProgressAtServer, OutageIsNotBlamedOnWorkThatReports) {
   const LeaseGuard guard{client, "job", watched};
-  sleep_for(timeout + ttl / 2);  // a renewal has been withheld
+  sleep_for(timeout + ttl / 2);  // By now the Renewer has withheld a renewal for lack of progress.
   guard.report_progress();
   servers.primary().kill();
   sleep_for(ttl);
@@ -191,7 +194,7 @@ TEST_F(ProgressAtServer, TimeOfAnAsynchronousGuardRunsFromItsDelivery) {
 
   std::optional<AsyncResult> pending;
   caller.leases->try_acquire("b", {.ttl = 1min, .progress_timeout = 1s}, testing_support::into(pending));
-  sleep_for(50s);  // the program's loop is busy
+  sleep_for(50s);  // The program's event loop does not run meanwhile, so the guard is not delivered.
   const AsyncGuard guard = *caller.loop.await(pending);
   EXPECT_GT(guard.deadline(), LeaseClock::now() + 30s) << "it was renewed meanwhile";
   sleep_for(1min + 1s);

@@ -1,4 +1,5 @@
-// The end of a lease ends its keeping: at once, on every path, and nothing on its way undoes it.
+// Tests that renewals stop at once however a lease ends, and that a renewal in flight cannot undo a release. It also
+// tests guards that take over an existing Lease.
 #include "framework/fixtures/renewal.hpp"
 #include "framework/servers/monitor.hpp"
 
@@ -9,7 +10,7 @@ using namespace testing_support;
 
 class ReleasedLease : public OnItsOwnServer {
  protected:
-  // What was said of a token since the monitor was cleared.
+  // Returns the commands that have mentioned this owner token since the monitor was cleared, one on each line.
   static std::string said_of(Monitor& monitor, const std::string& token) {
     std::string lines;
     for (const MonitorLine& line : monitor.lines()) {
@@ -19,7 +20,7 @@ class ReleasedLease : public OnItsOwnServer {
   }
 };
 
-// The renewal's request, or its reply, is held up on the way.
+// The proxy delays either a renewal request or its reply, and the lease is released during that delay.
 TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
   FaultProxy proxy(server.url());
   for (const bool request_late : {true, false}) {
@@ -33,7 +34,7 @@ TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
     LeaseGuard guard = acquire_guard(client, key, options);
     const StopTime stop(guard.stop_token());
     ASSERT_TRUE(eventually([&] { return events->renewals > renewals; }));
-    // The newest connection is the renewer's; releases take another.
+    // Delay only the newest connection, which is the Renewer's. The release uses another one.
     Faults late;
     (request_late ? late.up : late.down).delay = 300ms;
     proxy.on_newest(late);

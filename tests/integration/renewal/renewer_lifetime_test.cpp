@@ -1,4 +1,5 @@
-// The renewer's own life: its thread, its Client's end, and that nothing of it is left behind.
+// Tests when the renewal thread starts and stops, that it leaks nothing, and how long it takes to destroy guards and
+// their Client.
 #include <filesystem>
 #include <fstream>
 
@@ -10,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-// How many threads of this process go by that name.
+// Returns how many threads of this process have the given name.
 int threads_named(std::string_view name) {
   int count = 0;
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
@@ -81,7 +82,7 @@ TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
             if (cycles % 16 == 0) sleep_for(15ms);
             if (cycles % 5 == 0) guard.emplace(acquire_guard(client, mine + "too", with_ttl(600ms)));
           } catch (const AcquireError&) {
-            // So short a ttl may end before it has begun.
+            // A lease with a ttl of 12 ms may expire before the reply to its acquire arrives.
           }
         }
       });
@@ -118,7 +119,7 @@ TEST_P(ClientShutdown, LastGuardEndsItsClientPromptly) {
     proxy.refuse();
     proxy.cut_all();
   }
-  if (GetParam() != Server::up) sleep_for(400ms);  // renewals are failing
+  if (GetParam() != Server::up) sleep_for(400ms);  // Wait until renewals are failing.
   const Stopwatch watch;
   client.reset();
   EXPECT_LE(watch.elapsed_ms(), 1ms) << "the guards keep it alive";

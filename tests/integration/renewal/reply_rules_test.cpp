@@ -1,5 +1,5 @@
-// What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the
-// backend replies, and what time it is.
+// Tests how the Renewer handles late replies, and leases whose deadlines have passed. The tests decide when the backend
+// replies, and most of them also control the clock.
 #include "framework/clients/spy.hpp"
 #include "framework/fixtures/renewal.hpp"
 #include "framework/polled_clock.hpp"
@@ -17,7 +17,7 @@ class RenewerRules : public ::testing::Test {
     spy.after = [this](std::string_view verb) { executed += verb == "renew"; };
   }
 
-  std::atomic<int> begun{0}, executed{0};  // renewals
+  std::atomic<int> begun{0}, executed{0};  // how many renewals the backend has begun, and has executed
   PolledClock clock;
   Spy spy;
   const std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
@@ -50,7 +50,8 @@ TEST_F(RenewerRules, ReleaseCancelsQueuedRenewal) {
   EXPECT_FALSE(eventually([&] { return executed > 1; }, 200ms));
 }
 
-// The holder may have seen the deadline pass since the Renewer last read the clock.
+// The deadline passes while the renewal is in flight. The Renewer must read the clock again when it gets the reply,
+// because the holder may already have seen that the lease is lost.
 TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   spy.stalls_renewals = false;
   spy.after = [this](std::string_view verb) {
@@ -62,7 +63,8 @@ TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   EXPECT_EQ(events->renewals, 0);
 }
 
-// More leases than one step can signal. Their renewals are stalled until all deadlines have passed.
+// There are more leases here than the Renewer can declare lost in one step of its loop. Their renewals are stalled
+// until all deadlines have passed.
 TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 600; ++i) guards.push_back(acquire_guard(client, "lease " + std::to_string(i), options));
@@ -78,14 +80,15 @@ TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
 // These tests run in virtual time, where a sleep ends at a known point between two steps of the Renewer.
 using RenewerSteps = RenewerRules;
 
-// Most of the leases are still waiting for their turn to be renewed when all deadlines pass. They are more than one
-// step can declare lost.
+// Most of the leases are still waiting for their turn to be renewed when all deadlines pass. The Renewer needs several
+// steps to declare so many leases lost, and must not renew any of them in between.
 TEST_F(RenewerSteps, NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit) {
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 500; ++i) guards.push_back(acquire_guard(client, "lease " + std::to_string(i), options));
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return begun > 0; }));
-  sleep_for(1ms);  // The step that has begun them ends, and the next is not due yet.
+  // Let the Renewer finish the step that has begun these renewals. Its next step is not due yet.
+  sleep_for(1ms);
   const int begun_in_time = begun;
   ASSERT_LT(begun_in_time, 200);
   clock.advance(60s);
@@ -132,7 +135,8 @@ TEST_F(RenewalThread, ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing) {
   EXPECT_EQ(guard.loss(), LossCause::deadline);
 }
 
-// The reply arrives well before the deadline, but the holder asks after the deadline, while the reply is not applied.
+// The reply to a renewal arrives well before the deadline, but is applied only after it. In between, the holder calls
+// held(), and the late reply must not change that answer.
 TEST_F(RenewalThread, LeaseThatWasSeenAsLostIsNeverHeldAgain) {
   delay_after_reply(3s);
   const LeaseGuard guard = guard_with_time_left(1s);

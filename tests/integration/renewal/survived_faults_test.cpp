@@ -1,4 +1,4 @@
-// Leases that are kept: whatever passes in time costs none.
+// Tests that a guard keeps its lease through faults of the server or the network that end before the lease's deadline.
 #include <random>
 
 #include "framework/fixtures/renewal.hpp"

@@ -1,3 +1,4 @@
+// Runs the tests that every backend must pass against a real server over TCP, and tests fenced_get().
 #include <gtest/gtest.h>
 
 #include <stdexcept>

@@ -1,20 +1,20 @@
-// The rules of a grant, through every script that grants.
+// Tests that all Lua scripts which can grant a lease follow the same rules, for example in choosing the fencing token.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease::testing_support::grant_rules {
 
-// Scripts see a clock that stands still, so that a fence can be exactly equal to it.
+// The scripts see a frozen clock, so that a test can choose a fence that is exactly equal to the clock's value.
 const std::string now = "1800000000000005";
 constexpr std::uint64_t clock_fence = (std::uint64_t{1'800'000'000} << 20) + 5;
 constexpr std::uint64_t ten_days = std::uint64_t{864'000} << 20;
 
-// One way in which the token "t" gets a lease.
+// One way in which the owner token "t" can be granted a lease: a script, its arguments, and the state before it runs.
 struct Path {
   const char* name;
   const Script& script;
   std::vector<std::string> arguments;
-  std::string holder{};  // before the call
-  bool queued{false};    // "t" is a waiter
+  std::string holder{};  // the owner token that is in the key before the script runs, if any
+  bool queued{false};    // whether "t" is waiting in the queue
 };
 
 class GrantRules : public QueueTest {
@@ -42,7 +42,8 @@ class GrantRules : public QueueTest {
     return all;
   }
 
-  // `hook`: Lua that runs before each command of the script.
+  // Sets up the keys, runs the path's script with the frozen clock, and returns its reply. `last` is the name's
+  // previous fence, or 0 for none. `hook` is Lua code that runs before each command of the script.
   std::string run(const Path& path, std::uint64_t last, std::uint64_t floor, const std::string& hook = "") {
     raw.command({"DEL", key, meta, queue});
     if (last != 0) raw.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "1260000"});
@@ -122,7 +123,7 @@ TEST_F(GrantRules, NothingIsGrantedUnlessMetaAndKeyAreWritten) {
   }
 }
 
-// As on a server whose scripts are not atomic.
+// Another client takes the key in the middle of the script, as it could on a server whose scripts are not atomic.
 TEST_F(GrantRules, KeyTakenDuringTheScriptIsNotOverwritten) {
   const std::string rival = "if command == 'SET' then redis.call('SET', KEYS[1], 'rival', 'NX', 'PX', 60000) end";
   for (const Path& path : paths(0)) {

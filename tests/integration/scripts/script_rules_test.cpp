@@ -1,4 +1,5 @@
-// Rules of the scripts, each by itself: what the server answers, and what it has stored then.
+// Tests the rules of the Lua scripts one by one. Most tests run a script directly on a real server, and check its reply
+// and what it has stored.
 #include <fstream>
 
 #include "framework/fixtures/queue_scripts.hpp"
@@ -20,10 +21,11 @@ class ScriptRules : public QueueTest {
   std::string reply_of(const Script& of, std::vector<std::string> arguments) {
     return to_string(script(of, std::move(arguments)));
   }
-  // The same by a user who may not use this command. An error is returned as the library words it.
+  // Like reply_of(), but runs the script as a user who is not allowed to use `command`. If the script fails because of
+  // that, the result is the library's error message.
   std::string reply_without(const std::string& command, const Script& of, const std::vector<std::string>& arguments) {
     raw.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "+@all", "-" + command});
-    raw.command({"ACL", "SETUSER", "limited", "&*"});  // Redis 6.0 refuses this rule, and needs none
+    raw.command({"ACL", "SETUSER", "limited", "&*"});  // Redis 6.0 has no channel rules, so ignore an error.
     RawClient limited(server.url());
     limited.auth("limited", "any");
     std::vector<std::string> words{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
@@ -34,7 +36,7 @@ class ScriptRules : public QueueTest {
     return to_string(reply);
   }
 
-  // The arguments of acquire.lua, and those of a single try by queue/acquire.lua.
+  // These two functions return the arguments for acquire.lua, and for a single try with queue/acquire.lua.
   static Tokens uncontended(const std::string& floor = "0", const std::string& not_after = no_time_limit) {
     return {"t", "60000", "host:1 ", floor, not_after, "1260000"};
   }
@@ -48,7 +50,8 @@ class ScriptRules : public QueueTest {
     return reply_of(Scripts::exclusive_adopt, {token, "120000", retention});
   }
 
-  // Fences are the server's time in units of 2^-20 seconds.
+  // Converts a server time to a fence. A fence has the seconds in its high bits, and the microseconds in its low 20
+  // bits.
   static std::uint64_t fence_at(std::int64_t micros) {
     return static_cast<std::uint64_t>(micros / 1'000'000 * 1'048'576 + micros % 1'000'000);
   }
@@ -116,7 +119,8 @@ TEST_F(ScriptRules, UncontendedReleaseLeavesALeaseWithWaitersUntouched) {
   EXPECT_EQ(holder(), "holder");
 }
 
-// If the key were free for a moment, a caller without a fence could take it with SET NX.
+// The scripts for exclusive leases cannot serve a reader, so they must leave everything to the scripts for shares. If
+// the release freed the key first, a client with `fenced = false` could take it with SET NX, ahead of the reader.
 TEST_F(ScriptRules, ExclusiveScriptsLeaveAWaiterForASharePending) {
   hold();
   insert_queue_entry(RawAcquire{.token = "0123456789abcdef.0123456789abcdef0123456789abcdef+r"}.member(),
@@ -139,7 +143,8 @@ TEST_F(ScriptRules, MetaIsExtendedButNeverShortenedOrCreated) {
   EXPECT_GT(keep_for("1000"), 1h);
 }
 
-// The library names a refused command by the line at which the server says that the script has ended.
+// The library finds out which command was refused from the line number in the script's error. That works only if no
+// line has more than one redis.call().
 TEST(ScriptTexts, NoLineHasTwoCallsThatCanEndTheScript) {
   for (const Script& each : all_scripts) {
     std::istringstream lines{std::string(each.source())};
@@ -160,7 +165,7 @@ TEST(ScriptTexts, TheThreeMainScriptsAreSentAsTheyAreInTheirFiles) {
 
 TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
   hold("t", 60s);
-  raw.del(meta);  // so it gets a new fence
+  raw.del(meta);  // Without `meta`, the repeated grant has to issue a new fence.
   EXPECT_EQ(outcome_in(script(Scripts::queue_acquire, one_try("1000"))), "granted");
   EXPECT_GT(raw.pttl(key), 30'000);
 }
@@ -175,7 +180,8 @@ TEST_F(ScriptRules, WaiterIsNotQueuedIfQueueCannotExpire) {
 TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
   hold();
   ASSERT_EQ(release(), ReleaseOutcome::released);
-  raw.command({"SET", key, "others", "PX", "60000"});  // a token as long as that of the last holder
+  // Another library takes the key. Its token has the same length as that of the last holder, whom `meta` still names.
+  raw.command({"SET", key, "others", "PX", "60000"});
   EXPECT_EQ(try_expecting_busy().holder, "");
 }
 
@@ -224,7 +230,8 @@ TEST_F(ScriptRules, ARenewalNeverShortens) {
   EXPECT_GT(raw.pttl(key), 90'000);
 }
 
-// WAIT counts only what its own connection has written.
+// WAIT waits only for the replication of its own connection's writes. So a renewal has to write even if it does not
+// extend the key.
 TEST_F(ScriptRules, ARenewalAlwaysWrites) {
   hold("holder", 60s);
   const auto changes = [&] { return std::stoll(raw.info("rdb_changes_since_last_save")); };
@@ -365,7 +372,7 @@ TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
   EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "and this is no number";
 }
 
-// The scripts of a quorum, at one of its servers.
+// These tests run the scripts of a quorum on a single server.
 class QuorumScripts : public ScriptRules {
  protected:
   std::string acquire(const std::string& token, const std::string& not_after = no_time_limit,
@@ -394,7 +401,8 @@ TEST_F(QuorumScripts, ReleasedTokenIsNotGranted) {
 }
 
 TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
-  const std::int64_t time = server_now() + 5'000;  // this server's clock is behind the others
+  // The quorum's common time is 5 ms ahead of this server's clock.
+  const std::int64_t time = server_now() + 5'000;
   EXPECT_TRUE(acquire("t", no_time_limit, std::to_string(time)).starts_with("[granted, "));
   EXPECT_EQ(fence(), fence_at(time));
   EXPECT_TRUE(acquire("t").starts_with("[granted, "));

@@ -1,4 +1,4 @@
-// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in share_rules_test.cpp.
+// Tests SemaphoreGuard and SharedLeaseGuard. The Lua scripts behind them are tested in share_rules_test.cpp.
 #include <sstream>
 #include <tuple>
 #include <type_traits>

@@ -1,4 +1,5 @@
-// The scripts' rules for shares. They see a clock that only the test moves; keys outlast the test.
+// Tests the Lua scripts for semaphores and readers on a real server. The scripts see a fake clock that only the test
+// advances. Keys still expire by the server's real clock, which is why most ttls here are minutes long.
 #include <fmt/format.h>
 
 #include <chrono>
@@ -21,6 +22,7 @@ class ShareRules : public QueueTest {
   static std::string entry_of(const std::string& waiter) { return "v1 " + waiter + " 600000 400000 0 shares host:1 "; }
   std::string micros() const { return fmt::format("{}000000", seconds); }
 
+  // Runs a script with the fake clock `seconds`, and makes the command named in `denied` fail.
   RawReply run(const Script& of, const Tokens& arguments) {
     const std::string shim = fmt::format(
         "local function hooked(run) return function(command, ...)"
@@ -32,7 +34,8 @@ class ShareRules : public QueueTest {
     words.insert(words.end(), arguments.begin(), arguments.end());
     return raw.run_script(words);
   }
-  // A single try. As the library does, a share tries the uncontended script first.
+  // Tries once to acquire, without joining the queue. Like the library, it first sends the script for the uncontended
+  // case if the token asks for a share.
   AcquireReply acquire(const std::string& who, const std::string& ttl = "600000", const std::string& label = "") {
     Tokens arguments{who, ttl, "host:1 " + label, "0", no_time_limit, retention};
     if (is_share_token(who)) {
@@ -53,7 +56,7 @@ class ShareRules : public QueueTest {
                        busy.shares, busy.kind == Share::Kind::reader ? "readers" : "holders", busy.permits_held,
                        busy.limit);
   }
-  // "fence[/slot]"; empty if it is busy.
+  // Tries once to acquire. Returns "fence", or "fence/slot" if the share has a slot, or "" if nothing was granted.
   std::string grant(const std::string& who, const std::string& ttl = "600000") {
     const AcquireReply reply = acquire(who, ttl);
     const Granted* const granted = std::get_if<Granted>(&reply.outcome);
@@ -78,18 +81,18 @@ class ShareRules : public QueueTest {
   std::string break_lease(const std::string& target) {
     return outcome_in(run(Scripts::break_lease, {target, retention}));
   }
-  // Returns -2 if the token holds no share.
+  // Returns how many milliseconds the token's share has left, or -2 if it holds no share.
   long long remaining(const std::string& who) {
     const RawReply reply = run(Scripts::shares_touch, {who});
     return outcome_in(reply) == "touched" ? reply.elements.at(1).integer : -2;
   }
   bool holds(const std::string& who) { return remaining(who) > 0; }
 
-  // Waiters that arrive at the same time are ordered by these numbers.
+  // Waiters that arrive at the same time are queued in the order of the numbers in their tokens.
   const std::string reader{token(1, "+r")}, writer{token(2, "")}, second{token(3, "+r")}, third{token(4, "+r")};
   RawClient listener{server.url()};
   std::int64_t seconds{1'800'000'000};
-  std::string denied;  // a command
+  std::string denied;  // the name of a command that fails inside the scripts, or empty
 };
 
 TEST_F(ShareRules, PermitsFitIntoTheLowestLimit) {
@@ -183,7 +186,7 @@ TEST_F(ShareRules, CommandsDoNotDependOnTheNumberOfHolders) {
     leave(token(1, "+1/9000"));
     std::vector<std::string> names;
     for (const MonitorLine& line : monitor.lines()) names.push_back(line.name());
-    std::erase(names, "PEXPIRE");  // it depends on the real time
+    std::erase(names, "PEXPIRE");  // Whether a script needs PEXPIRE depends on how much real time has passed.
     return names;
   };
   const std::vector<std::string> beside_few = commands_beside(20);
@@ -259,7 +262,8 @@ TEST_F(ShareRules, SweepLetsTheKeyEndWithItsLastShare) {
 
 // The key expires by the server's real clock, so the test allows for the real time that has passed since the sweep.
 TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
-  // A sweep meets the shares in the order of their grants, so the longest one takes each place in turn.
+  // A sweep, which deletes expired shares, visits the shares in the order of their grants. So the test puts the longest
+  // share in each position in turn.
   const Tokens readers{reader, second, third};
   for (const std::string& longest : readers) {
     raw.del(key);
@@ -377,7 +381,7 @@ TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
   EXPECT_GT(raw.pttl(key), 200'000);
 }
 
-// Such a share would never expire, although its caller was told that it got none.
+// A share in a key without an expiry could stay for ever, although its caller was told that the acquire failed.
 TEST_F(ShareRules, NoShareIsWrittenIfTheKeyCannotBeGivenAnExpiry) {
   denied = "PEXPIRE";
   EXPECT_EQ(grant(reader), "");
@@ -474,7 +478,8 @@ TEST_F(ShareRules, NothingElsePassesForAShare) {
   EXPECT_TRUE(busy_in(acquire(second)).may_be_data);
 }
 
-// Redisson's locks are hashes, and those of symfony/lock sorted sets. A later format of ours has other totals.
+// Redisson stores its locks as hashes, and symfony/lock as sorted sets. The second hash stands for a future format of
+// redlease's shares, whose field for the totals has another version number.
 TEST_F(ShareRules, OtherHashesAndSortedSetsAreBusyAndLeftAlone) {
   for (const Tokens& make :
        {Tokens{"HSET", key, "uuid:1", "1"}, Tokens{"HSET", key, "redlease:shares:2", "x", reader, "1 1"},

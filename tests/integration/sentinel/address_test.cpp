@@ -1,4 +1,5 @@
-// An address proves nothing: neither which sentinel answers there, nor which server.
+// Tests that a Client finds the right primary even if the address of a sentinel or of the primary now leads to a
+// different server, as can happen behind a load balancer or when an IP address is reused.
 #include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/lone_sentinel.hpp"
@@ -9,7 +10,8 @@ class SentinelBehindBalancer : public ::testing::Test {
  protected:
   void SetUp() override { ASSERT_TRUE(acquires_at(client, primary)); }
 
-  // Returns when the client has read that sentinel's report.
+  // Points the balancer at `sentinel`, and returns once the client has reconnected and read which primary that sentinel
+  // names.
   void route_to(const RedisServer& sentinel) {
     balancer.retarget(sentinel.url());
     RawClient raw(sentinel.unix_url());
@@ -61,7 +63,8 @@ TEST_F(SentinelBehindBalancer, RecreatedGroupIsUsedOnceThePrimaryIsGone) {
   EXPECT_TRUE(acquires_at(client, former, 30s));
 }
 
-// Most groups call their primary mymaster.
+// The tests put a sentinel of an unrelated group at the address of one of the client's three sentinels. It answers the
+// client's query, because most groups give their primary the same name, mymaster.
 class ForeignSentinel : public ::testing::Test {
  protected:
   RedisServer primary, foreign;
@@ -70,7 +73,7 @@ class ForeignSentinel : public ::testing::Test {
   Client client{fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{},127.0.0.1:{}/mymaster", reused.port(),
                             two.port(), distant.port())};
 
-  // Returns when the client has read a report through that proxy.
+  // Cuts the proxy's connections, and returns once the client has queried the sentinel behind it again.
   static void query_again(FaultProxy& proxy) {
     for (int query = 0; query < 3; ++query) {
       const std::size_t before = proxy.connections();
@@ -114,7 +117,8 @@ TEST(SentinelMajority, MajorityLowersEpochAfterReconfiguration) {
 
 TEST(SentinelFailoverInProgress, AnotherServerAtTheNamedAddressGrantsNothing) {
   RedisServer server({"repl-diskless-sync-delay 0"});
-  // It refuses its promotion, so the failover goes on, and the sentinel keeps naming the former address.
+  // The replica refuses to be promoted, so the failover stays in progress and the sentinel keeps naming the old
+  // primary's address.
   const RedisServer replica({fmt::format("replicaof 127.0.0.1 {}", server.port())});
   RawClient(replica.unix_url()).command({"ACL", "SETUSER", "default", "-slaveof", "-replicaof"});
   ASSERT_TRUE(eventually([&] { return RawClient(replica.unix_url()).info("master_link_status") == "up"; }, 60s));
@@ -129,7 +133,8 @@ TEST(SentinelFailoverInProgress, AnotherServerAtTheNamedAddressGrantsNothing) {
       },
       60s));
   server.restart();
-  EXPECT_FALSE(acquires_at(client, server, 2s));  // time for the sentinel to connect to it
+  // The timeout of 2 s gives the sentinel time to connect to the restarted server.
+  EXPECT_FALSE(acquires_at(client, server, 2s));
   EXPECT_FALSE(acquires_at(newcomer, server, 500ms));
 }
 
@@ -145,7 +150,9 @@ TEST_F(SentinelPrimaryAddress, AddressReusedAfterMissedFailoverGrantsNothing) {
   ASSERT_TRUE(acquires_at(client, server));
   const RedisServer promoted;
   const LoneSentinel informed(promoted, 2);
-  network.retarget(informed.url());  // the subscription stays open, and reports nothing
+  // Only new connections reach `informed`. The client's subscription to the old sentinel stays open, so the client is
+  // not told of the failover.
+  network.retarget(informed.url());
   server.restart();
   Client rival(sentinel_url(informed.port()));
   const Lease lease = acquire_lease(rival, "job");

@@ -1,4 +1,4 @@
-// Sentinels that hang, are gone, want a password, or say what is not true.
+// Tests finding the primary when sentinels hang, are unreachable, require a password, or name the wrong server.
 #include <atomic>
 #include <thread>
 
@@ -14,7 +14,8 @@ namespace {
 
 using namespace testing_support;
 
-// A sentinel that names the port which a test gives it.
+// A scripted sentinel which reports that the primary is at `port`, with the configuration epoch `epoch`. If `port` is
+// 0, it reports that it does not know the primary.
 struct FakeSentinel {
   explicit FakeSentinel(std::uint16_t names, int numbers = 1) : port(names), epoch(numbers) {}
   std::atomic<std::uint16_t> port;
@@ -99,7 +100,8 @@ TEST(SentinelFaults, HigherEpochWinsRegardlessOfReplyOrder) {
   }
 }
 
-// That sentinel may be the only one that is cut off from the others, and name a former primary.
+// The sentinel that replies first may be cut off from the others and still name a former primary. So a new Client
+// briefly waits for the other sentinels.
 TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   RedisServer primary;
   const FakeSentinel nearest(primary.port());
@@ -120,7 +122,7 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   expect_helpful_error(error, "job", std::to_string(replica.port()));
   EXPECT_TRUE(contains(error.detail, "replica")) << error.detail;
-  // Within the time of one call, once the sentinel knows better.
+  // If the sentinel starts to name the real primary during a call, that same call succeeds.
   std::jthread later([&] {
     std::this_thread::sleep_for(300ms);
     sentinel.epoch = 2;
@@ -129,7 +131,7 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", with_op_timeout(5s))), AcquireOutcome::acquired);
 }
 
-// What `REPLICAOF` does by hand: the connections stay open.
+// When a primary is demoted by hand with REPLICAOF, its clients' connections stay open.
 TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
   RedisServer former, next;
   FakeSentinel sentinel(former.port());
@@ -163,13 +165,14 @@ TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
   EXPECT_FALSE(contains(error.detail, test_password)) << error.detail;
 }
 
-// ThreadSanitizer does not allow threads after a fork from among several.
+// ThreadSanitizer does not allow starting threads in the child of a multi-threaded process.
 #ifndef REDLEASE_THREAD_SANITIZED
 TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
   RedisServer primary;
   const FakeSentinel sentinel(primary.port());
   const auto ends = run_children(1, [&](int) {
-    // The parent of this one has threads that listen to the sentinel.
+    // This child creates the Client and then forks again. The grandchild inherits the Client, but none of its threads,
+    // so it has to ask the sentinel itself.
     Client client(url_of({sentinel.server.port()}));
     Lease lease = acquire_lease(client, "parent", with_op_timeout(10s));
     const auto inner = run_children(1, [&](int) {

@@ -1,5 +1,5 @@
-// Checks that guards outlast the outages which "Choosing a ttl" in docs/usage.md promises, and that a Client is back at
-// once when an outage is over.
+// Tests that guards survive outages as long as those that "Choosing a ttl" in docs/usage.md promises, and that a Client
+// reconnects promptly when an outage is over.
 #include <deque>
 #include <string>
 #include <tuple>
@@ -13,7 +13,7 @@ namespace {
 
 enum class Fault : std::uint8_t { refuses, hangs, drops_packets };
 
-// Makes the server unavailable for this long. It keeps its data.
+// Makes the server unavailable for `duration`, and returns when it is back. The server keeps its data.
 void interrupt(sim::Node& server, Fault fault, sim::Duration duration) {
   sim::Host& host = server.host();
   if (fault == Fault::refuses) {
@@ -25,7 +25,7 @@ void interrupt(sim::Node& server, Fault fault, sim::Duration duration) {
     std::this_thread::sleep_for(duration);
     host.resume();
   } else {
-    // No packet is ever sent again. That is harsher than a real network, whose retransmissions can only help.
+    // Dropped packets are never retransmitted here. That is harsher than a real network, where TCP would resend them.
     const std::string address = std::exchange(host.ip, "10.9.9.9");
     for (const auto& socket : sim::connections(host)) socket->cut(sim::Socket::Cut::silence);
     std::this_thread::sleep_for(duration);
@@ -105,7 +105,7 @@ TEST(Restart, ReleaseDuringTheOutageFreesTheNameSoonAfterIt) {
   }
 }
 
-// A Client of a host name, which leads to one server unless a test adds further addresses.
+// The Client connects by host name. The name resolves to one working server, and tests can add further addresses.
 class NewConnections : public ::testing::Test {
  protected:
   NewConnections() { record.ip = server.host().ip; }
@@ -114,7 +114,7 @@ class NewConnections : public ::testing::Test {
     for (const auto& socket : sim::connections(server.host())) socket->cut(sim::Socket::Cut::close);
     std::this_thread::sleep_for(5s);
   }
-  // Returns how long a try takes that needs a new connection. The try must succeed.
+  // Closes the Client's connections, and returns how long the next acquire takes. That acquire must succeed.
   Millis time_to_reconnect() {
     close_connections();
     const Stopwatch watch;
@@ -135,7 +135,8 @@ class NewConnections : public ::testing::Test {
     }
   }
 
-  static inline int tests = 0;  // The process remembers names and addresses, so each test has its own.
+  // The process caches what it learns about host names and addresses, so each test gets a name and a subnet of its own.
+  static inline int tests = 0;
   const std::string subnet{fmt::format("10.1.{}.", ++tests)};
   const std::string name{fmt::format("redis{}.test", tests)};
   sim::Node server{sim::Host::add(subnet + "1")};
@@ -157,7 +158,7 @@ TEST_F(NewConnections, SilentAddressDelaysNoConnectionAfterTheFirst) {
   }
 }
 
-// A proxy without a backend behaves like this.
+// A TCP proxy whose server is down behaves like this: it accepts each connection and closes it at once.
 TEST_F(NewConnections, AddressThatAcceptsAndClosesIsTriedOnlyOnce) {
   record.more_ips = {subnet + "2"};
   int accepted = 0;
@@ -190,7 +191,7 @@ TEST_F(NewConnections, AddressThatHasFailedIsUsedAgainWhenTheOtherFails) {
   EXPECT_LE(time_to_reconnect(), 100ms);
 }
 
-// A round trip takes 0.8 s, so a connection needs longer than a request may take.
+// A round trip takes 0.8 s, so opening a connection takes longer than the timeout of a request.
 TEST_F(NewConnections, ServerThatIsSlowToConnectIsReachedEachTime) {
   server.host().latency = 400ms;
   expect_server_is_reached_each_time();
@@ -217,7 +218,8 @@ TEST_F(NewConnections, AddressOfAServerThatHasHungGetsItsPlaceBack) {
     ASSERT_TRUE(reachable(client));
   }
 
-  // The second call tries to replace the stalled connection. That attempt fails, and no other follows.
+  // The second ping tries to replace the stalled connection. That attempt to connect fails, and the Client makes no
+  // further one.
   server.host().pause();
   for (int i = 0; i < 2; ++i) EXPECT_FALSE(client.ping().has_value());
   server.host().resume();
@@ -226,7 +228,7 @@ TEST_F(NewConnections, AddressOfAServerThatHasHungGetsItsPlaceBack) {
   EXPECT_LE(time_to_reconnect(), 100ms);
 }
 
-// The server takes longer to accept a connection than half of the time of a first attempt.
+// Connecting to the working server takes more than half of the time that the Client allows for its first attempt.
 TEST_F(NewConnections, SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses) {
   server.host().latency = 400ms;
   record.more_ips = {sim::Host::add(subnet + "2").ip};

@@ -1,4 +1,5 @@
-// Servers that are slow, stall or hang. A Client gets what they can do, and recovers when they do.
+// Tests a Client against servers that are slow, overloaded or hung. The Client should get as much throughput as the
+// servers can give, and recover as soon as they do.
 #include <deque>
 #include <map>
 #include <thread>
@@ -13,13 +14,13 @@ namespace redlease::testing_support::overload {
 
 using std::this_thread::sleep_for;
 
-// Asynchronous callers that arrive at a given rate, whatever became of the earlier ones. Each releases at once. In
-// a cluster, their names are at the first shard.
+// Generates load by starting asynchronous acquires at a fixed rate, whether or not the earlier ones have finished. Each
+// lease is released at once. In a cluster, all the names belong to the first shard.
 class Arrivals {
  public:
   explicit Arrivals(Client& client) : leases_(client, loop_.post()) {}
 
-  // Returns the grants per second.
+  // Starts `per_second` acquires each second for the given time, and returns how many were granted per second.
   double run(int per_second, Millis time, const AsyncOptions& options = {}) {
     const int before = outcomes[AcquireOutcome::acquired];
     const Deadline begun = LeaseClock::now();
@@ -52,6 +53,7 @@ class Overload : public ::testing::TestWithParam<sim::Topology> {
     EXPECT_TRUE(std::ranges::all_of(guards, [](const LeaseGuard& guard) { return guard.held(); }));
   }
 
+  // Slows the servers down, as if another client ran a command of this duration in each turn of their event loops.
   void add_neighbour(Millis slow_command) {
     for (sim::Node& node : servers.nodes()) node.capacity.neighbour = slow_command;
   }
@@ -134,7 +136,8 @@ INSTANTIATE_TEST_SUITE_P(Topology, Overload,
                          ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
                          topology_name);
 
-// If each server admitted requests by itself, they would choose different ones, and few would reach a majority.
+// If the Client decided for each overloaded server separately which acquires to send and which to reject, the servers
+// would get different ones, and few acquires would reach a majority.
 TEST(OverloadedQuorum, ServersOfUnequalSpeedWorkOnTheSameCalls) {
   SimulatedServers servers{sim::Topology::quorum};
   Client client{servers.url(), {.quarantine = 0ms}};
@@ -146,7 +149,7 @@ TEST(OverloadedQuorum, ServersOfUnequalSpeedWorkOnTheSameCalls) {
   EXPECT_GE(arrivals.run(3'000, 2s), 200);
 }
 
-// Healthy servers that are far away. Their distance must not be taken for load.
+// These servers are healthy but far away. The Client must not mistake their long round trips for overload.
 class DistantServers : public ::testing::TestWithParam<sim::Topology> {
  protected:
   struct Burst {
@@ -160,7 +163,7 @@ class DistantServers : public ::testing::TestWithParam<sim::Topology> {
       node.host().jitter = jitter / 2;
     }
   }
-  // Starts all tries at once, and keeps their leases until the last has ended.
+  // Starts `count` acquires at once and counts their outcomes. No lease is released until all of them have finished.
   Burst try_at_once(std::size_t count, const AsyncOptions& options = {}) {
     std::vector<std::optional<AsyncResult>> pending(count);
     for (auto& each : pending) caller.leases->try_acquire("{b}" + fresh_key(), options, into(each));
@@ -174,7 +177,7 @@ class DistantServers : public ::testing::TestWithParam<sim::Topology> {
     }
     return burst;
   }
-  // Connects, and gives the servers their scripts.
+  // Opens the connections, and fills the servers' script caches.
   void warm_up() {
     const AsyncOptions patient{.op_timeout = 10s};
     for (int i = 0; i < 3; ++i) ASSERT_EQ(caller.release(caller.hold("{b}warm", patient)), ReleaseOutcome::released);
@@ -223,7 +226,7 @@ TEST_P(DistantServers, BurstIsGrantedAfterTheRoundTripHasGrown) {
     sleep_for(11s);
     const Burst burst = try_at_once(400);
     EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
-    sleep_for(1s);  // for the releases
+    sleep_for(1s);  // Let the releases finish.
   }
 }
 
@@ -244,7 +247,8 @@ TEST_P(DistantServers, FirstTryOfANewClientIsGranted) {
 }
 
 TEST_P(DistantServers, BurstOnANewConnectionIsGranted) {
-  ASSERT_TRUE(client.ping().has_value());  // a cluster's slots are looked up, which takes several round trips
+  // Let a cluster's Client fetch the slot map now, since that takes several round trips.
+  ASSERT_TRUE(client.ping().has_value());
   for (sim::Node& node : servers.nodes()) node.restart(sim::Node::Data::lost);
   sleep_for(1s);
   set_round_trip(150ms);
@@ -278,7 +282,8 @@ INSTANTIATE_TEST_SUITE_P(Topology, DistantServers,
                          ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
                          topology_name);
 
-// The Client has never seen these servers fast, so it cannot tell their slowness from distance at first.
+// These servers are overloaded before the Client first connects. It has never seen a fast reply from them, so at first
+// it cannot tell whether they are overloaded or far away.
 using OverloadFromTheStart = ::testing::TestWithParam<sim::Topology>;
 
 TEST_P(OverloadFromTheStart, NewClientSoonGetsMostOfTheCapacity) {

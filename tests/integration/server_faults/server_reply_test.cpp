@@ -1,5 +1,5 @@
-// Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
-// text.
+// Tests how a Client handles error replies, malformed replies and hostile text, mostly from a fake server whose replies
+// the test chooses. Errors must be classified by their first word, and not by the rest of their text.
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/script_result.hpp"
 #include "framework/servers/scripted_server.hpp"
@@ -13,7 +13,7 @@ using Command = ScriptedServer::Command;
 const std::string time_reply = "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
 const std::string granted_reply = script_result({"granted", 123, 1'700'000'000'000'000});
 
-// Answers the handshake, and `reply` to whatever script it is asked for.
+// Makes a fake server answer TIME and CLIENT normally, and every other command with `reply`.
 ScriptedServer::Script answering(std::string reply) {
   return [reply = std::move(reply)](const Command& command) -> std::string {
     if (command[0] == "TIME") return time_reply;
@@ -182,7 +182,7 @@ TEST(ServerReplies, NonRedisServerIsReported) {
 }
 
 TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {
-  // Runs scripts, but not ours: in doubt each time, and a wait ends with the doubt.
+  // A generic error does not prove that the script had no effect, so the outcome must be unknown rather than busy.
   const ScriptedServer server(answering("-ERR syntax error\r\n"));
   Client client(server.url());
   const Error error = unknown_of(client.try_acquire<Lease>("some-key", with_op_timeout(5s)));
@@ -194,7 +194,7 @@ const std::string hostile_escaped = R"(\x1b[2J\u0085\u2028)";
 
 TEST(HostileServer, ErrorsEscapeWhatItSays) {
   const std::string all_slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n";
-  // The host names are too long for DNS, so no query is sent.
+  // The host name is too long for DNS, so the test sends no real DNS query.
   const std::string host = bulk_string(hostile + std::string(300, 'x'));
   const std::vector<std::pair<std::string, std::string>> replies{
       {"redis://", "-ERR " + hostile + "\r\n"},

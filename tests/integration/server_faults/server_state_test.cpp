@@ -1,4 +1,5 @@
-// Failing servers: what each state proves, and that it passes.
+// Tests servers that cannot serve leases, for example because they are out of memory, read-only or lack a command. The
+// Client must report the right error, and work again once the server does.
 #include <filesystem>
 #include <future>
 #include <thread>
@@ -43,7 +44,7 @@ TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
 
 TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
   Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
-  raw.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
+  raw.command({"PEXPIRE", key + "held", "20000"});  // Shorten the ttl, so that a renewal has to extend it.
   raw.command({"REPLICAOF", "127.0.0.1", "1"});
   const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
@@ -61,7 +62,7 @@ TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
 
 TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
   Lease lease = acquire_lease(client, key + "held", with_op_timeout(10s));
-  raw.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
+  raw.command({"PEXPIRE", key + "held", "20000"});  // Shorten the ttl, so that a renewal has to extend it.
   raw.config_set("min-replicas-to-write", "1");
   const auto refused = client.try_acquire<Lease>(key, with_op_timeout(10s));
   const RenewOutcome renewed = lease.renew();
@@ -70,7 +71,8 @@ TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
   const ReleaseOutcome released = given.release();
   const Error error = given.last_error();
   raw.config_set("min-replicas-to-write", "0");
-  if (raw.info("redis_version").starts_with("6.")) {  // applies it to plain commands alone, as docs/limits.md says
+  // Redis 6 does not apply min-replicas-to-write to scripts, as docs/limits.md explains.
+  if (raw.info("redis_version").starts_with("6.")) {
     EXPECT_EQ(refused.outcome(), AcquireOutcome::acquired) << describe(refused);
     EXPECT_EQ(renewed, RenewOutcome::renewed);
     EXPECT_EQ(released, ReleaseOutcome::released);
@@ -158,7 +160,7 @@ TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
   const Error down = error_of(of_node.try_acquire<Lease>(key, with_op_timeout(10s)));
   EXPECT_EQ(down.code, Errc::not_ready) << down.detail;
   EXPECT_TRUE(contains(down.detail, "CLUSTERDOWN")) << down.detail;
-  // All slots are its own: then it serves.
+  // Once the node owns all slots, it grants leases.
   std::vector<std::string> add{"CLUSTER", "ADDSLOTS"};
   for (int slot = 0; slot < 16'384; ++slot) add.push_back(std::to_string(slot));
   admin.command(add);
@@ -206,7 +208,7 @@ TEST_F(ServerState, ServerWithoutItsLuaModuleIsUnsupported) {
 TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
   struct Case {
     const char* command;
-    bool busy;  // needed only for what is told then
+    bool busy;  // whether the command is needed only if the lease is busy
   };
   for (const auto& [command, busy] :
        {Case{"TIME", false}, Case{"GET", false}, Case{"SET", false}, Case{"PTTL", true}}) {
@@ -234,7 +236,7 @@ TEST_F(ServerState, WaitersPollWithoutQueueCommands) {
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
 }
 
-// As behind a DNS name or a load balancer that leads to the new primary after a failover.
+// The proxy stands for a DNS name or a load balancer that leads to the new primary after a failover.
 TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   RedisServer former, next;
   FaultProxy name(former.url());
@@ -242,7 +244,8 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   LeaseGuard guard(client, "kept", {.ttl = 3s});
   Lease lease = acquire_lease(client, "job", {.ttl = 20s});
   replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
-  (void)client.try_acquire<Lease>("another");  // the first who asks learns of it
+  // The first request still goes to the old primary, whose reply shows the Client that it has become a replica.
+  (void)client.try_acquire<Lease>("another");
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("another")), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   std::this_thread::sleep_for(3s);

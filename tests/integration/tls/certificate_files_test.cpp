@@ -1,5 +1,5 @@
-// Certificate files are parsed when a Client is made, and again when they change. If they can no longer be loaded, the
-// Client goes on with those that it has.
+// Tests that certificate files are parsed when a Client is created, and again when they change. If they can no longer
+// be loaded, the Client must keep using the certificates that it has.
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <sys/stat.h>
@@ -32,13 +32,14 @@ void overwrite(const std::string& file, const std::string& source, int copies = 
   for (int i = 0; i < copies; ++i) out << std::ifstream(source).rdbuf();
 }
 
-// A pipe stands for a file that is slow to read: its reader waits until the test has written to it and closed it.
+// Replaces the file by a named pipe, to simulate a slow disk. A reader blocks until the test has written to the pipe
+// and closed it.
 void replace_by_pipe(const std::string& file) {
   std::filesystem::remove(file);
   ASSERT_EQ(::mkfifo(file.c_str(), 0600), 0);
 }
 
-// The keys of Identity are of the type EC.
+// Writes a private key whose type does not match any test certificate, since an Identity always has an EC key.
 void write_ed25519_key(const std::string& file) {
   EVP_PKEY_CTX* const context = ::EVP_PKEY_CTX_new_id(EVP_PKEY_ED25519, nullptr);
   EVP_PKEY* key = nullptr;
@@ -83,7 +84,8 @@ class TlsFiles : public ::testing::Test {
   }
   bool reconnects() {
     disconnect_clients(server);
-    return acquires_at(client, server, 120s);  // a large bundle takes seconds of CPU time
+    // The timeout is long because parsing a large CA bundle takes seconds of CPU time.
+    return acquires_at(client, server, 120s);
   }
 
   const TempDir dir;
@@ -139,8 +141,8 @@ TEST_F(TlsFiles, FilesThatCannotBeLoadedAgainAreKeptWithOneWarning) {
   };
   const std::vector<Damage> damages{
       {tls.key_file, [&] { std::filesystem::remove(tls.key_file); }},
-      {tls.key_file, [&] { overwrite(tls.cert_file, unknown.cert_file); }},  // the new key has yet to come
-      {tls.key_file, [&] { write_ed25519_key(tls.key_file); }},              // the new certificate has yet to come
+      {tls.key_file, [&] { overwrite(tls.cert_file, unknown.cert_file); }},  // the certificate is rotated first
+      {tls.key_file, [&] { write_ed25519_key(tls.key_file); }},              // the key is rotated first
       {tls.ca_file, [&] { std::filesystem::resize_file(tls.ca_file, 100); }},
   };
   ASSERT_TRUE(reconnects());
@@ -170,7 +172,7 @@ TEST_F(TlsFiles, GuardIsRenewedWithoutTheKeyFile) {
   EXPECT_TRUE(eventually([&] { return !events->take_warnings().empty(); }, 20s));
 }
 
-// A daemon makes its Client, forks, and then gives up the right to read its key.
+// A daemon may create its Client, fork, and then drop the privileges that it needs to read its key file.
 TEST_F(TlsFiles, ForkedChildKeepsTheFilesOfItsParent) {
   Client early(url, {.tls = tls});
   std::filesystem::remove(tls.key_file);
@@ -189,7 +191,7 @@ TEST_F(TlsFiles, CertificatesOfTheSystemAreKeptToo) {
   });
 }
 
-// These files can be loaded, but the server does not accept them until the rotation is complete.
+// The new client certificate can be loaded, but the server rejects it until its own CA file has been rotated too.
 TEST_F(TlsFiles, LeaderStaysACandidateWhileRotatedFilesAreRefused) {
   ASSERT_TRUE(reconnects());
   present(unknown);
@@ -233,9 +235,11 @@ TEST_F(TlsFiles, SlowReloadDelaysAForkButNoCall) {
   disconnect_clients(server);
   EXPECT_TRUE(acquires_at(client, server, 4s));
 
-  std::ofstream pipe(tls.ca_file);  // from now on, the reload is certainly inside OpenSSL
+  // Opening the pipe blocks until it has a reader. So after this line, the reload is certain to be inside OpenSSL.
+  std::ofstream pipe(tls.ca_file);
   std::atomic<bool> has_forked{false};
-  // run_children() would flush all C streams first, and so wait for the one from which OpenSSL is reading.
+  // This calls fork() directly. run_children() would first flush all C streams, and so block on the one that OpenSSL is
+  // reading.
   const std::jthread forking([&] {
     const pid_t child = ::fork();
     if (child == 0) ::_exit(0);

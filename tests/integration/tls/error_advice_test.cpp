@@ -1,4 +1,5 @@
-// What is said when a URL and a port do not go together, or the server wants a client certificate: what to try.
+// Tests that errors give useful advice when the URL's scheme does not match the server's port, or when the server
+// requires a client certificate.
 #include "framework/fixtures/leases.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/test_kit.hpp"
@@ -10,7 +11,7 @@ using namespace testing_support;
 
 class TlsAdvice : public ::testing::Test {
  protected:
-  // A server that wants certificates signed by ours.
+  // Starts a TLS server that requires a client certificate signed by `ca_`.
   RedisServer strict(const std::string& protocols) const {
     return RedisServer({"tls-port " + std::to_string(port_), "tls-cert-file " + server_.cert_file,
                         "tls-key-file " + server_.key_file, "tls-ca-cert-file " + ca_.cert_file, "tls-auth-clients yes",
@@ -38,18 +39,19 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
 // A plain Redis server does not answer a TLS handshake, but neither does a TLS server that hangs.
 TEST_F(TlsAdvice, SilenceQuestionsThePortButDoesNotAdviseAgainstEncryption) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
-  Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
+  // The CA file is given only because the system's certificates would take long to load.
+  Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});
   const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(3s)));
   EXPECT_TRUE(contains(error.detail, "TLS port")) << error.detail;
   EXPECT_FALSE(contains(error.detail, "redis://")) << error.detail;
   expect_helpful_error(error, key, plain);
-  // This call gives up before its attempt to connect does, and so gets another message.
+  // This call times out before its attempt to connect does, and so gets a different error message.
   const Error early = error_of(client.try_acquire<Lease>(key, with_op_timeout(500ms)));
   EXPECT_FALSE(contains(early.detail, "redis://")) << early.detail;
 }
 
-// With TLS 1.3 the server looks at the certificate when our side of the handshake is over: it may have closed the
-// connection before the first command leaves.
+// With TLS 1.3, the server checks the client's certificate only after the client has finished its handshake. So the
+// server may or may not have closed the connection by the time the first command is sent.
 TEST_F(TlsAdvice, ClientCertificateErrorNamesOptions) {
   const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = ""});
   for (const std::string protocols : {"TLSv1.2", "TLSv1.3"}) {

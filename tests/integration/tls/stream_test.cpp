@@ -1,3 +1,4 @@
+// Tests the TLS stream against an echo server, with partial writes, key updates and an orderly shutdown.
 #include <array>
 #include <memory>
 #include <string>
@@ -13,7 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A socket that takes only `room` more bytes, and receives `injected` first.
+// Wraps a socket so that it sends only `room` more bytes, and then would block. If `injected` is not empty, the next
+// receive() returns those bytes instead of reading the socket.
 struct ThrottledStream final : Stream {
   int descriptor() const noexcept override { return socket->descriptor(); }
   void shutdown() const noexcept override { socket->shutdown(); }
@@ -35,7 +37,8 @@ struct ThrottledStream final : Stream {
 
 class TlsStreamTest : public testing::Test {
  protected:
-  static constexpr std::size_t record_overhead = 22;  // TLS 1.3: header, content type and tag
+  // The number of bytes that TLS 1.3 adds to each record, for its header, content type and authentication tag.
+  static constexpr std::size_t record_overhead = 22;
 
   void SetUp() override {
     ServerConfig endpoint = parse_server(server_.url());
@@ -47,7 +50,7 @@ class TlsStreamTest : public testing::Test {
     ASSERT_FALSE(loop_.run([&] { return start_tls(loop_, stream_, endpoint, cancellation_); }));
   }
 
-  // Less than `size` if the stream ends.
+  // Reads until it has at least `size` bytes. It returns fewer if the stream ends, fails or times out.
   std::string read(std::size_t size) {
     std::string all;
     while (all.size() < size) {

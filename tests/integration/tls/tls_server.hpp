@@ -1,5 +1,5 @@
 #pragma once
-// A TLS server on 127.0.0.1 that sends back what it gets.
+// Provides a TLS echo server on 127.0.0.1, which serves one connection at a time.
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -22,8 +22,8 @@ using namespace detail;
 class TlsServer {
  public:
   struct Setup {
-    int version{0};         // the only one; 0: any
-    std::string client_ca;  // a client certificate is required, of this authority
+    int version{0};         // the only TLS version to accept, or 0 to accept any
+    std::string client_ca;  // if not empty, clients need a certificate signed by the CA in this file
   };
 
   explicit TlsServer(const Identity& identity) : TlsServer(identity, Setup{0, ""}) {}
@@ -68,7 +68,8 @@ class TlsServer {
     sigset_t pipe;
     ::sigemptyset(&pipe);
     ::sigaddset(&pipe, SIGPIPE);
-    ::pthread_sigmask(SIG_BLOCK, &pipe, nullptr);  // OpenSSL writes to this end itself
+    // OpenSSL writes to the socket without MSG_NOSIGNAL, so a client that has closed it would raise SIGPIPE.
+    ::pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
     while (!stop.stop_requested()) {
       const OwnedFd peer = listener_.accept();
       if (peer.get() < 0) continue;
@@ -83,7 +84,8 @@ class TlsServer {
     }
   }
 
-  // Echoes, but for two commands: "UPDATE" asks for new keys in both directions, "BYE" ends it in order.
+  // Serves one connection by echoing what it receives, except for two commands. "UPDATE" starts a TLS key update in
+  // both directions, and "BYE" shuts the connection down with a close_notify alert.
   void talk(int fd) {
     const std::unique_ptr<SSL, decltype(&::SSL_free)> ssl(::SSL_new(context_.get()), ::SSL_free);
     ::SSL_set_fd(ssl.get(), fd);
@@ -116,8 +118,8 @@ class TlsServer {
   std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)> context_;
   Listener listener_;
   mutable std::mutex mutex_;
-  int peer_{-1};     // under mutex_
-  std::string sni_;  // under mutex_
+  int peer_{-1};     // guarded by mutex_
+  std::string sni_;  // guarded by mutex_
   std::atomic<int> handshakes_{0};
   std::atomic<int> updates_{0};
   std::jthread thread_;

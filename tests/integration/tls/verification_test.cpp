@@ -1,3 +1,4 @@
+// Tests the TLS handshake: how certificates and host names are verified, and what the error says when it fails.
 #include <openssl/err.h>
 #include <unistd.h>
 
@@ -168,7 +169,8 @@ TEST_F(Tls, MissingClientCertificateIsReported) {
   const std::string says = refusal(endpoint(old.url()));
   EXPECT_TRUE(contains(says, "handshake failed") && contains(says, "alert")) << says;
 
-  // With TLS 1.3 our side of the handshake is over before the server has looked.
+  // With TLS 1.3, the client's handshake succeeds before the server checks the certificate, so the error appears only
+  // with the first request.
   const TlsServer server(good_, {.version = TLS1_3_VERSION, .client_ca = ca_.cert_file});
   const auto connection = connected(endpoint(server.url()));
   ASSERT_NE(connection, nullptr);
@@ -199,7 +201,8 @@ TEST_F(Tls, UnusableTlsFileIsNamed) {
 
   e.tls.key_file = dir_.path() + "/locked.key";
   good_.save_key_encrypted(e.tls.key_file, "secret");
-  says = refusal(e);  // and asks no terminal for the password
+  // The encrypted key must cause an error, and not a password prompt on the terminal.
+  says = refusal(e);
   EXPECT_TRUE(contains(says, "'" + e.tls.key_file + "'") && contains(says, "unencrypted")) << says;
 }
 
@@ -213,8 +216,8 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
       (void)::recv(peer.get(), bytes, sizeof bytes, 0);
       (void)::send(peer.get(), reply.data(), reply.size(), MSG_NOSIGNAL);
     });
-    // One that merely closes may be full or restarting, so that a wait goes on; one that answers otherwise is no TLS
-    // server.
+    // A server that just closes the connection may be full or restarting, so it gets an error after which a waiter
+    // retries. A server that replies in plain text certainly does not speak TLS.
     const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
     EXPECT_TRUE(contains(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
     EXPECT_TRUE(contains(says, "redis://") != reply.empty() && contains(says, "does not seem to") != reply.empty())
@@ -245,9 +248,9 @@ TEST_F(Tls, TlsFailsWithoutCrashAfterOpenSslCleanup) {
     auto server = std::make_unique<TlsServer>(good_);
     const ServerConfig e = endpoint(server->url());
     auto connection = connected(e);
-    server.reset();  // its thread must not outlive OpenSSL either
+    server.reset();  // The server's thread uses OpenSSL too, so stop it before the cleanup.
     const Listener silent;
-    ::OPENSSL_cleanup();  // as its exit handler does
+    ::OPENSSL_cleanup();  // This is what OpenSSL's exit handler does.
     const ServerConfig other = endpoint("rediss://127.0.0.1:" + std::to_string(silent.port()));
     const bool succeeded = contains(echoed(*connection, "x"), "exiting") &&
                            contains(connect_blocking(loop_, other, within(10s)).error().detail, "exiting");

@@ -1,4 +1,5 @@
-// Stops and deadlines at every point of a hand-over.
+// Tests waiters that are stopped or reach their deadline at awkward moments, such as during a hand-over. They must
+// leave the queue, and must not hold up the next waiter.
 #include <set>
 
 #include "waiters_fixture.hpp"
@@ -12,7 +13,8 @@ class QueueCancellation : public QueueFaults {
  protected:
   static constexpr Millis stop_limit{60};
 
-  // The first of two waiters gives up, by a stop or at its deadline. The holder releases up to 40 steps earlier.
+  // The first of two waiters gives up, because it is stopped or reaches its deadline, at about the time when the holder
+  // releases. The release is moved from 40 steps before that moment to 10 steps after it.
   void race(bool stopped, std::chrono::microseconds step) {
     std::set<AcquireOutcome> outcomes;
     for (int steps = -40; steps <= 10; ++steps) {
@@ -54,7 +56,8 @@ TEST_F(QueueCancellation, AStopWhileTheLeaseIsHandedOverLosesNoGrant) { race(tru
 
 TEST_F(QueueCancellation, ADeadlineWhileTheLeaseIsHandedOverLosesNoGrant) { race(false, 700us); }
 
-// A wait has about seven replies until it listens.
+// A waiter needs about seven replies before it is queued and listening. Each is delayed by 4 ms here, so stops between
+// 0 and 50 ms hit every step.
 TEST_F(QueueCancellation, StopAtAnyStepOfEnqueueLeavesNoEntry) {
   proxy.on_new({.down = {.delay = 4ms}});
   Lease lease = hold();

@@ -1,4 +1,4 @@
-// The waiters' channels on the one subscriber connection.
+// Tests how the Pub/Sub channels of waiters are subscribed, reused and unsubscribed on the connection that they share.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-// `staying` waits throughout.
+// The waiter `staying` is subscribed from the start, while other waiters come and go on the same connection.
 class QueueChannels : public QueueTest {
  protected:
   void SetUp() override {
@@ -18,7 +18,8 @@ class QueueChannels : public QueueTest {
   void deny_unsubscribe() { ASSERT_EQ(raw.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK"); }
 
   enum class Exit { clean, unclean };
-  // Another waiter comes and goes. Returns its channel.
+  // Lets another waiter join the queue and then destroys it, and returns its channel. With Exit::clean, the waiter
+  // leaves the queue first.
   std::string visit(Exit how) {
     TestWaiter visitor(shared, key, "visitor");
     visitor.enqueue();
@@ -68,7 +69,7 @@ TEST_F(QueueChannels, IdleChannelIsUnsubscribedAndLastWaiterClosesConnection) {
 TEST_F(QueueChannels, IdleChannelIsKeptForReuseIfUnsubscribeIsDenied) {
   deny_unsubscribe();
   const std::string channel = visit(Exit::clean);
-  std::this_thread::sleep_for(2s);  // it expires
+  std::this_thread::sleep_for(2s);  // By now the channel has been idle for so long that UNSUBSCRIBE was tried.
   ASSERT_TRUE(eventually([&] { return TestWaiter(shared, key, "probe").blocking().subscribed_at_once(); }));
   EXPECT_EQ(visit(Exit::clean), channel);
   expect_staying_is_notified();

@@ -1,4 +1,4 @@
-// What the death and the pause of processes cost those who wait.
+// Tests how long waiters are delayed when the process of the holder or of another waiter crashes or is paused.
 #include "framework/sim/kernel/kernel.hpp"
 #include "waiters_fixture.hpp"
 
@@ -9,7 +9,7 @@ using namespace testing_support;
 
 class QueueCrashes : public QueueFaults {
  protected:
-  // In the other process.
+  // Starts waiters in the simulated `process`, which the test can kill or pause, and returns once they are queued.
   std::jthread spawn_waiters(int count, Millis ttl) {
     std::jthread thread = process.spawn([=, this] {
       Client own(server.url());
@@ -53,7 +53,7 @@ TEST_F(QueueCrashes, CrashedWaiterDoesNotDelayOthers) {
   const auto crashed = spawn_waiters(100, 30s);
   auto next = enqueue(client);
   process.kill();
-  std::this_thread::sleep_for(1ms);  // the server sees the connections close
+  std::this_thread::sleep_for(1ms);  // Let the server notice that the connections are closed.
   lease.release();
   expect_served(next);
   expect_nothing_left();
@@ -90,7 +90,7 @@ TEST_F(QueueCrashes, WaiterPausedPastItsLifetimeIsSkippedAndRequeues) {
   auto paused = spawn_waiters(1, 6s);
   auto next = enqueue(client);
   process.pause();
-  std::this_thread::sleep_for(3'200ms);  // three heartbeats
+  std::this_thread::sleep_for(3'200ms);  // A waiter counts as dead after it has missed three heartbeats.
   lease.release();
   expect_served(next);
   expect_requeue_after_resume(paused);

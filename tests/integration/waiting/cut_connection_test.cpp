@@ -1,4 +1,4 @@
-// A waiter's connections cut behind each byte, compared with the server's truth.
+// Tests that no grant is lost when one of a waiter's connections is cut, at many different points of its traffic.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -8,9 +8,11 @@ using namespace testing_support;
 
 class QueueCuts : public QueueFaults {
  protected:
-  enum Connection : std::size_t { command, subscription };  // in the order in which a waiter makes them
+  // A waiter opens its two connections in this order.
+  enum Connection : std::size_t { command, subscription };
 
-  // The holder releases once the waiter is queued. Returns the traffic of the connection that has the faults.
+  // Runs one hand-over while the waiter's connection `which` has these faults, and expects the waiter to get the lease.
+  // Returns the traffic statistics of that connection.
   FaultProxy::Stats hand_over(Connection which, const Faults& faults) {
     const std::size_t before = proxy.connections();
     if (which == subscription) proxy.on_next({});
@@ -26,7 +28,7 @@ class QueueCuts : public QueueFaults {
   }
 
   void cut_everywhere(Connection which) {
-    hand_over(which, {});  // the server knows the scripts now
+    hand_over(which, {});  // This first run fills the server's script cache.
     const FaultProxy::Stats whole = hand_over(which, {});
     for (const bool up : {true, false}) {
       const std::uint64_t size = up ? whole.up : whole.down;
@@ -42,13 +44,14 @@ class QueueCuts : public QueueFaults {
     expect_nothing_left();
   }
 
-  // Stops a waiter whose leave request needs a new connection. The next waiter must not suffer.
+  // Stops a queued waiter after calling `fault` and killing the command connection, so that its request to leave the
+  // queue needs a new connection. Expects the next waiter to get the lease, and returns the stopped waiter's result.
   WaitResult leave_after(const std::function<void()>& fault) {
     Client shared(proxy.url(), {.name = "shared"});
     Lease lease = hold();
     std::stop_source source;
     auto first = enqueue(shared, long_wait, source.get_token());
-    auto second = enqueue(shared);  // keeps the subscriber connection open
+    auto second = enqueue(shared);  // This waiter keeps the connection for subscriptions open.
     std::this_thread::sleep_for(at_once);
     fault();
     EXPECT_GT(kill_named("shared", "normal"), 0);
@@ -71,7 +74,8 @@ TEST_F(QueueCuts, CutCommandConnectionLosesNoGrant) { cut_everywhere(command); }
 TEST_F(QueueCuts, CutSubscriptionConnectionLosesNoGrant) { cut_everywhere(subscription); }
 
 TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
-  // In growing steps, since the request may carry the script's text. It ends with a cut that is not reached.
+  // The cut moves forward in growing steps, because the request may contain the whole text of a script. The loop ends
+  // when the cut lies beyond the last byte that is sent.
   for (std::uint64_t bytes = 0, sent = 0; sent == bytes;) {
     bytes += 5 + bytes / 16;
     SCOPED_TRACE(bytes);

@@ -1,4 +1,5 @@
-// Users who may not use what wakes waiters up: at the start, and from the middle on.
+// Tests waiters whose ACL user may not run PUBLISH, SUBSCRIBE or PUBSUB, which are needed to wake them. The command is
+// denied either from the start, or while they are already waiting.
 #include <time.h>
 
 #include <mutex>
@@ -34,7 +35,7 @@ class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface
 
   void deny() {
     EXPECT_EQ(raw.command({"ACL", "SETUSER", "limited", std::string("-") + GetParam().command}).text, "OK");
-    // Who is subscribed stays so; only then does it matter.
+    // Denying SUBSCRIBE does not end existing subscriptions, so kill them to make the waiters subscribe again.
     if (is("subscribe")) raw.command({"CLIENT", "KILL", "TYPE", "pubsub"});
   }
   static bool is(std::string_view command) { return command == GetParam().command; }
@@ -49,7 +50,8 @@ TEST_P(QueueAclDenials, AclDenialKeepsOrderAndIsReportedOnce) {
   auto waiters = enqueue_many(6, restricted, fast_heartbeat);
   if (!GetParam().from_the_start) {
     deny();
-    // While they find out, one that is not reached is passed over.
+    // Give the waiters time to notice the denial and fall back to polling. A release before that could skip a waiter
+    // whose subscription is gone.
     if (!is("publish")) std::this_thread::sleep_for(2s);
   }
   EXPECT_TRUE(!is("subscribe") || polling() == 6);

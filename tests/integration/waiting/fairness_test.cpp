@@ -1,4 +1,4 @@
-// First come, first served.
+// Tests that waiters get the lease in the order in which they arrived.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -27,7 +27,7 @@ TEST_F(QueueFairness, TryAcquireNeverOvertakesWaiters) {
 TEST_F(QueueFairness, WaiterOlderThanAnyLimitKeepsPosition) {
   LeaseGuard guard(holder, key, {.ttl = 1s});
   auto waiters = enqueue_many(6, client, fast_heartbeat);
-  std::this_thread::sleep_for(10s);  // a lifetime is 3 s
+  std::this_thread::sleep_for(10s);  // Without its heartbeats, a waiter would count as dead after 3 s.
   EXPECT_EQ(queued(), 6);
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   expect_served_in_order(waiters, at_once);

@@ -1,4 +1,4 @@
-// Waiters among those who do not know the queue.
+// Tests waiters that share a key with other lock libraries, which know nothing of the queue.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -8,7 +8,8 @@ using namespace testing_support;
 
 class QueueForeignClients : public QueueFaults {
  protected:
-  // SET NX PX, a short stay, compare-and-delete, a short rest: as other libraries do, until it is over.
+  // Starts a thread that locks the key as other libraries do. Until it is stopped, it tries SET NX PX, works briefly
+  // and releases by compare-and-delete if that succeeded, and then sleeps for `rest`.
   std::jthread foreigner(Millis rest) {
     return std::jthread([this, rest](const std::stop_token& stop) {
       RawClient redis(server.unix_url());
@@ -33,12 +34,13 @@ TEST_F(QueueForeignClients, WaitersProgressDespiteBargingForeignClients) {
   const auto first = foreigner(2ms), second = foreigner(3ms);
   const WorkerThreads workers(3, [&](int index) {
     EXPECT_EQ(take_turn(client).outcome, AcquireOutcome::acquired);
-    std::this_thread::sleep_for(10ms + index * 3ms);  // while one of ours waits, the lease is never free
+    // The key is never free while a redlease waiter is queued, so pause to give the foreign clients a chance.
+    std::this_thread::sleep_for(10ms + index * 3ms);
   });
   EXPECT_TRUE(eventually([&] { return workers.minimum() >= 10 && foreign_turns >= 20; }));
 }
 
-// As docs/limits.md advises where both must share a key.
+// docs/limits.md advises polling with try_acquire and no wait if a key is shared with another library.
 TEST_F(QueueForeignClients, TryAcquireDoesNotStarveForeignClients) {
   std::atomic<int> ours{0};
   const auto first = foreigner(2ms), second = foreigner(3ms);

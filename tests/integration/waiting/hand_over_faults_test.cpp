@@ -1,4 +1,5 @@
-// Hand-overs stay prompt when wake-ups were interrupted or are refused.
+// Tests that hand-overs stay prompt when an outage has broken the waiters' subscriptions, or the server refuses to
+// publish.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -17,7 +18,7 @@ namespace redlease::hand_over_test {
 using namespace std::chrono_literals;
 using testing_support::outcome_of;
 
-// A heartbeat is 5 s at this ttl: that long a waiter may sleep if it expects a wake-up that does not come.
+// With this ttl, a waiter sends a heartbeat every 5 s. If it misses a notification, it may sleep for that long.
 const LeaseOptions waiting{.ttl = 30s, .wait = 60s};
 
 bool await_waiters(Client& client, std::size_t count) {
@@ -40,7 +41,9 @@ TEST(HandOver, WaitersSubscribeAgainAtTheFirstReplyAfterAnOutage) {
   }
   ASSERT_TRUE(await_waiters(client, 30));
   server.shut_down();
-  std::this_thread::sleep_for(6s);  // after a heartbeat, waiters try to subscribe only every 30 s
+  // Keep the server down for longer than a heartbeat. The waiters then fall back to polling, and would normally try to
+  // subscribe again only every 30 s.
+  std::this_thread::sleep_for(6s);
   server.restart_with_data();
   RawClient raw(server.url());
   EXPECT_TRUE(eventually([&] { return raw.command({"PUBSUB", "CHANNELS"}).elements.size() == waiters.size(); }, 15s));

@@ -1,4 +1,4 @@
-// Many waiters of one Client, which share its subscriber connection.
+// Tests many waiters of one Client, which share a single connection for their subscriptions.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -31,7 +31,8 @@ TEST_F(ManyWaiters, WaitersLeavingTogetherLeakNothingAndDoNotAffectOthers) {
 }
 
 TEST_F(ManyWaiters, UserWithoutUnsubscribeServesAllWaitersAndLeaksNoChannel) {
-  work_time = 300ms;  // the first channel expires while the last waiter still waits
+  // The work is so long that the first waiter's channel is due to be unsubscribed while the last waiter still waits.
+  work_time = 300ms;
   Client restricted(url_with_rule("-unsubscribe"));
   Lease lease = hold();
   auto waiters = enqueue_many(4, restricted);
@@ -58,14 +59,16 @@ TEST_F(ManyWaiters, SharedSubscriptionEndsWithWaitersEvenIfServerIsDown) {
     server.kill();
     ASSERT_TRUE(eventually([&] { return connects->count >= 5; }));
   }
-  ASSERT_TRUE(eventually([&] { return connects->given_up == 1; }, 1min));  // until then the withdrawal connects too
+  // The withdrawal of the stopped waiter also tries to connect, so wait until it has given up.
+  ASSERT_TRUE(eventually([&] { return connects->given_up == 1; }, 1min));
   std::this_thread::sleep_for(2s);
   const int before = connects->count;
   std::this_thread::sleep_for(1min);
   EXPECT_EQ(connects->count, before);
 }
 
-// As when another machine takes over the server's address: nobody closes the old connection.
+// The server drops the connection for subscriptions, but the client is never told. This happens when another machine
+// takes over the server's address.
 TEST_F(ManyWaiters, SilentlyLostSharedSubscriptionIsReplaced) {
   FaultProxy proxy(server.url());
   Client far(proxy.url());
@@ -73,7 +76,7 @@ TEST_F(ManyWaiters, SilentlyLostSharedSubscriptionIsReplaced) {
   auto waiters = enqueue_many(1, far, fast_heartbeat);
   proxy.withhold_replies();
   EXPECT_EQ(raw.command({"CLIENT", "KILL", "TYPE", "pubsub"}).integer, 1);
-  waiters.push_back(enqueue(far, fast_heartbeat));  // subscribes on the dead connection
+  waiters.push_back(enqueue(far, fast_heartbeat));  // This waiter subscribes on the dead connection.
   std::this_thread::sleep_for(10s);
   EXPECT_EQ(channels(), 2U);
   EXPECT_EQ(polling(), 0);

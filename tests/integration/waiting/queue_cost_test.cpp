@@ -1,4 +1,5 @@
-// What a queue costs the server, and what people see of it.
+// Tests that the number of commands which a script runs does not grow with the length of the queue, and what inspect()
+// reports about waiters.
 #include <algorithm>
 
 #include "framework/fixtures/queue_scripts.hpp"
@@ -62,7 +63,8 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
     }
-    if (names.at(0) == "TIME") names.erase(names.begin());  // the client may have sampled the clock first
+    // The client may have run a script of its own first, to read the server's clock.
+    if (names.at(0) == "TIME") names.erase(names.begin());
     EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
     late.blocking().leave(generous_timeout());
     return names;

@@ -1,4 +1,4 @@
-// Those who are dead or unreachable are passed over, and nobody else.
+// Tests that the queue's scripts skip waiters that are dead or unreachable, and no others.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -7,11 +7,11 @@ namespace {
 
 using namespace testing_support;
 
-constexpr std::size_t maximum = 512;  // that one call passes over
+constexpr std::size_t maximum = 512;  // the most dead waiters that one run of a script skips
 
 class QueueDeadWaiters : public QueueTest {
  protected:
-  // In the queue since a minute, alive for fifteen seconds from then.
+  // Returns a waiter that arrived a minute ago with a lifetime of 15 s, so it is dead unless it has sent a heartbeat.
   RawAcquire stale(const std::string& token) { return {.token = token, .arrival = seconds_ago(60), .life = "15000"}; }
   void plant_dead(std::size_t number) {
     const std::string arrival = seconds_ago(60);
@@ -24,7 +24,8 @@ class QueueDeadWaiters : public QueueTest {
     raw.command({"PEXPIRE", queue, "3600000"});
   }
 
-  // Returns the tokens of the RawAcquires that inspect lists, and checks that it counts as many.
+  // Returns the labels of the waiters that inspect() lists, and checks that its count of waiters agrees. The label of a
+  // RawAcquire is its token.
   Tokens inspected(BlockingBackend& through) {
     const LeaseInfo info = through.inspect(key, generous_timeout()).value();
     Tokens labels;
@@ -32,7 +33,7 @@ class QueueDeadWaiters : public QueueTest {
     EXPECT_EQ(info.waiters, labels.size());
     return labels;
   }
-  // Inspects as a user who may run only these commands.
+  // Like inspected(), but as a user who has only the permissions that these ACL rules give.
   Tokens inspected_with(std::vector<std::string> rules) {
     rules.insert(rules.begin(), {"ACL", "SETUSER", "inspector", "reset", "on", ">pw", "~*"});
     EXPECT_EQ(raw.command(rules).text, "OK");
@@ -54,7 +55,7 @@ TEST_F(QueueDeadWaiters, StaleWaiterIsSkipped) {
 TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
   hold();
   const RawAcquire old = stale("old");
-  ask(old);  // which says that it lives
+  ask(old);  // This request counts as a heartbeat.
   const double until = std::stod(raw.command({"HGET", seen, "old"}).text);
   EXPECT_NEAR(until, static_cast<double>(server_now()) / 1000 + 15'000, 5'000);
   EXPECT_GT(raw.pttl(seen), 0);
@@ -67,7 +68,8 @@ TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
   EXPECT_EQ(queued_tokens(), rest);
 }
 
-// A waiter asks for the second time after 0.9 to 1 heartbeat. With this lifetime, a heartbeat is 5 s.
+// With a lifetime of 15 s, the heartbeat interval is 5 s. A waiter's second request may come after only 90% of that
+// interval, and must then already be recorded as a heartbeat.
 TEST_F(QueueDeadWaiters, SecondRequestRestartsWaiterLifetime) {
   hold();
   ask({.token = "w", .arrival = std::to_string(server_now() - 4'500'000), .life = "15000"});
@@ -101,7 +103,8 @@ TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
   a.blocking().leave(generous_timeout());
 }
 
-// After its key has moved to this server, a waiter is in the queue with its former subscription too.
+// After its key has moved to this server, a waiter can have two queue entries. One of them names its former
+// subscription, on which nobody listens.
 TEST_F(QueueDeadWaiters, WaiterWithTwoSubscriptionsIsServedThroughSecond) {
   hold();
   RawClient listener(server.url());
@@ -234,7 +237,7 @@ TEST_F(QueueDeadWaiters, FutureEntryCountsOnlyWithHeartbeat) {
   release();
   EXPECT_FALSE(raw.exists(key));
   hold();
-  ask(early);  // the clock was set back, and it still asks
+  ask(early);  // As if the server's clock had been set back while this waiter keeps asking.
   release();
   EXPECT_EQ(holder(), "early");
 }
@@ -263,7 +266,7 @@ TEST_F(QueueDeadWaiters, InspectHidesOnlyThoseThatItsUserCanTellAreDead) {
   hold();
   insert_queue_entry(stale("dead").member(), seconds_ago(70));
   ask(stale("old"));
-  // This is the rule that acl.md gives for a user who only inspects.
+  // These are the permissions that docs/acl.md gives for a user who only inspects leases.
   EXPECT_EQ(inspected_with({"+eval", "+evalsha", "+get", "+hmget", "+hgetall", "+pttl", "+time", "+zcard", "+zrange"}),
             Tokens{"old"});
   EXPECT_EQ(inspected_with({"+@all", "-@hash"}), (Tokens{"dead", "old"}));

@@ -1,4 +1,5 @@
-// Failing servers: nothing is done by halves, and nobody loses its place.
+// Tests the queue's scripts on a server that refuses writes, is out of memory or has lost its scripts. No script may
+// leave its work half done, and no waiter may lose its place.
 #include <thread>
 
 #include "framework/fixtures/queue_scripts.hpp"
@@ -21,8 +22,8 @@ class QueueRequestFaults : public QueueTest {
     if (const auto* error = std::get_if<Error>(&outcome)) return *error;
     throw std::runtime_error("the try was answered");
   }
-  // While the server refuses to write: release and break do nothing, a waiter that asks gets the error, and nobody is
-  // lost.
+  // Makes the server refuse writes by calling `refuse`. Expects a release, a break and the waiters' requests to fail
+  // with an error that contains `word`, and to change nothing. After `allow`, the first waiter must get the lease.
   template <class Refuse, class Allow>
   void expect_nothing_is_changed_while(Refuse refuse, Allow allow, const std::string& word) {
     hold();

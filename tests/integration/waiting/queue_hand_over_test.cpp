@@ -1,4 +1,5 @@
-// Who gets a lease that is released, what that one receives, and in which order it is done.
+// Tests the hand-over of a released lease: which waiter gets it, what message that waiter receives, and in which order
+// the script writes.
 #include "framework/fixtures/queue_scripts.hpp"
 #include "framework/servers/grant_message.hpp"
 

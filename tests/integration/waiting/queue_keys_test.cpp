@@ -1,4 +1,5 @@
-// Which keys the scripts touch: those they declare, of this lease alone, none of them for ever.
+// Tests how the queue's scripts use keys. They must touch only the keys that they declare, keep the queues of different
+// leases apart, and give every key an expiry.
 #include <algorithm>
 #include <thread>
 
@@ -12,7 +13,7 @@ using namespace testing_support;
 
 class QueueKeys : public QueueTest {
  protected:
-  // All that can happen to a queue, in one go.
+  // Takes one queue through all its operations, so that a test can check the commands that the scripts have run.
   void life_cycle() {
     hold();
     TestWaiter a(backend, key, "a"), b(backend, key, "b"), c(backend, key, "c"), d(backend, key, "d", 120s);
@@ -21,7 +22,7 @@ class QueueKeys : public QueueTest {
     c.enqueue();
     d.ask(QueueMode::reserve);
     d.ask(QueueMode::reserve);
-    ask({.token = "old", .arrival = seconds_ago(60)});  // writes a sign of life
+    ask({.token = "old", .arrival = seconds_ago(60)});  // This waiter is old enough for its heartbeat to be stored.
     insert_queue_entry(RawAcquire{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
     release();
     (void)backend.inspect(key, generous_timeout());
@@ -42,11 +43,12 @@ class QueueKeys : public QueueTest {
     std::vector<std::string> argv{"COMMAND", "GETKEYS"};
     argv.insert(argv.end(), command.begin(), command.end());
     std::vector<std::string> keys;
-    for (const RawReply& each : raw.command(argv).elements) keys.push_back(each.text);  // an error for those without
+    // For a command without keys, the reply is an error, which has no elements.
+    for (const RawReply& each : raw.command(argv).elements) keys.push_back(each.text);
     return keys;
   }
-  // MONITOR in Valkey 8.1.1 does not escape all quotation marks, and the comments of our scripts have some. So the
-  // line is parsed again from the end of the text, which is a line break.
+  // Returns an EVAL line with the script's text left out. MONITOR in Valkey 8.1.1 does not escape all quotation marks,
+  // and our scripts contain some. So the line is parsed again, starting at the line break that ends the script.
   static MonitorLine without_script_text(const MonitorLine& eval) {
     return parse_monitor_line(R"([0 client] "EVAL" ")" + eval.line.substr(eval.line.rfind(R"(\n" ")")));
   }
@@ -85,7 +87,7 @@ TEST_F(QueueKeys, EveryKeyThatAScriptTouchesIsDeclared) {
 TEST_F(QueueKeys, NoKeyIsWrittenWithoutAnExpiryInTheSameScript) {
   Monitor monitor(server.url());
   life_cycle();
-  std::vector<std::string> open;  // sets and hashes that were written and have no expiry yet
+  std::vector<std::string> open;  // the sorted sets and hashes that were written but have no expiry yet
   int writes = 0;
   for (const MonitorLine& line : monitor.lines()) {
     if (!line.by_script()) {
@@ -121,7 +123,7 @@ TEST_F(QueueKeys, WrongTypeQueueKeyBlocksNeitherReleaseNorTry) {
   hold();
   TestWaiter a(backend, key, "a");
   a.subscribe();
-  (void)reply_as<Busy>(a.ask());  // without a place: it asks again and again
+  (void)reply_as<Busy>(a.ask());  // The waiter cannot join the queue, so it would have to poll.
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(raw.exists(key));
   EXPECT_TRUE(try_is_granted());

@@ -1,4 +1,5 @@
-// Giving up: nothing of a waiter stays, and what came too late for it goes to the next.
+// Tests waiters that leave the queue. Nothing of such a waiter may remain, and a lease that was just handed to it must
+// go to the next waiter.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -47,10 +48,12 @@ TEST_F(QueueLeave, LeaveRemovesOnlyTheQueueEntry) {
   EXPECT_EQ(holder(), "holder");
 }
 
+// A queue entry has two forms, one with the waiter's channel and one with "-" instead. Here each waiter has both.
 TEST_F(QueueLeave, LeaveRemovesEntryInEitherForm) {
   const auto doubled = [this](TestWaiter& waiter) {
     waiter.enqueue();
-    const std::string subscription = " " + subscription_of(waiter) + " ";  // a token may begin as a channel ID does
+    // The spaces keep the channel's ID from matching the start of the owner token.
+    const std::string subscription = " " + subscription_of(waiter) + " ";
     std::string bare = members().at(0);
     bare.replace(bare.find(subscription), subscription.size(), " - ");
     insert_queue_entry(bare, std::to_string(server_now()));
@@ -135,7 +138,7 @@ TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
 
 TEST_F(QueueLeave, EntryOfReleasingHolderIsDroppedNotGranted) {
   hold();
-  ask({.token = "holder"});  // changes nothing: it holds
+  ask({.token = "holder"});  // This adds no entry, because the token already holds the lease.
   insert_queue_entry(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
   TestWaiter a(backend, key, "a");
   a.enqueue();

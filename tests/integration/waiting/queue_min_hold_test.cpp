@@ -1,4 +1,4 @@
-// Who waits for a lease that was released before its min_hold is over.
+// Tests what happens to waiters when a lease is released before its min_hold is over.
 #include <algorithm>
 #include <iterator>
 

@@ -1,4 +1,4 @@
-// The queue at the server: who stands where, and that nobody overtakes.
+// Tests that the queue's scripts keep waiters in the order of their arrival, and that nobody overtakes them.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -89,7 +89,7 @@ TEST_F(QueueOrder, ArrivalInExponentNotationIsReturnedInDigits) {
 
 TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
   hold();
-  // Newer servers write such scores as 1.7e+15.
+  // Newer servers print scores with trailing zeros in exponent notation, such as 1.7e+15.
   for (const std::string round : {"1700000000000000", "1760000000000000", "1760000000100000"}) {
     const RawAcquire w{.token = "w" + round, .arrival = round};
     const RawReply reply = ask(w);
@@ -105,7 +105,7 @@ TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
   hold();
   TestWaiter a(backend, key, "a", 20s);
   a.enqueue();
-  raw.del(key);  // as if it had expired
+  raw.del(key);  // Simulate the expiry of the lease.
   const Busy busy = try_expecting_busy();
   EXPECT_EQ(busy.holder, "host:1 a");
   EXPECT_LE(busy.remaining.value_or(1h), 20s);
@@ -124,7 +124,7 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   b.enqueue();
   raw.del(key);
   c.subscribe();
-  const auto queued = reply_as<Queued>(c.ask());  // its first request
+  const auto queued = reply_as<Queued>(c.ask());  // This is the first request of c.
   EXPECT_EQ(queued.position.ahead, 1U);
   EXPECT_EQ(queued.busy.holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());

@@ -1,5 +1,5 @@
-// Where nobody can be notified, a turn is kept for its waiter until it asks. And what a waiter learns of its
-// subscription.
+// Tests that the lease is reserved for a waiter that cannot be notified, until that waiter asks for it. It also tests
+// users who lack some of the queue's commands, and how a waiter learns that its subscription does not work.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -10,10 +10,11 @@ using namespace testing_support;
 
 class QueueReserve : public QueueTest {
  protected:
-  // A backend whose user may do everything with keys, but for what the rules take away.
+  // Returns a backend whose user may do everything, except what these ACL rules forbid.
   BlockingBackend limited_backend(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
     std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + test_password, "~*", "+@all"};
-    if (raw.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");  // not Redis 6.0
+    // Allow all channels, unless the server is Redis 6.0, which has no such rule.
+    if (raw.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.emplace_back("&*");
     command.insert(command.end(), rules.begin(), rules.end());
     if (raw.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
     return BlockingBackend("redis://waiting:" + test_password + "@127.0.0.1:" + std::to_string(server.port()),
@@ -25,7 +26,7 @@ class QueueReserve : public QueueTest {
     EXPECT_GT(raw.pttl(key), lifetime.count() / 4);
     EXPECT_TRUE(contains(raw.get(meta).value_or(""), std::to_string(fence()) + " " + waiter.token() + " "));
   }
-  // Which makes it whole.
+  // Expects the waiter's next request to turn its reservation into a lease with the full ttl and the same fence.
   void expect_whole_after_asking(TestWaiter& waiter, Millis ttl) {
     const std::uint64_t reserved = fence();
     const auto granted = reply_as<Granted>(waiter.ask());
@@ -100,7 +101,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   release();
   expect_reserved_for(a);
   const std::uint64_t unused = fence();
-  raw.command({"PEXPIRE", key, "1"});  // sooner than it would
+  raw.command({"PEXPIRE", key, "1"});  // Make the reservation expire now.
   ASSERT_TRUE(eventually([&] { return !raw.exists(key); }));
   const auto granted = reply_as<Granted>(b.ask());
   EXPECT_GT(static_cast<std::uint64_t>(granted.fence), unused);
@@ -127,7 +128,8 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   EXPECT_EQ(holder(), b.token());
 }
 
-// A waiter with a long ttl asks for a reservation itself. These two have short ones, so the script must make it.
+// A waiter with a long ttl asks for only a short reservation in its queue entry. These two waiters have short ttls and
+// do not, so the test sees the reservation that the script itself makes.
 TEST_F(QueueReserve, ScriptReservesForWaitersThatItCannotNotify) {
   hold();
   TestWaiter polls(backend, key, "polls", 10s), listens(backend, key, "listens", 10s);
@@ -215,7 +217,7 @@ TEST_F(QueueReserve, WaiterThatCannotReadSharesStillLeavesTheQueue) {
   EXPECT_TRUE(members().empty());
 }
 
-// The process may end before it has read any reply.
+// A withdrawal must not need a second request, because the process may exit before it has read the first reply.
 TEST_F(QueueReserve, WithdrawalHandsOverToAReaderInOneRequest) {
   hold();
   TestWaiter a(backend, key, "a");

@@ -1,4 +1,4 @@
-// Waiters and a failing server.
+// Tests that waiters still get the lease when the server loses keys, drops connections, pauses or restarts.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -21,7 +21,9 @@ class QueueServerFaults : public QueueFaults {
 };
 
 TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueDeletion) {
-  work_time = 50ms;  // the others take turns during the heartbeat that a deleted waiter needs to return
+  // A waiter whose entry was deleted rejoins the queue only with its next heartbeat, and the others take turns
+  // meanwhile. Longer work keeps the number of those turns small.
+  work_time = 50ms;
   take_turns_despite({"DEL", queue_key_of(key)});
 }
 
@@ -54,7 +56,7 @@ TEST_F(QueueServerFaults, OldWaiterAcquiresWithinAHeartbeatAfterHeartbeatKeyLoss
 TEST_F(QueueServerFaults, WaitersProgressDespiteWrongTypeQueueKey) {
   auto waiters = behind_holder(4);
   raw.set(queue_key_of(key), "a string");
-  waiters.push_back(start_waiter(client));  // never has an entry
+  waiters.push_back(start_waiter(client));  // This waiter can never join the queue.
   std::this_thread::sleep_for(300ms);
   EXPECT_TRUE(holder.break_lease(key).value());
   expect_all_served(waiters, 2s);

@@ -1,4 +1,4 @@
-// Waiting over links that take their time.
+// Tests waiters whose connections to the server have a high latency.
 #include "waiters_fixture.hpp"
 
 namespace redlease {
@@ -43,7 +43,7 @@ TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
   Client far(url_over(14ms));
   std::stop_source source;
   auto waiter = enqueue(far, long_wait, source.get_token());
-  std::this_thread::sleep_for(100ms);  // it listens by now
+  std::this_thread::sleep_for(100ms);  // By now the waiter has got its reply, and is listening for a grant.
   source.request_stop();
   EXPECT_EQ(waiter.wait_for(60ms), std::future_status::ready);
   EXPECT_TRUE(waiter.get().cancelled);

@@ -1,4 +1,5 @@
-// Requests whose replies come late or never. A release is executed even if nobody reads a NOSCRIPT.
+// Tests requests that are delayed, or whose replies arrive late or never. In particular, a release must take effect
+// even if the server has lost its scripts and the client cannot read the NOSCRIPT reply.
 #include "framework/fixtures/queue_scripts.hpp"
 
 namespace redlease {
@@ -9,7 +10,7 @@ using namespace testing_support;
 
 class QueueUnreadReplies : public QueueTest {
  protected:
-  // From now on the newest connection receives nothing, and the server knows no script.
+  // Withholds all further replies on the open connections, and empties the server's script cache.
   void forget_and_withhold() {
     proxy.withhold_replies();
     raw.command({"SCRIPT", "FLUSH"});
@@ -43,7 +44,8 @@ TEST_F(QueueUnreadReplies, LeaseIsReleasedThoughItsNoscriptIsNeverRead) {
   expect_free();
 }
 
-// Asks with little time through something that delays it until the request is too old.
+// Calls `delay` to hold requests back, and lets a request of the waiter time out. Calls `resume` once that request is
+// so old that the server must refuse it.
 template <class Delay, class GoOn>
 void ask_too_late(TestWaiter& waiter, Delay delay, GoOn resume) {
   delay();
@@ -59,7 +61,8 @@ TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
   hold();
   TestWaiter a(far, key, "a");
   a.subscribe();
-  reply_as<Busy>(a.ask(QueueMode::once));  // the newest connection is now the one for requests
+  // Open the connection for requests last, so that proxy.newest() refers to it.
+  reply_as<Busy>(a.ask(QueueMode::once));
   const std::uint64_t before = proxy.newest().down;
   ask_too_late(
       a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
@@ -73,7 +76,8 @@ TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   hold();
   TestWaiter a(far, key, "a"), b(backend, key, "b");
   a.subscribe();
-  reply_as<Busy>(a.ask(QueueMode::last));  // opens the connection, and gives the server the queue's script
+  // This request opens the connection, and puts the queue's script into the server's cache.
+  reply_as<Busy>(a.ask(QueueMode::last));
   proxy.withhold_replies();
   const WaitReply reply = a.blocking().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
   ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
@@ -84,7 +88,7 @@ TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-// As when a firewall has forgotten the connection: nobody is notified, and a new one works.
+// The connection silently drops all requests, as when a firewall has forgotten it. A new connection works.
 TEST_F(QueueUnreadReplies, WaiterDropsUnresponsiveConnection) {
   TestWaiter a(far, key, "a");
   ASSERT_TRUE(far.ping(generous_timeout()).has_value());

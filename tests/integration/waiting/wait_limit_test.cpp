@@ -1,4 +1,4 @@
-// A wait lasts for as long as LeaseOptions::wait says, however short or long that is.
+// Tests that a wait lasts as long as LeaseOptions::wait says, however short or long that is.
 #include <limits>
 #include <utility>
 
@@ -14,6 +14,7 @@ using testing_support::outcome_of;
 struct WaitLimit : EachBackend {
   WaitLimit() { client.acquire("connect").release(); }
 
+  // Returns the outcome of an acquire with these options, while another Client holds the lease for the time `work`.
   AcquireOutcome outcome_behind(Millis work, const LeaseOptions& options) {
     LeaseGuard holder{other, "job", {.wait = 1s}};
     const std::jthread worker([&] {

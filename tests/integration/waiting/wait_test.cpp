@@ -1,4 +1,5 @@
-// Client::acquire with a wait.
+// Tests a blocking acquire that waits for its lease: when it returns, how it is stopped, and how it copes with
+// connection faults.
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
@@ -18,7 +19,7 @@ class BlockingAcquire : public EachTransport {
     return {.ttl = 30s, .wait = wait, .op_timeout = op_timeout};
   }
 
-  // Asks to stop while the call is under way.
+  // Runs `call` with a stop token that is stopped after 500 ms, and expects the call to return within 50 ms of that.
   template <class Call>
   static void expect_prompt_stop(Call call) {
     std::stop_source source;
@@ -45,7 +46,7 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   hold(60s);
   const Stopwatch watch;
   EXPECT_GT(busy_of(client.try_acquire<Lease>(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
-  EXPECT_GE(watch.elapsed_ms(), 270ms);  // it ends 20 ms and two round trips early
+  EXPECT_GE(watch.elapsed_ms(), 270ms);
   EXPECT_LE(watch.elapsed_ms(), 300ms);
   EXPECT_EQ(raw.get(key), "another");
 }
@@ -155,7 +156,9 @@ TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
   std::jthread healer([&] {
     RawClient admin(server.url());
     eventually([&] { return (first_token = admin.get(key)).has_value(); });
-    std::this_thread::sleep_for(1'500ms);  // after one timeout; a second one would replace the connection
+    // Heal the proxy after the first request has timed out. A second timeout would make the Client replace the
+    // connection.
+    std::this_thread::sleep_for(1'500ms);
     proxy.heal();
   });
   const Lease lease = lease_of(doubtful.try_acquire<Lease>(key, long_wait(20s, 1s)));

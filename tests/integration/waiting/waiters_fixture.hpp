@@ -1,5 +1,5 @@
 #pragma once
-// What the tests of waiting under faults stand on.
+// Provides the fixture and helpers for tests that run waiting Clients in threads, usually while faults are injected.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,7 +19,8 @@
 
 namespace redlease::testing_support {
 
-inline constexpr Millis at_once{10};  // in virtual time
+// The longest delay that the tests still count as immediate. It can be this short because they run in virtual time.
+inline constexpr Millis at_once{10};
 
 inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> op_timeout = {}) {
   return {.ttl = ttl, .wait = wait, .op_timeout = op_timeout};
@@ -27,7 +28,8 @@ inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> 
 
 inline Millis since(Deadline begun) { return std::chrono::duration_cast<Millis>(LeaseClock::now() - begun); }
 
-// Threads that take turns, each with its index, until this object is gone or its time is over.
+// Starts `count` threads, each of which calls `turn` with its index again and again, until end() is called or this
+// object is destroyed. minimum() and maximum() return the fewest and the most turns that a thread has completed.
 class WorkerThreads {
  public:
   using Turn = std::function<void(int index)>;
@@ -66,14 +68,16 @@ struct WaitResult {
   std::uint64_t fence{0};
 };
 
-// A server of its own, waiters, and what must be left on it in the end.
+// A fixture with a server of its own. It has helpers that start waiters, check that they get the lease in time and one
+// at a time, and check that they leave nothing behind on the server.
 class QueueFaults : public ::testing::Test {
  protected:
   using Waiters = std::vector<std::future<WaitResult>>;
 
   explicit QueueFaults(std::vector<std::string> config = {}) : server(std::move(config)) {}
 
-  // Works until the deadline at most, and checks exclusion and fences. Another library's lock has the fence 0.
+  // Simulates work under the lease, and checks that no two holders overlap and that fences grow. The work counts as
+  // protected only until `deadline`. Pass the fence 0 for another library's lock, which has none.
   void critical_section(Deadline deadline, std::uint64_t fence, LeaseClock::duration work) {
     std::unique_lock lock(mutex_);
     const Deadline now = LeaseClock::now();
@@ -101,7 +105,7 @@ class QueueFaults : public ::testing::Test {
                                        std::stop_token stop = {}) {
     return std::async(std::launch::async, [=, this, &of] { return take_turn(of, options, stop); });
   }
-  // Returns when the waiter is in the queue.
+  // Starts a waiter in another thread, and returns once it has joined the queue.
   std::future<WaitResult> enqueue(const Client& of, const LeaseOptions& options = long_wait,
                                   std::stop_token stop = {}) {
     const long long before = queued();
@@ -115,7 +119,7 @@ class QueueFaults : public ::testing::Test {
     return waiters;
   }
 
-  // Returns its fence.
+  // Expects the waiter to get the lease no later than `by`, and returns the fence that it got.
   static std::uint64_t expect_served(std::future<WaitResult>& waiter, Deadline by = deadline_in(at_once)) {
     const WaitResult end = waiter.get();
     EXPECT_EQ(end.outcome, AcquireOutcome::acquired);
@@ -132,7 +136,8 @@ class QueueFaults : public ::testing::Test {
     EXPECT_TRUE(std::ranges::is_sorted(expect_all_served(waiters, limit)));
   }
 
-  // No wait may fail, and in the end each thread has had `turns`. Calls `fault` again and again meanwhile.
+  // Lets `threads` threads compete for the lease until each has had it `turns` times, and expects every wait to
+  // succeed. Meanwhile it calls `fault` every 7 ms.
   void take_turns(
       const Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
     const WorkerThreads workers(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
@@ -147,17 +152,18 @@ class QueueFaults : public ::testing::Test {
   bool await_queued(long long count) {
     return eventually([&] { return queued() == count; }, 10s);
   }
-  // Kills the connections of this name and type (normal, pubsub); how many.
+  // Kills the connections with this client name and type ("normal" or "pubsub"), and returns how many there were.
   long long kill_named(const std::string& name, const char* type) {
     return kill_clients(raw, [&](const std::string& line) { return contains(line, " name=" + name + " "); }, {type});
   }
   std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:notify:*"}).elements.size(); }
-  // The entries of waiters that have no subscription.
+  // Returns how many waiters in the queue have no subscription, and therefore poll.
   std::ptrdiff_t polling() {
     return std::ranges::count_if(raw.command({"ZRANGE", queue_key_of(key), "0", "-1"}).elements,
                                  [](const RawReply& entry) { return contains(entry.text, " - "); });
   }
-  // Of the user "limited".
+  // Creates the user "limited", who may do everything except what the ACL rule forbids, and returns a URL for that
+  // user.
   std::string url_with_rule(const std::string& rule) {
     EXPECT_EQ(raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", rule}).text, "OK");
     return "redis://limited:pw@127.0.0.1:" + std::to_string(server.port());
@@ -169,8 +175,8 @@ class QueueFaults : public ::testing::Test {
     for (const std::string& left : raw.keys()) EXPECT_NE(raw.pttl(left), -1) << left << " never expires";
   }
 
-  static inline const LeaseOptions long_wait = wait_options(30s, 60s);      // a heartbeat is 5 s
-  static inline const LeaseOptions fast_heartbeat = wait_options(6s, 60s);  // 1 s
+  static inline const LeaseOptions long_wait = wait_options(30s, 60s);      // sends a heartbeat every 5 s
+  static inline const LeaseOptions fast_heartbeat = wait_options(6s, 60s);  // sends a heartbeat every second
 
   RedisServer server;
   RawClient raw{server.unix_url()};

@@ -1,17 +1,18 @@
 if(NOT REDLEASE_TEST_ALL OR NOT TARGET redlease_tool)
   return()
 endif()
-# Not with sanitizers: too slow for the limits of time, and ThreadSanitizer cannot follow a fork among threads.
+# The chaos tests are not built with sanitizers, which make the clients too slow for the time limits that are checked.
+# Also, ThreadSanitizer does not support forking a process that has threads.
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   return()
 endif()
 add_executable(chaos
   arena.cpp campaign.cpp chaos.cpp counter.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp lost_updates.cpp
   replicated_servers.cpp rules.cpp run_the_tool.cpp)
-set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
+set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # several source files define the same local names
 target_link_libraries(chaos PRIVATE redlease_tool_support CLI11::CLI11)
 
-# A short campaign in each topology.
+# Adds a test that runs a short campaign in one topology.
 function(redlease_chaos topology persistence minutes)
   add_test(NAME Chaos.${topology}
     COMMAND chaos --topology ${topology} --persistence ${persistence} --minutes ${minutes} ${ARGN})

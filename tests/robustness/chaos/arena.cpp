@@ -1,3 +1,5 @@
+// Implements the contenders of a chaos run that use the library. Each acquires, holds and releases leases in a loop,
+// and counts the violations that it sees.
 #include "arena.hpp"
 
 #include <fmt/core.h>
@@ -28,9 +30,11 @@ namespace {
 using std::chrono::duration_cast;
 using std::chrono::microseconds;
 
+// How often a holder checks its lease, and looks for a second holder.
 constexpr microseconds look_around{500};
 
-constexpr Millis warm_up{30'000};  // for buffers, pools and the allocator to find their size
+// A process takes its baseline Size only after this time, when its buffers, pools and heap have stopped growing.
+constexpr Millis warm_up{30'000};
 
 struct Size {
   std::int64_t memory{resident_kib()};
@@ -41,10 +45,11 @@ struct Size {
 // What the threads of a process share.
 struct Process {
   Client client, witness;
-  const MachineDelay delay{Millis(1)};  // a long wait would hide much if each tick counted
+  // Delays of up to 1 ms are ignored. Over a long wait they would add up, and could hide that a call was late.
+  const MachineDelay delay{Millis(1)};
 };
 
-// An AsyncGuard with the members of a LeaseGuard that a Player uses.
+// Adapts an AsyncGuard to the interface of a LeaseGuard, so that Player::stay() can use either.
 class AsyncHolding : public AsyncGuard {
  public:
   AsyncHolding(AsyncGuard guard, testing_support::AsyncCaller& caller)
@@ -65,7 +70,8 @@ class AsyncHolding : public AsyncGuard {
   std::optional<LossCause> loss_;
 };
 
-// A guard with await_release = false, whose release() is its destructor. The outcome is therefore not known.
+// A guard with await_release = false, which takes effect only in the destructor. So release() destroys the guard, and
+// cannot know the outcome.
 class QueuedHolding : public LeaseGuard {
  public:
   using LeaseGuard::LeaseGuard;
@@ -81,6 +87,7 @@ class QueuedHolding : public LeaseGuard {
   std::optional<LossCause> loss_;
 };
 
+// One contender, which runs on one thread.
 class Player {
  public:
   Player(Process& process, Arena& arena, int id, unsigned seed)
@@ -107,7 +114,7 @@ class Player {
       step();
       if (!settled && life.elapsed() > warm_up) settled.emplace();
     }
-    if (life.elapsed() < 2 * warm_up) return;  // too short to show whether it grows
+    if (life.elapsed() < 2 * warm_up) return;  // the process has not lived long enough to show a leak
     const Size now;
     ++arena_[Arena::measured];
     arena_.raise(Arena::growth, now.memory - settled->memory);
@@ -121,7 +128,7 @@ class Player {
     FencingToken fence;
   };
 
-  // One of very many names, for which nobody contends.
+  // Acquires and releases one of 100,000 other names, for which there is practically no contention.
   void visit() {
     const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
     const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
@@ -160,7 +167,7 @@ class Player {
     caller.leases->try_acquire(config_.key, options, stop.get_token(), testing_support::into(result));
     if (dice_.one_in(4)) {
       caller.loop.has_work(dice_.up_to(Millis(30)));
-      if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // the loop ends, perhaps with a grant in it
+      if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // drops the loop, and any grant in it
       stop.request_stop();
     }
     timed("asynchronous acquire", time_to_acquire(options.wait), [&] { return caller.loop.await(result); })
@@ -174,8 +181,9 @@ class Player {
             [&](const Unavailable& why) { unavailable(why); });
   }
 
-  // A single try ends within its op_timeout. When a wait is over, a request may still be in flight. The last request
-  // follows it, and may have to be withdrawn. On a slow network, each of the three can take an op_timeout.
+  // Returns how long an acquire may take. A single try ends within its op_timeout. When a wait is over, a request may
+  // still be in flight. A last request follows it, and may have to be withdrawn. On a slow network, each of the three
+  // can take an op_timeout.
   Millis time_to_acquire(std::chrono::duration<double, std::milli> wait) const {
     if (wait == Millis(0)) return config_.op_timeout;
     return std::chrono::ceil<Millis>(wait) + 3 * config_.op_timeout;
@@ -200,8 +208,10 @@ class Player {
     std::this_thread::sleep_for(dice_.up_to(Millis(10)));
   }
 
-  // Less the time for which this process stood still since `before`: the machine is busy, and the parent stops it. It
-  // counts twice, since a busy machine delays this thread as well as the one that measures it.
+  // Returns the part of `excess` that the library is responsible for. It subtracts the time for which this process
+  // could not run, because the machine was busy or a fault had paused the process. `before` is delay_.total() at the
+  // start of the measurement. The delay is subtracted twice, since a busy machine delays this thread as well as the one
+  // that measures the delay.
   Millis own(LeaseClock::duration excess, LeaseClock::duration before) {
     const auto rest = [&] { return duration_cast<Millis>(excess - 2 * (delay_.total() - before)); };
     // The thread that measures the delay may wake later than this one.
@@ -209,7 +219,8 @@ class Player {
     return rest();
   }
 
-  // Tells the board how much longer than its limit the call took.
+  // Runs `call` and returns its result. Records by how much the call exceeded `limit`, and counts it as late if that is
+  // more than tolerated_delay.
   template <class Call>
   std::invoke_result_t<Call> timed(const char* what, Millis limit, Call call) {
     const auto before = delay_.total();
@@ -237,7 +248,8 @@ class Player {
     return {holding.token().str(), fence};
   }
 
-  // `known`: the highest fence before the lease was first asked for.
+  // Uses a granted lease, either directly or through a guard, depending on the role. `known` is the highest fence that
+  // any client had received before this lease was requested.
   void hold(Lease lease, std::int64_t known) {
     const Write mine = on_grant(lease, *lease.fencing_token(), known);
     if (role_ != Role::guard) {
@@ -253,7 +265,7 @@ class Player {
                               {.ttl = config_.ttl, .op_timeout = config_.op_timeout, .await_release = false});
           stay(guard, mine);
         }
-      } catch (const LeaseLost&) {  // this process was stopped between the grant and the guard
+      } catch (const LeaseLost&) {  // the lease expired before the guard was made, because this process was paused
         if (LeaseClock::now() < deadline) throw;
         journal_.note(Journal::lost, deadline);
         arena_.board.leave(id_);
@@ -263,11 +275,12 @@ class Player {
     late_ = mine;
   }
 
-  // Whoever meets another inside tells it once.
+  // Holds the lease for a random time, writes under it, and releases it. If another contender holds the lease at the
+  // same time, this counts one overlap.
   template <class Holding>
   void stay(Holding& holding, const Write& mine) {
     Board& board = arena_.board;
-    // Most are short; the long ones are renewed, or lost.
+    // Most holds are short. A few last long enough for the lease to be renewed, or lost.
     const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? config_.ttl : Millis(3)));
     bool met = false;
     const auto look = [&] {
@@ -361,7 +374,8 @@ class Player {
     }
   }
 
-  // As if it had been on its way since the lease ended.
+  // Repeats the write of this contender's previous lease, as if it had been delayed in the network. It does so only if
+  // a higher fence has been written since, so the witness must refuse the write.
   void write_late() {
     if (!late_ || arena_[Arena::highest_written] <= static_cast<std::int64_t>(to_integer(late_->fence))) return;
     if (accepted(*late_)) {
@@ -404,17 +418,18 @@ void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {
 }  // namespace
 
 void run_client(const std::string& url, const std::string& server, Arena& arena, int id, unsigned seed) {
-  // What the parent has open: as long as it is open here, its other end does not learn that the parent has closed it.
+  // Close the descriptors inherited from the parent. Otherwise a connection that the parent closes would stay open.
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
   const Role role = arena.roles.at(static_cast<std::size_t>(id));
   if (role == Role::tool) return run_the_tool(url, arena, id, seed);
   if (role != Role::plain) return run_players(url, arena, id, seed);
-  std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
+  // hiredis does not suppress SIGPIPE. The other roles leave the signal enabled, because redlease must not raise it.
+  std::signal(SIGPIPE, SIG_IGN);
   while (arena.board.count(Board::stop_requested) == 0) {
     try {
       contend_in_plain_redis(server, arena.config, arena.board, id);
     } catch (const std::runtime_error&) {
-      std::this_thread::sleep_for(Millis(10));  // the server is away, or refuses
+      std::this_thread::sleep_for(Millis(10));  // the server is down, or refuses commands
     }
   }
 }

@@ -22,16 +22,17 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis back_within{60'000};  // service, after a fault. Sentinels may need half of it
+// After a fault, each lease must be granted again within this time. Sentinels may need half of it.
+constexpr Millis back_within{60'000};
 
-// What a fault did, in all.
+// The statistics of one kind of fault, over all the times that it was injected.
 struct Seen {
   int times{};
   std::int64_t sections{}, lost{}, unknown{}, unavailable{}, overlaps{}, lost_early{};
   Millis until_back{};  // the longest time until both leases were granted again
 };
 
-// A client that stands still as long as this exists.
+// Keeps a client process paused for as long as this object exists. Does nothing if `contest` is null.
 class Standstill {
  public:
   Standstill(Contest* contest, int id) : contest_(contest), id_(id) {
@@ -48,6 +49,7 @@ class Standstill {
   const int id_;
 };
 
+// Returns every combination of a background fault with one of `faults`, which is injected while the first is in effect.
 std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const std::vector<Fault>& faults) {
   std::vector<Fault> all;
   for (const BackgroundFault& first : background) {
@@ -59,13 +61,15 @@ std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const s
   return all;
 }
 
+// One part of a campaign, with its own client processes. A lossy round injects faults that may break mutual exclusion.
 class Round {
  public:
   Round(Deployment& deployment, bool lossy, unsigned seed, RedisServer& witness, const std::string& journal)
       : deployment_(deployment), lossy_(lossy), dice_(seed), begun_(LeaseClock::now()) {
     const std::vector<std::string> keys = deployment.keys();
     const bool plain = deployment.plain_server() != nullptr;
-    // The many wait in a queue. The few do not, since a plain client gets no turn beside a queue.
+    // The first lease has many contenders, most of which wait in its queue. The second has only a few. If there are
+    // plain clients, none of those few waits, because a plain client never gets a lease that has a queue.
     const std::array roles{
         std::vector{Role::guard, Role::guard, Role::async, Role::waiter, Role::waiter, Role::waiter, Role::tries,
                     Role::tries, Role::tool},
@@ -96,10 +100,10 @@ class Round {
   void run(Millis length, std::vector<Fault> faults) {
     await_service();
     const Deadline end = deadline_in(length);
-    // A short round goes on until it has seen an overlap: check_history() wants one. Then only what surely loses leases
-    // strikes.
+    // check_history() requires that a lossy round has seen two holders at once. If it has not by `end`, the round goes
+    // on for up to a minute, using only the faults that are certain to lose leases.
     const Deadline latest = detail::deadline_after(end, lossy_ ? Millis(60'000) : Millis(0));
-    const std::size_t surely_lossy = faults_that_lose_data({}).size();  // the first of Deployment::lossy_faults()
+    const std::size_t surely_lossy = faults_that_lose_data({}).size();  // these come first in lossy_faults()
     while (LeaseClock::now() < end || (LeaseClock::now() < latest && total().overlaps == 0)) {
       const std::size_t kinds = LeaseClock::now() < end ? faults.size() : surely_lossy;
       strike(faults[dice_.one_of(static_cast<unsigned>(kinds))]);
@@ -107,7 +111,7 @@ class Round {
     }
   }
 
-  // Faults of the clients themselves.
+  // Returns the faults that pause or kill a client process.
   std::vector<Fault> client_faults() {
     const Millis longest = 5 * arenas_[0]->config.ttl;
     return {{"SIGSTOP of a client that holds the lease",
@@ -131,7 +135,7 @@ class Round {
              true}};
   }
 
-  // The rules that are checked at the end.
+  // Ends the client processes, and checks the rules that apply to the round as a whole.
   void check_history(const std::vector<RedisServer*>& servers) {
     const auto length = std::chrono::duration_cast<Millis>(LeaseClock::now() - begun_);
     for (std::size_t i = 0; i < arenas_.size(); ++i) {
@@ -139,8 +143,8 @@ class Round {
       if (contests_[i]->anyone_ended()) broken("a client process ended before its time", arena);
       const std::string ends = contests_[i]->finish(arena.board);
       if (!ends.empty()) broken("client processes ended badly: " + ends, arena);
-      // A primary that was replaced may renew leases until it learns that. A quorum may renew a lease if it has lost
-      // the newer one.
+      // With several servers, a lossy round may see an old lease renewed after a newer grant. A replaced primary renews
+      // leases until it learns of the failover, and a quorum may renew a lease if it has lost the newer one.
       const Guarantees promises{.exclusion = !lossy_, .no_revival = !lossy_ || servers.size() == 1};
       for (const std::string& violation : arena.violations(promises, length)) broken(violation, arena);
     }
@@ -223,7 +227,7 @@ class Round {
     return seen;
   }
 
-  // For whoever wants to know why nobody is served for seconds.
+  // Prints what each server stores for this lease, to help find out why nobody has been granted it for seconds.
   void describe(const std::string& key) {
     for (RedisServer* server : deployment_.servers()) {
       RawClient client(server->unix_url());
@@ -235,7 +239,7 @@ class Round {
     }
   }
 
-  // Until each lease was held again.
+  // Waits until each lease has been held once more, and returns how long that took.
   Millis await_service() {
     const Stopwatch watch;
     for (const auto& arena : arenas_) {
@@ -245,13 +249,14 @@ class Round {
       while (!eventually(served)) {
         describe(arena->config.key);
         if (LeaseClock::now() > latest) throw std::runtime_error(arena->config.key + ": nobody is served any more");
-        deployment_.restore();  // a primary may have been replaced after all was well
+        deployment_.restore();  // another failover may have happened since the last restore()
       }
     }
     return watch.elapsed_ms();
   }
 
-  // Often a client stands still meanwhile, whatever it was doing.
+  // Injects one fault, waits for the service to recover, and updates the fault's statistics. During a third of the
+  // server and network faults, a random client is paused too.
   void strike(const Fault& fault) {
     const Seen before = total();
     const auto lease = dice_.one_of(2);
@@ -259,7 +264,8 @@ class Round {
     const bool stopped = dice_.one_in(3) && !fault.of_a_client;
     fmt::print(stderr, "{:9.3f} s  {}{}\n", std::chrono::duration<double>(LeaseClock::now() - begun_).count(),
                fault.name, stopped ? ", and a client stands still" : "");
-    Dice own(dice_.roll());  // so that what comes after it does not depend on how often it rolls
+    // The fault gets its own Dice, so that the later faults do not depend on how many random numbers this one uses.
+    Dice own(dice_.roll());
     {
       const Standstill standstill{stopped ? contests_[lease].get() : nullptr, id};
       fault.strike(own);
@@ -306,7 +312,8 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
       for (Fault& fault : round.client_faults()) faults.push_back(std::move(fault));
       faults.push_back(kinds.emplace(deployment).client_fault());
     }
-    // If the first fails, the second may fail too, as a server may still hang. Both reasons are told.
+    // Runs a step, and records an exception as a violation, so that the later steps still run. They may then fail too,
+    // for example because a server still hangs, and all the failures are reported.
     const auto attempt = [&](auto step) {
       try {
         step();

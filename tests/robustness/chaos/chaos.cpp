@@ -1,4 +1,5 @@
-// Breaks real servers, networks and clients on purpose, and judges what leases do meanwhile.
+// The main program of the chaos tests, which scripts/chaos starts. It injects faults into real servers, networks and
+// client processes, and checks that leases keep their guarantees meanwhile.
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
@@ -63,7 +64,8 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "the history cannot be written to {}\n", history);
     return 1;
   }
-  const TempDir dir;  // for the files of all processes, also of those that are killed
+  // All child processes put their temporary files here, so that the files are removed even if a process is killed.
+  const TempDir dir;
   ::setenv("TMPDIR", dir.path().c_str(), 1);
   const ServersWithOwnClocks clocks;
   const std::string journals = dir.path() + "/journals/";

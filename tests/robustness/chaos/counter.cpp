@@ -20,7 +20,8 @@ std::optional<std::int64_t> Counter::read(const GuardedCommand& command) {
   return std::nullopt;
 }
 
-// A counter that has fallen since the read was lost by the server, which if_held() cannot prevent.
+// GETSET returns the value that it has replaced. If that is higher than the value that we read, we have overwritten an
+// update. If it is lower, the server has lost writes, which if_held() cannot prevent, so that is no violation.
 Counter::Outcome Counter::write(const Update& update) {
   const RawReply reply = send(update.write);
   if (reply.kind == RawReply::Kind::array)

@@ -1,5 +1,6 @@
 #pragma once
-// A counter that lives beside a lease, and that the lease's holders change with if_held(). No fault may lose an update.
+// Provides a counter that is stored on a lease's server, and that the lease's holders increment with if_held(). The
+// chaos run checks that no holder ever overwrites the update of another.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -11,10 +12,12 @@
 
 namespace redlease::inline v0 {
 
-/// A counter's key is this and the lease's name in braces, which puts both into the same slot of a cluster.
+/// A counter's key is this prefix followed by the lease's name in braces. The braces put the counter into the same
+/// cluster slot as the lease.
 inline constexpr const char* counter_prefix = "count:";
 
-/// One application's connection to the counter. It turns to the next server whenever one fails. Not thread-safe.
+/// One application's connection to the counter. It switches to the next server whenever a request fails. Not
+/// thread-safe.
 class Counter {
  public:
   /// A write that adds 1 to the value that was read.
@@ -24,8 +27,8 @@ class Counter {
   };
   enum class Outcome : std::uint8_t {
     accepted,
-    refused,    ///< with LEASELOST
-    failed,     ///< with another error, or without a reply
+    refused,    ///< the server replied LEASELOST
+    failed,     ///< the server replied with another error, or not at all
     overwrote,  ///< it was accepted, although somebody else had raised the counter since the read
   };
 

@@ -1,5 +1,5 @@
 #pragma once
-// The servers of each topology, and the faults that are tried there.
+// Declares Deployment, which runs the real servers of one topology and lists the faults that can be injected there.
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,22 +13,29 @@ class Deployment {
  public:
   virtual ~Deployment() = default;
 
-  virtual std::string url(int id) = 0;                                 ///< for the client with this id
-  virtual const RedisServer* plain_server() { return nullptr; }        ///< for plain SET NX PX clients; null: none
-  virtual std::vector<RedisServer*> servers() = 0;                     ///< all that store leases
-  virtual std::vector<std::string> keys() { return {"hot", "warm"}; }  ///< the two that are contended for
+  /// Returns the URL for the client with this id.
+  virtual std::string url(int id) = 0;
+  /// Returns the server for clients that use SET NX PX without redlease, or null if the topology has no such clients.
+  virtual const RedisServer* plain_server() { return nullptr; }
+  /// Returns all servers that store leases.
+  virtual std::vector<RedisServer*> servers() = 0;
+  /// Returns the two lease names that the clients contend for.
+  virtual std::vector<std::string> keys() { return {"hot", "warm"}; }
 
-  virtual std::vector<Fault> safe_faults() = 0;   ///< exclusion is promised under these
-  virtual std::vector<Fault> lossy_faults() = 0;  ///< it may fail under these; first faults_that_lose_data()
-  /// Exclusion is promised under each of these alone. Any safe fault can strike meanwhile.
+  /// Returns the faults under which a lease must never have two holders.
+  virtual std::vector<Fault> safe_faults() = 0;
+  /// Returns the faults that may give a lease two holders. The list must begin with faults_that_lose_data().
+  virtual std::vector<Fault> lossy_faults() = 0;
+  /// Returns the faults that can stay in effect while one of the safe_faults() is injected. On its own, none of them
+  /// may give a lease two holders.
   virtual std::vector<BackgroundFault> background_faults() = 0;
-  /// Returns when all servers are in their places again, after a fault.
+  /// Waits until the deployment is healthy again after a fault, so that each primary has its replica.
   virtual void restore() {}
-  /// For the contenders; `lossy`: while lossy faults are tried.
+  /// Returns the clients' settings. `lossy` is true for the round that injects lossy_faults().
   virtual ContestConfig config(bool lossy) const = 0;
 
-  /// What contradicts the promises in the server's own history of this key, if there is one that is whole. Stops the
-  /// server.
+  /// Shuts the server down, and returns the violations that its append-only file shows for this key. Returns nothing if
+  /// the topology has no complete record of the key's history.
   virtual std::vector<std::string> violations_in_history(const std::string&) { return {}; }
 };
 
@@ -39,7 +46,7 @@ std::unique_ptr<Deployment> quorum_of_three(Persistence);
 std::unique_ptr<Deployment> sentinel_group(Persistence);
 std::unique_ptr<Deployment> cluster_of_six(Persistence);
 
-/// Lines for redis.conf.
+/// Returns the lines of redis.conf that select this kind of persistence.
 std::vector<std::string> lines_for(Persistence);
 
 }  // namespace redlease::inline v0

@@ -1,4 +1,5 @@
-// How long a cluster needs to replace a primary, and which ttl outlasts that.
+// Measures how long a cluster takes to replace a failed primary, and how long a ttl must be for a guard to survive
+// that.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -23,14 +24,16 @@ double in_seconds(Millis time) { return std::chrono::duration<double>(time).coun
 
 void measure_once(bool hang, Millis node_timeout) {
   TestCluster cluster(3, true);
-  // Only now, because nodes with a long timeout are slow to find each other.
+  // The node timeout is set only after the cluster has formed, because nodes with a long timeout are slow to find each
+  // other.
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     RawClient(cluster.node(i).unix_url()).config_set("cluster-node-timeout", std::to_string(node_timeout.count()));
   }
   const std::string tag = cluster.key_at(0);
   Client client(cluster.url());
   std::map<Millis, std::deque<LeaseGuard>> guards;
-  // Spread over the longest renewal interval, so that the fault meets guards in every phase.
+  // The guards are created over the length of the longest renewal interval, so that the failure hits them at every
+  // point of their renewal cycle.
   for (int i = 0; i < guards_per_ttl; ++i) {
     for (const int percent : {180, 200, 240, 300, 400}) {
       const Millis ttl = node_timeout * percent / 100;
@@ -48,7 +51,8 @@ void measure_once(bool hang, Millis node_timeout) {
     std::this_thread::sleep_for(Millis(100));
   }
   const Millis promotion = watch.elapsed_ms();
-  std::this_thread::sleep_for(guards.rbegin()->first - promotion);  // then each guard was renewed or lost
+  // Wait until the longest ttl has passed since the failure. By then each guard has been either renewed or lost.
+  std::this_thread::sleep_for(guards.rbegin()->first - promotion);
 
   fmt::print("{}: promoted after {:.1f} s; lost of {} guards, by ttl:", hang ? "SIGSTOP" : "SIGKILL",
              in_seconds(promotion), guards_per_ttl);

@@ -13,7 +13,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-// The same commands to each of the servers.
+// Sends the commands to each of the servers. Throws if a server replies with an error.
 void send_to_all(const std::vector<RedisServer*>& servers, const std::vector<std::vector<std::string>>& commands) {
   for (RedisServer* server : servers) {
     RawClient client(server->unix_url());
@@ -25,20 +25,20 @@ void send_to_all(const std::vector<RedisServer*>& servers, const std::vector<std
 }
 
 void keep_busy(const std::vector<RedisServer*>& servers, Millis length) {
-  send_to_all(servers, {{"CONFIG", "SET", "lua-time-limit", "20"}});  // from then on it answers BUSY
+  send_to_all(servers, {{"CONFIG", "SET", "lua-time-limit", "20"}});  // after 20 ms, other clients get BUSY
   std::deque<RawClient> scripts;
   for (RedisServer* server : servers) {
     scripts.emplace_back(server->unix_url()).send({"EVAL", "while true do end", "0"});
   }
   std::this_thread::sleep_for(length);
   for (RedisServer* server : servers) {
-    // Until it has begun there is nothing to kill.
+    // SCRIPT KILL fails if the script has not started yet, so we retry it.
     const auto killed = [&] { return RawClient(server->unix_url()).command({"SCRIPT", "KILL"}).text == "OK"; };
     if (!eventually(killed)) throw std::runtime_error("the busy script does not end");
   }
 }
 
-// All but the sentinels' connections: without these they would replace the primary.
+// Closes the connections of the server's clients, but not those of sentinels, which would otherwise start a failover.
 void cut_clients(RawClient& client) {
   kill_clients(client, [](const std::string& line) { return !is_of_sentinel(line); });
 }
@@ -56,21 +56,22 @@ void refuse_connections(const std::vector<RedisServer*>& servers, Millis length)
   for (RawClient& client : stay) client.config_set("maxclients", usual);
 }
 
-// What the clients' user can do without for a while.
+// ACL rules that each take away a permission which the clients need.
 constexpr std::array rights{"-evalsha", "-get",  "-set",     "-del",       "-pexpire", "-pttl",
                             "-time",    "-zadd", "-publish", "-subscribe", "resetkeys"};
 
-// All policies that may evict a lease.
+// All values of maxmemory-policy that may evict a lease.
 constexpr std::array policies{"allkeys-lru",  "allkeys-lfu",     "allkeys-random", "volatile-lru",
                               "volatile-lfu", "volatile-random", "volatile-ttl"};
 
-// Moves its wall clock by so much against the machine's.
+// Moves the server's wall clock by this much, relative to the machine's clock.
 void shift_clock(const RedisServer& server, std::chrono::microseconds by) {
   WallClock clock(server.dir());
   clock.set_ahead(clock.ahead() + by);
 }
 
-// Throws if it does not follow. Then the faults of its clock were none.
+// Throws unless the server's TIME shows the offset that we have set. Without this check, the clock faults might have no
+// effect and nobody would notice.
 void check_clock(const RedisServer& server) {
   using namespace std::chrono;
   const auto machine = [] { return system_clock::now().time_since_epoch(); };
@@ -85,7 +86,7 @@ void check_clock(const RedisServer& server) {
   }
 }
 
-// Runs 0.5 % fast, or slow.
+// Makes the server's clock run 0.5 % fast (direction 1) or slow (direction -1) for this long.
 void slew_clock(const RedisServer& server, Millis length, int direction) {
   constexpr Millis step{10};
   for (Millis done{0}; done < length; done += step) {
@@ -94,7 +95,8 @@ void slew_clock(const RedisServer& server, Millis length, int direction) {
   }
 }
 
-// For the connections that live, and for those to come.
+// Applies `faults` to the proxy's connections for this long. The faults affect only new connections, so the existing
+// ones are cut to make the clients reconnect.
 void spoil(FaultProxy& proxy, const Faults& faults, Millis length) {
   proxy.on_new(faults);
   proxy.cut_all();
@@ -207,8 +209,8 @@ std::vector<Fault> clock_faults(const Victims& all, Millis longest) {
                check_clock(*server);
                std::this_thread::sleep_for(dice.up_to(longest / 8));
              }
-             // Until the clocks have reached the old time again, a server that loses its data could repeat fences. That
-             // would be a second fault.
+             // Wait until the clocks have reached their old time again. Before that, a server that loses its data in
+             // the next fault could repeat fences, which the guarantees allow for such a combination of faults.
              std::this_thread::sleep_for(by);
            }},
           {"a clock runs fast, and then slow", [=](Dice& dice) {
@@ -243,7 +245,8 @@ std::vector<Fault> network_faults(const std::function<FaultProxy&(Dice&)>& proxy
          Faults faults;
          DirectionFaults& way = dice.one_in(2) ? faults.up : faults.down;
          way.dribble = 1;
-         if (dice.one_in(2)) way.every = Millis(100);  // then most of it comes only at the end of the fault
+         // At this rate, most of the data arrives only when the fault ends.
+         if (dice.one_in(2)) way.every = Millis(100);
          spoil(proxy(dice), faults, dice.up_to(longest));
        }},
       {"network: cut after some bytes",

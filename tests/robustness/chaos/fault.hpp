@@ -1,5 +1,5 @@
 #pragma once
-// Harm that is done on purpose to servers, and to what lies between them and their clients.
+// Declares the faults that a chaos run injects into servers, their clocks, and the network between servers and clients.
 #include <functional>
 #include <string>
 #include <vector>
@@ -10,42 +10,47 @@
 
 namespace redlease::inline v0 {
 
-/// Harm that ends when `strike` returns. The dice decide its length and its other details.
+/// One kind of fault. `strike` injects it, and returns when it is over. Its duration and other details are drawn from
+/// the Dice.
 struct Fault {
   std::string name;
   std::function<void(Dice&)> strike;
-  bool of_a_client{false};  ///< if not, a client may be stopped at the same time
+  /// Whether the fault hits a client process. During other faults, the campaign may also pause a client.
+  bool of_a_client{false};
 };
 
-/// A fault that lasts while a second one strikes.
+/// A fault that stays in effect while a second one is injected. `around` starts the fault, calls `second`, and ends the
+/// fault.
 struct BackgroundFault {
   std::string name;
   std::function<void(Dice&, const std::function<void()>& second)> around;
 };
 
-/// Delays all that passes these proxies, replication included, by at most `max_delay` each way.
+/// Returns a fault that delays all traffic through these proxies, including replication, by up to `max_delay` each way.
 BackgroundFault slow_network(const std::vector<FaultProxy*>&, Millis max_delay);
 
 std::vector<Fault> joined(std::vector<Fault>, const std::vector<Fault>&);
 
-/// The servers that the next fault is for.
+/// A function that chooses the servers which a fault hits.
 using Victims = std::function<std::vector<RedisServer*>(Dice&)>;
 
-/// Servers that hang, are busy, pause clients, cut them off, refuse connections or commands, forget scripts, or have no
-/// memory left; for so long at most.
+/// Returns faults in which servers hang, run a busy script, pause or disconnect their clients, refuse connections or
+/// commands, flush their scripts, or run out of memory. Each fault lasts for at most `longest`.
 std::vector<Fault> faults_that_keep_data(const Victims&, Millis longest);
 
-/// Servers that lose their data without a restart.
+/// Returns faults in which servers lose their data without a restart, by FLUSHALL or by eviction.
 std::vector<Fault> faults_that_lose_data(const Victims&);
 
-/// Wall clocks that are set back by at most `longest`, or run fast and then slow. Afterwards they agree again. `all`
-/// must name all servers, and they must have been started while a ServersWithOwnClocks existed.
+/// Returns faults that set the servers' wall clocks back by at most `longest`, or make one clock run fast and then
+/// slow. Afterwards the clocks agree again. `all` must return all servers, which must have been started while a
+/// ServersWithOwnClocks existed.
 std::vector<Fault> clock_faults(const Victims& all, Millis longest);
 
-/// The same for wall clocks that are set forward.
+/// Returns a fault that sets all wall clocks forward. The requirements on `all` are those of clock_faults().
 Fault clocks_set_forward(const Victims& all, Millis by);
 
-/// A network that is slow, cuts, withholds, or is not there; for so long at most.
+/// Returns faults in which a proxy delays or withholds traffic, or cuts or refuses connections. Each fault lasts for at
+/// most `longest`.
 std::vector<Fault> network_faults(const std::function<FaultProxy&(Dice&)>&, Millis longest);
 
 }  // namespace redlease::inline v0

@@ -1,4 +1,4 @@
-// One server, and a quorum.
+// Defines the deployments without replication, which are a single server and a quorum of three servers.
 #include <deque>
 #include <thread>
 
@@ -9,7 +9,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-// For so long at most it is down.
+// Returns a fault that shuts servers down cleanly, and restarts each with its data after at most `longest`.
 Fault restart_in_good_order(const Victims& victims, Millis longest) {
   return {"SIGTERM, restart with its data", [=](Dice& dice) {
             for (RedisServer* server : victims(dice)) {
@@ -109,14 +109,16 @@ class Quorum final : public Deployment {
     for (const Fault& restart : {restart_in_good_order(one, longest_), crash(one, longest_), restart_empty(one)}) {
       faults.push_back({restart.name, [this, restart](Dice& dice) {
                           restart.strike(dice);
-                          // Servers tell their age in whole seconds. Until then no other may restart.
+                          // No other server may restart until this one's quarantine is over. We wait one more second,
+                          // because servers report their uptime in whole seconds.
                           std::this_thread::sleep_for(quarantine_ + Millis(1'000));
                         }});
     }
     return faults;
   }
 
-  // No clock is set forward: clients notice that one after another, and if data is lost meanwhile, fences may repeat.
+  // A quorum's clocks are never set forward. Clients notice such a jump at different times, and if data is lost
+  // meanwhile, fences may repeat.
   std::vector<Fault> lossy_faults() override { return faults_that_lose_data(all_); }
 
   std::vector<BackgroundFault> background_faults() override {

@@ -18,7 +18,8 @@ namespace {
 
 enum Count : std::size_t { over_limit, same_slot, stale_fence, second_start, highest_fence, guards, terms, jobs };
 
-// A client's hold in one atomic word. That of a stopped or killed process ends by itself.
+// What a client currently holds, packed into 64 bits so that other processes can read it atomically. It includes the
+// deadline, so the hold of a paused or killed process ends by itself.
 struct Hold {
   std::uint32_t until;  // in ms since the program began
   std::uint16_t limit;
@@ -31,7 +32,7 @@ std::uint32_t to_millis(Deadline time) {
   return static_cast<std::uint32_t>((std::max(time, program_start) - program_start) / Millis(1));
 }
 
-// Faults strike the cluster slots of the deployment's keys.
+// Returns a name in the same cluster slot as `key`, because the faults are aimed at the slots of the deployment's keys.
 LeaseKey in_slot_of(const std::string& key) { return fmt::format("{{{}}}kinds", key); }
 
 }  // namespace
@@ -42,7 +43,8 @@ KindsContest::KindsContest(Deployment& deployment)
       contest_(clients, [this, &deployment](int id) { run_client(deployment.url(id), id); }) {}
 
 void KindsContest::run_client(const std::string& url, int id) {
-  for (int fd = 3; fd < 1'024; ++fd) ::close(fd);  // or the parent's connections would outlive its close()
+  // Close the descriptors inherited from the parent. Otherwise a connection that the parent closes would stay open.
+  for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
   Client client(url, {.quarantine = config_.quarantine, .acks = config_.acks});
   Dice dice(static_cast<unsigned>(::getpid()));
   while (board_.count(Board::stop_requested) == 0) {
@@ -56,7 +58,7 @@ void KindsContest::run_client(const std::string& url, int id) {
 }
 
 void KindsContest::take_turn(Client& client, Dice& dice, int id, bool is_quorum) {
-  // Without a limit, so that a deadlock lasts.
+  // The wait has no limit, so that a deadlock persists until finish() detects it.
   const LeaseOptions options{.ttl = config_.ttl, .wait = forever, .op_timeout = config_.op_timeout};
   const std::int64_t known_fence = counts_.counter(highest_fence);
   const auto hold = [&](Count kind, FencingToken token, const std::function<Deadline()>& deadline, Share share = {},
@@ -99,7 +101,8 @@ void KindsContest::take_turn(Client& client, Dice& dice, int id, bool is_quorum)
   }
 }
 
-// Holds that are the same in two passes existed together between them.
+// Checks that the current holders do not exceed the limit or share a slot. The holds cannot all be read atomically, so
+// each is read twice. Those that have not changed all existed at the same moment, between the two passes.
 void KindsContest::check_holders() {
   std::array<std::int64_t, clients> first{};
   for (std::size_t id = 0; id < first.size(); ++id) first[id] = holders_.counter(id);

@@ -7,14 +7,16 @@
 
 namespace redlease::inline v0 {
 
-/// Processes that use one name as semaphore, reader, one of several names, leader and periodic job. Only for faults
-/// under which exclusion is promised.
+/// Runs client processes that all use the same name in different ways: as a semaphore, as a read lock, as one of
+/// several names, for leader election and for a periodic job. Use it only with faults under which mutual exclusion is
+/// guaranteed.
 class KindsContest {
  public:
   explicit KindsContest(Deployment&);
-  /// Stops or kills one of them.
+  /// Returns a fault that pauses one of the processes, and then resumes or kills it.
   Fault client_fault();
-  /// Waits until each is served again, ends them, and returns the rules that were broken.
+  /// Waits until each process has been granted a lease again, ends the processes, and returns the rules that were
+  /// broken.
   std::vector<std::string> finish();
 
  private:

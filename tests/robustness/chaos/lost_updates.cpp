@@ -1,5 +1,5 @@
-// Compares the ways to change a value in Redis under a lease, by the updates that each loses when there are two
-// holders.
+// Compares four ways to update a value in Redis under a lease. It provokes two holders at once, and counts how many
+// updates each way loses.
 #include <fmt/core.h>
 
 #include <array>
@@ -19,7 +19,7 @@ namespace redlease::inline v0 {
 namespace {
 
 constexpr int writers = 4;
-// The time between a writer's last look at its lease and its write.
+// The time between a writer's last check of its lease and its write.
 constexpr Millis work_time{2};
 
 enum class Way : std::uint8_t { unguarded, fenced_write, fenced_read_and_write, if_held };
@@ -37,7 +37,7 @@ class Trial {
   Trial(const Servers& servers, Way way, Harm harm)
       : servers_(servers), way_(way), harm_(harm), contest_(writers, [this](int id) { run_writer(id); }) {}
 
-  // Returns once the harm has hit this many holders.
+  // Pauses holders or deletes their key, until that has hit a holder between its read and its write this many times.
   void inflict(int times) {
     for (int hits = 0; hits < times;) {
       const bool has_hit = harm_ == Harm::pause ? pause_holder() : delete_lease();
@@ -109,7 +109,7 @@ class Trial {
     return number(result.value());
   }
 
-  // Waits until a writer other than this one is between its read and its write, and returns it.
+  // Waits until a writer other than `other_than` is between its read and its write, and returns its id.
   int await_worker(int other_than = -1) {
     const Deadline latest = deadline_in(Millis(30'000));
     while (LeaseClock::now() < latest) {
@@ -121,7 +121,8 @@ class Trial {
     throw std::runtime_error("no writer has got the lease for 30 s");
   }
 
-  // Stops the holder until its lease has expired and the next holder is at work. Returns false if it stopped too late.
+  // Pauses the holder until its lease has expired and the next holder is at work. Returns false if the pause came too
+  // late, when the holder had already finished its work.
   bool pause_holder() {
     const int holder = await_worker();
     contest_.stop(holder);
@@ -132,7 +133,8 @@ class Trial {
     return has_hit;
   }
 
-  // Deletes the lease's key, as an eviction would. Returns false unless a second holder then began beside the first.
+  // Deletes the lease's key, as an eviction would. Returns whether a second holder then began its work while the first
+  // was still working.
   bool delete_lease() {
     const int holder = await_worker();
     RawClient(servers_.data_url).del(lease_name);
@@ -149,7 +151,8 @@ class Trial {
   Contest contest_;  // declared last, because its processes use the other members
 };
 
-// Prints the rows of these servers. Returns false if a safe way has lost an update, or the unguarded one has not.
+// Tries each way of writing on these servers, and prints one row of the table for each. Returns false if a safe way has
+// lost an update, or if the unguarded way has lost none.
 bool compare_ways(const Servers& servers, int faults) {
   constexpr std::array<std::pair<Way, std::string_view>, 4> ways{
       {{Way::unguarded, "`held()`, then `SET`"},

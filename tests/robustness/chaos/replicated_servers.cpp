@@ -1,4 +1,4 @@
-// Servers with replicas that take over: Sentinel and Cluster.
+// Defines the deployments in which a replica can take over from its primary, which are Sentinel and Cluster.
 #include <functional>
 #include <map>
 #include <stdexcept>
@@ -14,10 +14,13 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis failover_timeout{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
-constexpr Millis unnoticed{300};            // so short that no server is taken for dead
+// This is long because a sentinel that gets no CPU time for 2 s enters TILT mode, and starts no failover for 30 s.
+constexpr Millis failover_timeout{60'000};
+// Faults that must not cause a failover last at most this long, so that no server is considered down.
+constexpr Millis unnoticed{300};
 
-// Asks again if a connection is closed: a server that changes its role closes all.
+// Waits until the condition is true, and throws after failover_timeout. An error counts as false, because a server
+// closes its connections when it changes its role.
 void await(const char* what, const std::function<bool()>& it) {
   const auto is_so = [&] {
     try {
@@ -34,10 +37,12 @@ bool follows_its_primary(RedisServer& server) {
   return client.info("role") == "slave" && client.info("master_link_status") == "up";
 }
 
-// Only with all replicas' acknowledgements does a failover keep all leases.
+// A failover keeps all leases only if every replica has acknowledged them, so the round with safe faults passes acks =
+// 1.
 ContestConfig config_with(unsigned acks) { return {.acks = acks, .ttl = Millis(1'500), .op_timeout = Millis(400)}; }
 
-// Ways to replace a primary, which then comes back. The deployment's fix() makes it a replica.
+// Builds the faults in which a primary is replaced and then comes back. The deployment's restore() later waits until
+// the former primary is a replica.
 struct Failovers {
   std::function<RedisServer&(Dice&)> primary;
   std::function<void(RedisServer&)> by_hand;      // makes a replica take over from this server
@@ -91,24 +96,27 @@ class Sentinels final : public Deployment {
   }
 
   void restore() override {
-    group_.settle();  // else one sentinel may still name the former primary
+    // Without this, one of the sentinels might still report the former primary.
+    group_.settle();
     await("there is a primary with a replica", [&] {
       const std::size_t primary = group_.primary();
       // After a failover that failed, both may be replicas for a while.
       if (RawClient(group_.server(primary).unix_url()).info("role") != "master") return false;
       RedisServer& other = group_.server(1 - primary);
-      // The sentinels would do it too, after ten seconds.
+      // The sentinels would also make the other server a replica, but only after ten seconds.
       RawClient(other.unix_url()).command({"REPLICAOF", "127.0.0.1", std::to_string(group_.port(primary))});
       return follows_its_primary(other);
     });
   }
 
  private:
-  // A cut connection is opened again after up to a second.
+  // A sentinel takes up to a second to reopen a connection that was cut. This timeout is longer, so that short network
+  // faults do not cause a failover.
   static constexpr const char* outlast_short_faults = "sentinel down-after-milliseconds mymaster 2000";
 
   RedisServer& primary() { return group_.server(group_.primary()); }
-  // It learns nothing of the failover. Then it gets the requests that were on their way.
+  // Stalls all traffic of the primary until it has been replaced. The former primary then receives the requests that
+  // were in flight, without knowing of the failover.
   void cut_off(Dice& dice) {
     const std::size_t former = group_.primary();
     group_.proxy(former).stall();
@@ -175,7 +183,7 @@ class Cluster final : public Deployment {
 
  private:
   static constexpr std::size_t primaries = 3;
-  // Each pair of nodes is a primary and its replica, in whatever order.
+  // Returns the other node of the same shard. Either of the two may currently be the primary.
   std::size_t partner(std::size_t node) const { return (node + primaries) % cluster_.size(); }
   std::size_t partner(const RedisServer& server) {
     std::size_t i = 0;
@@ -198,10 +206,11 @@ class Cluster final : public Deployment {
     cluster_.begin_move(key, to);
     cluster_.move_keys(key, to);
   }
-  // From the start, because a replica that has taken over may know nothing of the move.
+  // Completes the migrations that begin_move() has started. Each is redone from the start, because a replica that has
+  // taken over meanwhile may know nothing of it.
   void finish_moves() {
     for (const auto& [moving, shard] : std::exchange(open_moves_, {})) {
-      // A node that imports a slot ignores news about its owner.
+      // Cancel the import first, because a node that is importing a slot ignores updates about the slot's owner.
       RawClient target(cluster_.node(primary_of(shard)).unix_url());
       const auto slot = target.command({"CLUSTER", "KEYSLOT", moving}).integer;
       target.command({"CLUSTER", "SETSLOT", std::to_string(slot), "STABLE"});

@@ -1,4 +1,4 @@
-// What must hold of a lease, as far as its clients have seen it.
+// Checks the counters that the clients of one lease have collected against the rules that a chaos run must keep.
 #include <string>
 #include <vector>
 
@@ -29,13 +29,13 @@ std::vector<std::string> Arena::violations(const Guarantees& promised, Millis ag
     at_most(0, board.count(Board::lost_early), "leases that were gone before their deadlines");
     at_most(0, board.count(Board::refused_in_time), "writes of the holder that the witness refused");
   }
-  // A busy machine makes a few late, a fault of the library makes many so.
+  // A few late calls are tolerated, because a busy machine causes some. A bug in the library would cause many.
   at_most(2 + sections() / 1'000, (*this)[late], "calls or signals of losses that were late");
   at_most(4'096, (*this)[growth], "KiB by which a client grew");
   at_most(16, (*this)[more_files], "more files that a client has open");
   at_most(16, (*this)[more_threads], "more threads in a client");
   for (std::size_t id = 0; id < roles.size() && age > time_for_all; ++id) {
-    // Who does not wait gets no turn as long as others do.
+    // A client that does not wait may never get the lease, because each release hands it to a waiter.
     const bool waits = roles[id] != Role::tries && roles[id] != Role::plain;
     if (waits && board.done(static_cast<int>(id)) == 0) {
       found.push_back("client " + std::to_string(id) + " never held the lease");

@@ -1,3 +1,5 @@
+// Implements the contender of a chaos run that uses the command-line tool. It starts `redlease run` in a loop, and
+// watches from outside how long each command lives.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -37,7 +39,7 @@ class ToolUser {
                fmt::format("echo $$ $REDLEASE_FENCE; exec sleep {:.3f}", 0.02 + seconds)},
               setup_);
     bool granted = false;
-    Deadline held{};  // until then
+    Deadline held{};  // the time until which the command held the lease
     while (is_alive(tool.pid())) {
       const std::string output = granted ? "" : tool.out();
       if (output.ends_with('\n')) {
@@ -50,8 +52,11 @@ class ToolUser {
   }
 
  private:
-  // The command is the holder while it lives, whatever happens to the tool and to this process. Returns when it was
-  // last seen alive. `delay`: the machine's delay until the tool was started.
+  // Watches the command until it ends, and returns the last time at which it counted as the holder. The command counts
+  // as the holder for as long as it lives, whatever happens to the tool or to this process.
+  //
+  // `output` has the command's pid and fence. `known` and `delay` are the highest fence and delay_.total() from before
+  // the tool was started.
   Deadline stay(const std::string& output, std::int64_t known, LeaseClock::duration delay) {
     std::size_t end = 0;
     const pid_t command = std::stoi(output, &end);
@@ -59,7 +64,8 @@ class ToolUser {
     if (fence <= known) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, fence);
     Board& board = arena_.board;
-    bool met = board.inside(id_);  // the command of a tool that was killed before
+    // If this contender was killed and restarted, its previous command may still be running. That is an overlap too.
+    bool met = board.inside(id_);
     board.is_held_by(id_, command);
     board.still_inside(id_, Deadline::max());
     Deadline seen{}, seen_alone{};
@@ -75,13 +81,15 @@ class ToolUser {
     }
     board.leave(id_);
     board.add_done(id_);
-    // Without the processor, the tool cannot end the command in time.
+    // If the machine was too busy, the tool may have had no chance to end the command in time, so an overlap is
+    // excused.
     if (delay_.total() - delay > arena_.config.ttl / 10) return seen_alone;
     if (met) board.add(Board::overlaps);
     return seen;
   }
 
-  // `held`: what stay() returned; 0 if nobody saw the command alive.
+  // Records the tool's outcome in the counters and the journal. `held` is the result of stay(), or zero if the command
+  // was never seen alive.
   void write_down(const ToolResult& result, Deadline held) {
     using cli::Exit;
     const auto exit = static_cast<Exit>(result.exit);

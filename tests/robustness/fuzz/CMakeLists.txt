@@ -1,5 +1,5 @@
-# Each program gives an input to code that reads input from outside, and checks the result. As tests, the programs run the
-# files in corpus/, with any compiler. With REDLEASE_FUZZ, libFuzzer generates more inputs: see scripts/fuzz.
+# Each fuzz target passes an input to code that parses untrusted data, and checks the result. As ordinary tests, the targets run
+# the files in corpus/, and work with any compiler. With REDLEASE_FUZZ, libFuzzer generates more inputs (see scripts/fuzz).
 option(REDLEASE_FUZZ "Link the fuzz targets with libFuzzer, which needs clang" OFF)
 
 if(REDLEASE_FUZZ)
@@ -8,7 +8,7 @@ elseif(NOT REDLEASE_TEST_ALL)
   return()
 endif()
 
-# fuzz_target(name): name.cpp, with the files in corpus/name.
+# Builds the target fuzz_<name> from <name>.cpp. Without REDLEASE_FUZZ, it also adds a test that runs the files in corpus/<name>.
 function(fuzz_target name)
   add_executable(fuzz_${name} ${name}.cpp)
   target_include_directories(fuzz_${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
@@ -29,7 +29,8 @@ endforeach()
 if(TARGET redlease_tool)
   fuzz_target(arguments)
   if(REDLEASE_FUZZ)
-    # Only what reads the command line. What the commands do is not even linked, so the linker ignores what is missing.
+    # Compile only the tool's sources that parse the command line. The code that executes the commands is never called, so
+    # fuzz_target() tells the linker to ignore its missing symbols.
     get_target_property(sources redlease_tool_parts SOURCES)
     list(FILTER sources INCLUDE REGEX "^(commands|input)/|/(doctor|inherited|output|shell_word|text).cpp$")
     list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/cli/)

@@ -1,5 +1,5 @@
-// The tool's command line, a line for each word. It is only read, and nothing that it asks for is done. Each word is
-// also tried as a duration, a pattern, a URL and a text to show.
+// Fuzzes the parsing of the tool's command line, without executing the command. Each line of the input is one argument.
+// Each argument is also tried as a duration, a glob pattern, a URL and a text to display.
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
@@ -24,7 +24,7 @@ using fuzz::check;
 
 namespace {
 
-// What a duration says, in another way than the tool reads it.
+// Converts a duration to milliseconds independently of the tool's parser, so that the two results can be compared.
 long double millis_in(const std::string& text) {
   long double sum = 0;
   for (const char* at = text.c_str(); *at != '\0';) {
@@ -38,7 +38,7 @@ long double millis_in(const std::string& text) {
                              : *unit == 'd' ? 864e5L
                                             : 0;
     sum += count * size;
-    if (*unit == '\0') break;  // "0"
+    if (*unit == '\0') break;  // the duration "0" has no unit
     at = unit + (millis ? 2 : 1);
   }
   return sum;
@@ -77,7 +77,7 @@ void read_url(const std::string& url) {
   check(parse_endpoint(closed).user == endpoint.user, "and the user stays", closed);
 }
 
-// What a shell makes of one quoted word.
+// Removes the quoting from one word, as a shell would.
 std::string unquoted(std::string_view quoted) {
   std::string word;
   const bool escapes = quoted.starts_with("$'");
@@ -130,7 +130,8 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::vector<std::string> words;
   for (std::string_view lines = fuzz::text_of(data, size); !lines.empty() && words.size() < 20;) {
     const std::string_view line = fuzz::take_line(lines);
-    words.emplace_back(line.substr(0, line.find('\0')));  // as no argument of a program can have one
+    // A program's argument cannot contain a null byte, so the line is cut there.
+    words.emplace_back(line.substr(0, line.find('\0')));
   }
   for (const std::string& word : words) {
     read_duration(word);

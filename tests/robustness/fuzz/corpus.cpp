@@ -1,4 +1,5 @@
-// Runs a fuzz target without libFuzzer, once for each file that is given or lies in a folder that is given.
+// A main() that runs a fuzz target without libFuzzer. Its arguments are files or folders, and it passes each file to
+// the target as one input.
 #include <cstdio>
 #include <filesystem>
 #include <fstream>

@@ -1,5 +1,5 @@
 #pragma once
-// What the fuzz targets share. Each one defines LLVMFuzzerTestOneInput, which libFuzzer and corpus.cpp call.
+// Helpers for all fuzz targets. Each target defines LLVMFuzzerTestOneInput, which is called by libFuzzer or corpus.cpp.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -7,7 +7,8 @@
 
 namespace redlease::fuzz {
 
-// Ends the program if a rule does not hold, and says which. `seen`: what broke it.
+// Aborts the program unless `holds` is true. It first prints the rule that was violated, and `seen`, the data that
+// violated it.
 inline void check(bool holds, std::string_view rule, std::string_view seen = {}) {
   if (holds) return;
   std::fprintf(stderr, "This does not hold: %.*s\nSeen: %.*s\n", static_cast<int>(rule.size()), rule.data(),
@@ -15,7 +16,7 @@ inline void check(bool holds, std::string_view rule, std::string_view seen = {})
   std::abort();
 }
 
-// Removes the first line of a text, and returns it without its end.
+// Removes the first line from `text`, and returns it without the newline.
 inline std::string_view take_line(std::string_view& text) {
   const std::string_view line = text.substr(0, text.find('\n'));
   text.remove_prefix(line.size() < text.size() ? line.size() + 1 : text.size());

@@ -1,6 +1,6 @@
-// The texts that clients and scripts leave for each other: grants and entries of the queue.
-// The lines of the input are a token, a key, a holder, a label, a channel ID, a number, and then such a text from a
-// stranger.
+// Fuzzes the texts that clients and scripts exchange through the server: grant messages, queue entries and the `meta`
+// key. The first six lines of the input are an owner token, a key, a holder, a label, a channel ID and a number. The
+// rest is treated as a text that an untrusted client has written.
 #include <algorithm>
 #include <string>
 
@@ -15,7 +15,7 @@ using fuzz::check;
 
 namespace {
 
-// A word as redlease writes it: not empty, and without a space.
+// Turns a line into a word that redlease could have written, which is never empty and contains no space.
 std::string word(std::string_view line) {
   std::string word(line.empty() ? "-" : line);
   std::ranges::replace(word, ' ', '_');
@@ -37,7 +37,8 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::string_view lines = fuzz::text_of(data, size);
   const std::string token = word(fuzz::take_line(lines));
   const std::string key(fuzz::take_line(lines));
-  constexpr std::size_t longest = 256;  // no host has a longer name, and a longer label is refused
+  // No host name is longer than this, and the library refuses a longer label.
+  constexpr std::size_t longest = 256;
   const std::string holder = word(fuzz::take_line(lines).substr(0, longest));
   const std::string label(fuzz::take_line(lines).substr(0, longest));
   const std::string channel_id = word(fuzz::take_line(lines));

@@ -1,5 +1,5 @@
-// The reply reader: it reads the same replies, however the bytes are split. A reply that is written and read again
-// stays the same.
+// Fuzzes ReplyReader, the parser of RESP. It must produce the same replies however the bytes are split into pieces. A
+// reply must also stay the same if it is serialized and parsed again.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -23,7 +23,7 @@ std::size_t count(const Reply& reply) {
   return all;
 }
 
-// A reply as a server writes it.
+// Appends the reply to `to` in RESP, as a server would send it.
 void write(const Reply& reply, std::string& to) {
   const auto line = [&to](char sign, const std::string& text) { to.append(1, sign).append(text).append("\r\n"); };
   switch (reply.kind) {
@@ -38,12 +38,13 @@ void write(const Reply& reply, std::string& to) {
 }
 
 struct Read {
-  std::string replies;  // as written by write()
+  std::string replies;  // all the replies, serialized by write()
   bool broken{false};
   bool operator==(const Read&) const = default;
 };
 
-// `size_of_next()`: how many bytes come next. `fresh`: a new reader reads each reply, so nothing can be left of others.
+// Feeds `bytes` to a reader in pieces, whose sizes come from `size_of_next()`. With `fresh`, the reader is replaced
+// after each reply, so that no state can carry over from one reply to the next.
 template <class Sizes>
 Read read(std::string_view bytes, Sizes size_of_next, bool fresh = false) {
   std::optional<ReplyReader> reader(std::in_place);
@@ -78,7 +79,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const Read again = read(whole.replies, [&] { return whole.replies.size(); });
   check(again == Read{whole.replies}, "it reads what it has read again", whole.replies);
 
-  // Commands are arrays of texts, so the reader reads them too.
+  // A command is an array of bulk strings, so the reader can also check what append_command() writes.
   std::vector<std::string_view> words;
   for (std::string_view rest = bytes; !rest.empty() && words.size() < 100;) {
     words.push_back(redlease::fuzz::take_line(rest));

@@ -1,5 +1,5 @@
-// What each command makes of a reply. Whatever a server or a proxy says, an error never counts as a grant, a renewal or
-// a release, and each failure says why.
+// Fuzzes the decoding of the replies to the library's requests. Whatever a server or a proxy sends, an error reply must
+// never count as a grant, a renewal or a release, and each failure must have an explanation.
 #include <memory>
 #include <optional>
 #include <variant>
@@ -70,7 +70,8 @@ Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, 
   co_return std::move(reply.outcome);
 }
 
-// All three servers of a quorum give these replies to scripts, and repeat the last one.
+// Acquires and adopts a lease on a quorum of three fake servers. Each server answers scripts with the replies in
+// `lines`, and repeats the last reply when they run out.
 void use_quorum(std::string_view lines, bool error_reply) {
   static const auto servers = parse_quorum("quorum:redis://a,redis://b,redis://c");
   const auto server = [lines, reply = std::string()](std::string_view command) mutable -> std::string {
@@ -87,7 +88,8 @@ void use_quorum(std::string_view lines, bool error_reply) {
                           "quorum");
     return system.loop().run([&] { return start(backend, cancellation); });
   };
-  // A request may be sent again after an error, and get the next reply.
+  // After an error, the library may retry and succeed with the next reply. So a failure is required only if the error
+  // is the input's only reply.
   fuzz::take_reply(lines);
   const bool only_errors = error_reply && lines.empty();
 
@@ -120,7 +122,8 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   };
   const AcquireReply acquired = decode_acquire(make_response(), token);
   check_acquisition(acquired.outcome, sent, error_reply);
-  // The server's time decides until when it executes the next request.
+  // The library computes the deadline of its next request from the server's time in this reply, so no reply may make
+  // that time zero or negative.
   ServerClock clock;
   clock.on_sample(sent, sent, acquired.server_time);
   check(clock.upper_bound(sent + Millis(1'000)) > 0, "a server's time is after its epoch");

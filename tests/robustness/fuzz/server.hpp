@@ -1,5 +1,5 @@
 #pragma once
-// Servers that answer with the fuzzer's replies.
+// Provides fake servers that take their replies from the fuzzer's input.
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -18,9 +18,11 @@ namespace redlease::fuzz {
 
 using detail::Cancellation;
 
-// The corpus has replies as lines, which are easier to write and to vary than the protocol. Removes the first reply
-// from `lines`, and returns it as a server sends it. ":1" is an integer, "+OK" a status, "-ERR no" an error, "$text" a
-// text, whose further lines begin with ">". An array is its items between "[" and "]". Anything else is nil.
+// Removes the first reply from `lines`, and returns it in RESP.
+//
+// The corpus stores replies in a line format, which is easier to write and to mutate than RESP. ":1" is an integer,
+// "+OK" a status and "-ERR no" an error. "$text" is a bulk string, whose further lines begin with ">". An array
+// consists of its items between the lines "[" and "]". Any other line is nil.
 inline std::string take_reply(std::string_view& lines) {
   const std::string_view line = take_line(lines);
   std::string reply(line.substr(0, 1));
@@ -52,13 +54,14 @@ inline std::optional<detail::Reply> first_reply(std::string_view lines) {
   return std::move(reader.reply());
 }
 
-// A loop without sockets, threads or real time. Every address leads to a copy of one server.
+// Provides an event loop that uses no sockets, threads or real time. Each connection, to whatever address, is served by
+// its own copy of the given Server function.
 class FakeSystem final : public detail::System {
  public:
-  // The reply to a command of this name. Empty: the server closes the connection.
+  // Returns the reply to the command with this name. An empty reply makes the server close the connection.
   using Server = std::function<std::string(std::string_view command)>;
 
-  // A stopped loop starts no thread, so an input always takes the same course.
+  // The loop is stopped so that it starts no background thread. That makes each run of an input deterministic.
   explicit FakeSystem(Server server) : server_(std::move(server)) { loop_.stop(); }
   detail::Loop& loop() noexcept { return loop_; }
   Cancellation cancellation() const noexcept { return {now_ + 20 * poll_time, {}}; }

@@ -1,4 +1,5 @@
-// What servers say of themselves and of others: the handshake, sentinels, the nodes of a cluster, INFO.
+// Fuzzes the parsing of what servers report about themselves and each other: the replies in the handshake, a sentinel's
+// replies, a cluster's redirections and slot map, and INFO.
 #include <algorithm>
 #include <string>
 
@@ -17,7 +18,8 @@ using fuzz::check;
 
 namespace {
 
-// Gives one reply to each command, and closes the connection when there are no more.
+// Returns a fake server that answers each command with the next reply in `lines`, and closes the connection when they
+// run out.
 fuzz::FakeSystem::Server replying(std::string_view lines) {
   return [lines](std::string_view) mutable { return lines.empty() ? std::string() : fuzz::take_reply(lines); };
 }

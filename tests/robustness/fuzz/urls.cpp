@@ -1,4 +1,5 @@
-// URLs. An accepted URL is shown without user and password, and the URL that is shown leads to the same servers.
+// Fuzzes the parsing of URLs. If a URL is accepted, its display form must contain no user or password, and must lead to
+// the same servers. If it is rejected, the error message must not reveal the password.
 #include <algorithm>
 #include <stdexcept>
 #include <string>
@@ -13,7 +14,7 @@ using fuzz::check;
 
 namespace {
 
-// The corpus has this password in many wrong places. No message may repeat it.
+// The corpus has this password in many malformed URLs. No error message may contain it.
 constexpr std::string_view secret = "hunter2";
 
 std::string encoded(std::string_view text) {
@@ -53,9 +54,11 @@ auto parsed(Parse parse, std::string_view url) -> decltype(parse(url)) {
   try {
     return parse(url);
   } catch (const std::invalid_argument& refused) {
-    const bool in_scheme = url.substr(0, url.find("://")).find(secret) != url.npos;  // which it may repeat
+    // An error message may quote the scheme, so the password may appear if it is part of the scheme.
+    const bool in_scheme = url.substr(0, url.find("://")).find(secret) != url.npos;
     const std::string_view message = refused.what();
-    // That message shows a server, whose host or path may be the word. check_shown sees to it that it has no login.
+    // The message about a duplicate server quotes that server's display form, whose host or path may happen to contain
+    // the password. check_shown() checks that a display form has no login.
     const bool is_duplicate = message.starts_with("redlease: a quorum names ");
     check(in_scheme || is_duplicate || message.find(secret) == url.npos, "no message has a password", url);
     return {};
@@ -66,7 +69,7 @@ auto parsed(Parse parse, std::string_view url) -> decltype(parse(url)) {
 
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
   std::string_view url = fuzz::text_of(data, size);
-  if (url.ends_with('\n')) url.remove_suffix(1);  // as editors leave it in the corpus
+  if (url.ends_with('\n')) url.remove_suffix(1);  // editors end the corpus files with a newline
   const ServerConfig endpoint = parsed(parse_server, url);
   if (!endpoint.display.empty()) check_shown(endpoint);
   if (!is_quorum(url)) return 0;

@@ -1,4 +1,4 @@
-// Exclusion while connections are cut at any byte.
+// Tests that a lease never has two holders while a proxy cuts the contenders' connections at random bytes.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -22,7 +22,8 @@ unsigned seed() {
   return wanted != nullptr ? static_cast<unsigned>(std::stoul(wanted)) : std::random_device{}();
 }
 
-// Somewhere in the handshake, a request or a reply, or never.
+// Returns random faults for a new connection. Three times out of four, the connection is cut after a random number of
+// bytes, which may be in the handshake, in a request or in a reply.
 Faults random_faults(std::minstd_rand& random) {
   Faults faults;
   switch (random() % 4) {
@@ -75,8 +76,9 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   EXPECT_GT(proxy.connections(), static_cast<std::size_t>(2 * clients));
   EXPECT_TRUE(proxy.settled());
 
-  // A contender may have ended just after its withdrawal was cut. It then leaves its entry in the queue, as a process
-  // that crashes does. So whatever is left must expire, and the next caller must get past it and remove it.
+  // A contender may have exited just after a cut interrupted its withdrawal. Its entry then stays in the queue, as if
+  // the process had crashed. So every remaining key must have an expiry, and the next caller must be able to get the
+  // lease and remove such entries.
   RawClient raw(server.unix_url());
   for (const std::string& key : raw.keys("contest*")) EXPECT_NE(raw.pttl(key), -1) << key << " never expires";
   Client next_caller(server.url());

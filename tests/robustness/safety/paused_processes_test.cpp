@@ -1,4 +1,5 @@
-// Exclusion among processes, by the clock they share and by the server's own order.
+// Tests that a lease never has two holders while the contending processes are paused and killed. This is checked both
+// by comparing the holders' deadlines on their common clock, and in the server's append-only file.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -22,7 +23,7 @@ std::string joined(const std::vector<std::string>& violations) {
 
 class SafetyAmongProcesses : public ::testing::Test {
  protected:
-  // The first contenders use this library, and the others plain SET NX PX.
+  // Starts the contenders. The first `ours` of them use this library, and the others lock with a plain SET NX PX.
   Contest start(int ours) {
     return Contest(contenders, [this, ours](int id) {
       if (id < ours) {
@@ -58,7 +59,9 @@ class SafetyAmongProcesses : public ::testing::Test {
     return total;
   }
 
-  // Until each process has made its sections and enough harm was done where it matters.
+  // Pauses and kills holders until every process has completed `wanted` critical sections, and enough faults have hit a
+  // holder. That takes 5 pauses longer than the ttl and 10 kills. If the holders write to a resource, at least one
+  // stale write must also have been refused.
   void storm(Contest& contest, int wanted) {
     const Deadline limit = deadline_in(contest_timeout);
     while (!all_did(wanted) || stale_pauses < 5 || kills < 10 ||

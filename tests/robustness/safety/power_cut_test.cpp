@@ -1,6 +1,6 @@
-// What a server keeps when its machine loses power: the rows of docs/guarantees.md about durable servers. Killing the
-// server does not show that, because the kernel still has all that was written. So these tests also cut the append-only
-// file back to the size that it had at its last sync, which framework/servers/disk_shim.cpp notes.
+// Tests which leases a server keeps when its machine loses power, as docs/guarantees.md promises for durable servers.
+// Killing the server is not enough to test that, because the kernel still has everything that was written. So these
+// tests also truncate the append-only file to its size at the last sync, which framework/servers/disk_shim.cpp records.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -62,9 +62,11 @@ class PowerCut {
     return stats.text.find("cmdstat_publish:") != std::string::npos;
   }
 
-  // Has the power cut, and restarts the server. Returns how many leases have a holder but are gone from the server.
+  // Lets a contender cut the power, and restarts the server. Returns the number of leases that a thread still holds
+  // although the server has lost them.
   int count_lost_grants() {
-    // Grants come in bursts, one for each sync. The cut must be able to follow any grant of a burst.
+    // The server replies to several requests after each sync, so grants come in bursts. The random number lets the cut
+    // follow any grant of a burst.
     last_grant_ = grants_ + threads + std::random_device{}() % threads;
     EXPECT_TRUE(eventually([&] { return power_off_.stop_requested(); }, 60s));
     is_cut_ = true;  // If the wait has failed, no thread may use pid_ after the restart.
@@ -141,7 +143,7 @@ TEST(PowerCuts, DurableServerKeepsEveryGrant) { EXPECT_EQ(lost_grants_of_free_le
 
 TEST(PowerCuts, DurableServerKeepsEveryHandOver) { EXPECT_EQ(lost_grants_to_waiters("always"), 0); }
 
-// This shows that the cuts can find a loss.
+// This is a control. It shows that the simulated power cuts do lose data if the server is not durable.
 TEST(PowerCuts, ServerThatSyncsEverySecondLosesGrantsAndHandOvers) {
   EXPECT_GT(lost_grants_of_free_leases("everysec"), 0);
   EXPECT_GT(lost_grants_to_waiters("everysec"), 0);

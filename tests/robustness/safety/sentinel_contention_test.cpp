@@ -1,4 +1,4 @@
-// Processes that contend for one lease while sentinels replace the primary.
+// Tests that a lease never has two holders while processes contend for it and sentinels replace the primary.
 #include <cstdlib>
 #include <iostream>
 #include <string_view>
@@ -19,7 +19,7 @@ int failovers() {
   return named != nullptr ? std::atoi(named) : 3;
 }
 
-// With acks on every replica, whichever is promoted knows the holder.
+// The only replica must acknowledge each lease (`acks = 1`), so it knows the holder when it is promoted.
 TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledge) {
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
   const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};

@@ -1,4 +1,4 @@
-// What holds when the wall clock of a server is set: the rows of docs/guarantees.md about clocks.
+// Tests what happens to leases and fencing tokens when a server's wall clock jumps, as described in docs/guarantees.md.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -17,14 +17,14 @@ using testing_support::outcome_of;
 
 using namespace std::chrono_literals;
 
-// Servers whose clocks can be set one by one, and two clients.
+// Provides two clients, and one or more servers whose wall clocks can be set individually.
 class ServerClock : public ::testing::Test {
  protected:
   explicit ServerClock(std::size_t count = 1) : servers_(count) {}
   void set(std::size_t server, std::chrono::microseconds ahead) { WallClock(servers_[server].dir()).set_ahead(ahead); }
   Millis remaining() { return Millis(RawClient(url_).pttl("job")); }
   void restart_empty() { servers_[0].restart(); }
-  // The limits are long, because the machine may be busy.
+  // Acquires the lease "job". The timeouts are generous, because the machine may be busy.
   static Lease acquire(Client& client, const LeaseOptions& more = {}) {
     LeaseOptions options = more;
     options.ttl = 60s;
@@ -34,7 +34,8 @@ class ServerClock : public ::testing::Test {
     if (!lease) throw std::runtime_error("not acquired");
     return *std::move(lease);
   }
-  // A server whose clock is set in the middle of the script counts the ttl from the new time.
+  // Acquires the lease, and waits until every server has stored it. If a test changed the clock of a server that was
+  // still running the acquire script, that server would count the ttl from the new time.
   Lease acquire_everywhere() {
     Lease lease = acquire(holder_);
     EXPECT_TRUE(servers_.renew_until_all_hold(lease));
@@ -54,7 +55,7 @@ TEST_F(ServerClock, ForwardClockJumpAllowsSecondHolderWithHigherFence) {
   Lease lease = acquire(holder());
   set(0, 2min);
   const Lease next = acquire(other());
-  EXPECT_TRUE(lease.held());  // two hold it
+  EXPECT_TRUE(lease.held());  // both clients now believe that they hold the lease
   EXPECT_GT(next.fencing_token(), lease.fencing_token());
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_FALSE(lease.held());
@@ -97,7 +98,7 @@ TEST_F(QuorumServerClocks, ForwardJumpAtMajorityAllowsSecondHolderWithHigherFenc
   set(0, 2min);
   set(1, 2min);
   const Lease next = acquire(other());
-  EXPECT_TRUE(lease.held());  // two hold it
+  EXPECT_TRUE(lease.held());  // both clients now believe that they hold the lease
   EXPECT_GT(next.fencing_token(), lease.fencing_token());
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
 }

@@ -1,4 +1,4 @@
-if(NOT TARGET redlease_sim_server)  # framework/sim says why
+if(NOT TARGET redlease_sim_server)  # tests/framework/sim/CMakeLists.txt says when it is missing
   return()
 endif()
 add_executable(simulate history.cpp main.cpp world.cpp
@@ -11,7 +11,7 @@ target_link_libraries(simulate PRIVATE redlease_sim_server redlease_sim_libc)
 foreach(topology single sentinel cluster quorum)
   add_test(NAME Simulation.${topology} COMMAND simulate --topology ${topology} --seed 2 --runs 4 --min-acquisitions 100)
 endforeach()
-if(NOT REDLEASE_TEST_ALL)  # the rest takes long and seldom fails
+if(NOT REDLEASE_TEST_ALL)  # the remaining tests are slow and seldom fail
   return()
 endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS regression_seeds.txt)

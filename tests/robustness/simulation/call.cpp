@@ -8,7 +8,7 @@ namespace redlease::sim {
 
 void Call::expect_by(Duration due, std::string_view what) const {
   const Duration pauses = machine.paused - paused_before;
-  // A grant that expires during a pause is released, which may take 25 ms.
+  // If a lease expires while the process is paused, the call still releases it, which may take 25 ms.
   const Duration tolerance = pauses > 0s ? pauses + pauses / 100 + 30ms : 5ms;
   const Duration late = machine.host.monotonic_time() - due;
   if (late > tolerance)
@@ -49,7 +49,7 @@ void ProgressCheck::work_for(Duration duration, const StopSignalCheck& signal) {
   if (!timeout_) return signal.watch_for(duration);
   const Host& host = call_.machine.host;
   const Duration end = host.monotonic_time() + duration;
-  // It hangs at most once, so that a guard which has survived a hang has to go on afterwards.
+  // The work hangs at most once, so that we also test whether a guard that has survived a hang is renewed again.
   bool may_hang = !one_in(3);
   while (host.monotonic_time() < end) {
     const bool hangs = may_hang && one_in(2);
@@ -67,8 +67,8 @@ void ProgressCheck::work_for(Duration duration, const StopSignalCheck& signal) {
   }
 }
 
-// A renewal that was not sent is due again after a twentieth of the ttl. Without a fault it takes at most
-// Scenario::min_timeout, which is a sixth of the shortest ttl.
+// A renewal that was skipped during a hang is due again after a twentieth of the ttl. Without a fault it takes at most
+// Scenario::min_timeout, which is a sixth of the shortest ttl. So a quarter of the ttl is enough for both.
 bool ProgressCheck::has_resumed_too_late() const {
   return resumed_at_ > guard_.deadline().time_since_epoch() - ttl_ / 4;
 }
@@ -80,7 +80,8 @@ bool ProgressCheck::is_report_overdue() const {
 
 void ProgressCheck::check_guard() const {
   const bool is_lost_for_no_progress = guard_.loss() == LossCause::no_progress;
-  // A pause may come between the library's look at the clock and ours, or delay a renewal that has begun.
+  // Skip the check if the process was paused. The pause may have come between the library's reading of the clock and
+  // ours, or have delayed a renewal that had already begun.
   if (call_.machine.paused != call_.paused_before) return;
   // A renewal that has begun in time may have to wait for a connection, and its ttl counts from when it is sent.
   const Duration last_renewal = reported_at_ + *timeout_ + op_timeout_;

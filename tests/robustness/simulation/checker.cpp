@@ -107,7 +107,8 @@ void Checker::check_grant(const Call& call, const Place& place, Grant grant) {
 
   if (grant.fence == FencingToken{0}) return;
   clock_lag();  // updates max_offset_
-  // Only a floor may put a fence ahead of the clocks, since a loss of data would then make the next fence fall.
+  // Only a fence_floor may put a fence ahead of the clocks. Such a fence is a risk, because after a loss of data the
+  // next fence is computed from the clock, and would be lower.
   const Duration lead = time_of(grant.fence) - (now() + max_offset_);
   const bool follows_floor = time_of(grant.fence) <= time_of(key.highest_floor) + 20ms;
   if (follows_floor) {
@@ -135,9 +136,10 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
                      fmt::format("fell from {} to {}", to_integer(last.fence), to_integer(grant.fence)));
 }
 
-// A deadline that is later than the key's expiry gives two holders only if a rival comes in between. So this checks the
-// rule itself: the lease counts from no later than the servers do, and ends earlier by the margin for drift. The margin
-// has another 2 ms, which are left as this check's tolerance.
+// Checks that the holder's deadline comes before the key expires on the servers. A deadline that is too late leads to
+// two holders only if another client happens to acquire the lease in the gap, so we check the rule directly. The holder
+// must start counting the ttl no later than the servers do, and subtract 1 % for clock drift. The library subtracts
+// another 2 ms, which serve as this check's tolerance.
 void Checker::check_expiry(const Holder& holder) {
   const Call& call = holder.call_;
   if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
@@ -161,7 +163,8 @@ void Checker::check_min_hold(const Holder& holder, Millis min_hold) {
     report_violation("min_hold", call.key, fmt::format("would expire too early if {} crashed", call.actor));
 }
 
-// While a slot migrates, a lease and its `meta` may be at different servers.
+// Checks that the helper key `meta` outlasts the holder's lease on this server. Names whose slot has migrated are
+// skipped, because during a migration the two keys may be on different servers.
 void Checker::check_meta(const Holder& holder, Node& node) {
   const Call& call = holder.call_;
   if (holder.claim_.fence == FencingToken{0} || !node.is_up() || servers_.has_migrated(call.key)) return;
@@ -169,7 +172,8 @@ void Checker::check_meta(const Holder& holder, Node& node) {
   writes_.check_meta(node, call.key, holder.claim_.token);
 }
 
-// Acks do not cover a key that has migrated, and a replica with another clock lets a key expire at another time.
+// Returns how many servers must store this lease. Replicas do not count if the key has migrated, since `acks` does not
+// cover a migration. Nor do they count if the clocks differ, since the key then expires at another time on a replica.
 std::size_t Checker::copies_needed(std::string_view key) {
   if (scenario_.is(Topology::quorum)) return scenario_.majority();
   return servers_.has_migrated(key) || clock_lag() > 0s ? 1 : 1 + scenario_.acks;
@@ -187,8 +191,9 @@ bool Checker::has_recorded_result(const Call& call, const std::string& token) co
   return keys_.at(call.key).ledger.recorded_at(token, Ledger::Stage::result, Duration::min()) > 0;
 }
 
-// A deadline moves only after a server has written, so checking before each write sees every grant and renewal.
-// Checking after the write sees a lease that was ended under its holder.
+// Checks the holders before and after each write. A holder's deadline moves only after a server has written something,
+// so the check before the write sees the result of every earlier grant and renewal. The check after the write catches a
+// command that has ended a lease which is still held.
 void Checker::on_changes(Node& node, const Changes& changes) {
   const auto has_migrated = [&](const auto& change) { return servers_.has_migrated(change.first); };
   const bool is_from_other_clock = std::ranges::any_of(changes.keys, has_migrated) && clock_lag() > 0s;
@@ -222,7 +227,8 @@ void Checker::on_quarantine(const Node& node) {
 bool Checker::explains_loss(const Call& call, LossCause cause, const LeaseOptions& options) const {
   if (cause == LossCause::max_hold) {
     if (!options.max_hold) return false;
-    // With acks, a lease counts from what the key's remaining time proves, and that may be before the call began.
+    // With `acks`, the library computes the start of a lease from the key's remaining ttl. That start may be before the
+    // call began, so we cannot tell whether max_hold has ended too early.
     return scenario_.acks > 0 || call.machine.host.monotonic_time() - call.local_begin >= *options.max_hold;
   }
   if (cause == LossCause::no_progress) return options.progress_timeout.has_value();  // ProgressCheck checks the rest
@@ -255,9 +261,11 @@ void Checker::check_leftovers() const {
       const auto lease = keys_.find(name_of(name));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
-      // At a server whose clock is behind its arrival, a waiter writes an early heartbeat, which is left to expire.
+      // If a server's clock is behind the arrival time of a waiter, the waiter writes its heartbeat (the key `seen`)
+      // earlier than usual. The library does not remove that key, but lets it expire.
       if (name.ends_with(":seen") && max_lag_ > 0s && scenario_.is_replicated()) continue;
-      // A withdrawal is given up after the ttl, so only a long one leaves no dead entry in a queue.
+      // The library stops retrying a withdrawal after the ttl, so with a short ttl a dead entry may remain in a queue.
+      // Only the `order:` names always have a long ttl, so only their helper keys, apart from `meta`, must be gone.
       const bool may_stay = name.ends_with(":meta") || (name != lease->first && !name.starts_with("order:"));
       if (!may_stay && !cleanup.applies_since(lease->first, lease->second.first_request))
         report(lease->first,

@@ -15,7 +15,7 @@
 
 namespace redlease::sim {
 
-/// What a holder has of its name.
+/// The part of a lease that a holder occupies. That is the whole lease, a reader's share, or permits of a semaphore.
 struct Place {
   bool is_exclusive() const noexcept { return share.kind == Share::Kind::exclusive; }
   bool excludes(const Place& other) const noexcept {
@@ -38,7 +38,8 @@ struct Claim {
   std::string token;
   FencingToken fence;  ///< 0 if the lease is not fenced
   Place place;
-  /// Other processes call it, so it must not lock or read a clock.
+  /// Returns the holder's current deadline. The checker also calls it from other simulated processes, so it must not
+  /// lock a mutex or read a clock.
   std::function<Deadline()> deadline;
   bool is_guard;  ///< only a guard obeys LeaseOptions::max_hold and LeaseOptions::renew
 };
@@ -46,7 +47,7 @@ struct Claim {
 /// Checks the promises of docs/guarantees.md against what the clients see and what the servers store.
 class Checker {
  public:
-  /// Exists from a grant until just before its release.
+  /// Registers a holder with the checker. Create one after each grant, and destroy it just before the release.
   class Holder {
    public:
     Holder(Checker&, const Call&, const LeaseOptions&, Claim);
@@ -67,41 +68,47 @@ class Checker {
     const Claim claim_;
     const Duration since_{call_.machine.host.monotonic_time()};
     const std::optional<Millis> hold_limit_;
-    bool superseded_{false};  // another has acquired it since
+    bool superseded_{false};  // whether a conflicting holder has acquired the lease since this one did
   };
 
   Checker(const Scenario& scenario, Deployment& servers)
       : exclusion(servers), cleanup(servers), meta(servers), scenario_(scenario), servers_(servers) {}
 
   void on_request(const Call& call) { keys_[call.key].users.insert(&call.machine); }
-  /// A call for this name has this fence_floor, which may put its fences ahead of the clocks.
+  /// Notes that a call for this name uses a fence_floor, which may put the name's fences ahead of the clocks.
   void on_floor(const std::string& name, FencingToken floor);
-  /// A server, or a majority of a quorum, must have stored the fence for this holder.
+  /// Checks that a server, or a majority of a quorum, has stored this holder's fence.
   void check_fence_is_stored(const Call&, const Claim&) const;
   bool explains_loss(const Call&, LossCause, const LeaseOptions&) const;
   void on_lost(const Call&, LossCause, const LeaseOptions&) const;
-  /// The process has crashed or exited, so it may leave something of the names that it has used.
+  /// Call it when a process has crashed or exited. Forgets the process's holders, and excuses leftover keys of the
+  /// names that it has used.
   void on_process_end(const Machine&);
 
   void on_changes(Node&, const Changes&);
-  /// The server has lost its data, or lets it expire early. Waives exclusion for the names that this can affect.
+  /// Call it when a server has lost its data, or lets it expire early. Waives mutual exclusion for the names that this
+  /// can affect.
   void on_data_loss(const Node&);
-  /// The same for a server of a quorum that now grants nothing for the longest ttl. That waives nothing.
+  /// Call it when a server of a quorum has lost its data, but is in quarantine for the longest ttl. Since the server
+  /// grants nothing in that time, no guarantee is waived.
   void on_quarantine(const Node&);
 
-  /// The servers must have recorded this stage of a job's run, for the whole retention.
+  /// Checks that enough servers have recorded this stage of a job's run, and will keep the record for `retention`.
   void check_record(const Call&, const std::string& token, Ledger::Stage, Millis retention);
   bool has_recorded_result(const Call&, const std::string& token) const;
-  /// When no client has wanted a lease for a while.
+  /// Checks that no leases, queue entries or subscriptions are left on the servers. Call it when all clients have been
+  /// idle for a while.
   void check_leftovers() const;
 
-  /// As docs/guarantees.md defines it; the maximum so far. Call it before and after each step of a clock.
+  /// Returns the most that any server's wall clock has been behind so far, either behind another server's clock or
+  /// behind its own earlier reading. It samples the clocks only when it is called, so call it before and after a clock
+  /// jumps.
   Duration clock_lag();
 
-  NameWaivers exclusion;  ///< the servers may lose a lease or end it early
-  NameWaivers cleanup;    ///< a release may be lost, or never be sent
-  NameWaivers meta;       ///< a server may run a renewal, but refuse the extension of `meta` in front of it
-  Waiver availability;    ///< a fault or its aftermath
+  NameWaivers exclusion;  ///< applies while the servers may lose a lease or end it early
+  NameWaivers cleanup;    ///< applies while a release may be lost, or never be sent
+  NameWaivers meta;       ///< applies while a server may run a renewal, but refuse the command that extends `meta`
+  Waiver availability;    ///< applies while calls may fail, which is during a fault and the recovery from it
 
  private:
   struct Grant {
@@ -128,7 +135,8 @@ class Checker {
   Deployment& servers_;
   std::map<std::string, Key, std::less<>> keys_;
   WriteCheck writes_{scenario_.fence_retention};
-  Waiver lost_fences_;  // at a server of a quorum, even if the others still have all leases
+  // Applies when a server of a quorum has lost its fences, even if the other servers still have all leases.
+  Waiver lost_fences_;
   Duration max_offset_{Duration::min()}, max_lag_{0};
 };
 

@@ -1,4 +1,5 @@
-// Experiments in which one server or one connection is sick, and must not harm what does not depend on it.
+// Experiments in which one server or one connection has a problem. They check that leases which do not depend on it are
+// unaffected, and that clients recover.
 #include <atomic>
 
 #include "experiment.hpp"
@@ -16,7 +17,8 @@ void expect_released(const Experiment& experiment, const std::string& key) {
     report_violation("release", key, "is still held at a server that answers");
 }
 
-// `acquire` returns a guard whose destructor has released the lease after at most `delay`.
+// Acquires guards on two shards, makes one shard hang, and destroys all guards. Checks that the leases on the healthy
+// shard are released within `delay`. If there is only one shard, nothing hangs. `acquire` returns a guard for a name.
 void end_guards_together(const Experiment& experiment, std::size_t max_at_healthy_node, std::size_t max_at_hung_node,
                          Duration delay, auto acquire) {
   Deployment& servers = experiment.world.servers;
@@ -46,7 +48,8 @@ void end_guards_together(const Experiment& experiment, std::size_t max_at_health
 
 }  // namespace
 
-// Many guards end at once. In a cluster another node hangs, and at a quorum one of the servers.
+// Destroys many guards at once, and checks that their leases are released although another node of the cluster, or one
+// server of the quorum, hangs.
 void guards_end_together(const Experiment& experiment) {
   if (one_in(2))
     return end_guards_together(experiment, 2'000, 4, 0s,
@@ -56,18 +59,19 @@ void guards_end_together(const Experiment& experiment) {
                       [&](const std::string& key) { return caller.hold(key, {}); });
 }
 
-// The same happens to only a few guards.
+// Like guards_end_together(), but with only a few guards.
 void few_guards_end_together(const Experiment& experiment) {
   end_guards_together(experiment, 4, 4, 0s, [&](const std::string& key) { return LeaseGuard(experiment.client, key); });
 }
 
-// The servers reach maxclients between a grant and its first renewal. The connection of the grant still works.
+// The servers reach maxclients between a grant and its first renewal, so the Client cannot open a connection for
+// renewals. It must renew the lease on the connection that it already has.
 void full_server(const Experiment& experiment) {
   const Call call = experiment.begin(experiment.new_name(experiment.shard));
   const LeaseOptions options{.ttl = millis_between(2s, 30s)};
   std::optional<Lease> lease = experiment.client.try_acquire<Lease>(call.key, options).lease();
   if (!lease) report_violation("outcome", call.key, "was not acquired, and no fault explains it");
-  sleep_for(100ms);  // until the servers have seen all connections come and go
+  sleep_for(100ms);  // lets the servers' counts of connections settle
   ++summary().faults;
   record_milestone("the servers accept no more connections");
   for (Node* const node : experiment.servers())
@@ -79,10 +83,11 @@ void full_server(const Experiment& experiment) {
   if (!guard.held()) report_violation("loss", call.key, "was lost beside a working connection");
 }
 
-// Two processes take turns, and then the connection on which one is told of its grants falls silent.
+// Two processes take turns with one lease. Then the connection on which one of them is notified of its grants becomes
+// half-open. Five seconds later, they must take turns almost as fast as before.
 void silent_subscriber(const Experiment& experiment) {
   const std::string key = experiment.new_name(experiment.shard);
-  const Duration hold_time = 20ms + 10 * experiment.world.scenario.latency;  // enough for the other to queue
+  const Duration hold_time = 20ms + 10 * experiment.world.scenario.latency;  // lets the other process join the queue
   int turns = 0;
   std::atomic<bool> done{false};
   const auto take_turns = [&](const Worker& worker) {
@@ -117,10 +122,12 @@ void silent_subscriber(const Experiment& experiment) {
     report_violation("recovery", key, fmt::format("has {} turns a second, and had {}", after, before));
   done = true;
   experiment.world.observe(*experiment.servers().front(), [](auto...) {});
-  experiment.world.checker.cleanup.of_name(key).extend({});  // the server keeps the silent subscriber for a minute
+  // Excuse the leftover subscription, because the server keeps the half-open connection for a minute.
+  experiment.world.checker.cleanup.of_name(key).extend({});
 }
 
-// A slot migrates while a reader holds one of its names and a writer waits. Later readers must not pass the writer.
+// A lease's slot migrates while a reader holds the lease and a writer waits for it. Readers that come later must not
+// overtake the writer.
 void migration_with_waiting_writer(const Experiment& experiment) {
   constexpr Millis heartbeat = 1s;
   Deployment& servers = experiment.world.servers;
@@ -144,7 +151,8 @@ void migration_with_waiting_writer(const Experiment& experiment) {
   servers.inform_all();
   record_milestone("the slot has moved");
 
-  sleep_for(2 * heartbeat);  // the writer follows within one, and then subscribes at the new node
+  // The writer notices the migration within one heartbeat, and then subscribes at the new node.
+  sleep_for(2 * heartbeat);
   for (int i = 0; i < 10; ++i, sleep_for(200ms)) {
     const auto late = experiment.client.try_acquire(shared_lease(key));
     if (late) report_violation("order", key, "went to a reader that came after a waiting writer");

@@ -1,4 +1,5 @@
-// The convoy measures how fast a lease is handed over, before the faults and after them.
+// Measures how fast a lease is handed from one waiter to the next, once before the faults and once after them. See
+// Convoy in world.hpp.
 #include "history.hpp"
 #include "redlease/client.hpp"
 #include "worker.hpp"
@@ -6,7 +7,8 @@
 namespace redlease::sim {
 namespace {
 
-// False: the worker has to wait again.
+// Waits for the convoy's lease, and holds it until the convoy moves. Returns false if the worker did not get the lease
+// or lost it, and so has to queue again.
 bool take_turn(const Worker& worker, const std::stop_token& exit) {
   Convoy& convoy = worker.world.convoy;
   const Call call = worker.begin("convoy");

@@ -7,7 +7,8 @@
 namespace redlease::sim {
 namespace {
 
-// The application's commands go straight to a node, without the redirections of a migration. So they pause meanwhile.
+// Returns whether the simulated application can use this node. Its commands go straight to a node and do not follow
+// redirections, so it sends none while a slot migrates.
 bool serves_application(World& world, const Node& node) { return node.is_serving() && !world.servers.is_migrating(); }
 
 Node& primary_of(World& world, std::string_view name) { return world.servers.primary(world.servers.shard_of(name)); }
@@ -44,7 +45,8 @@ void CounterUpdate::finish(bool held) const {
 }
 
 CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
-  // The application keeps its connection for as long as that node takes itself for a primary.
+  // Like a real application, keep using the node that served the read for as long as that node considers itself a
+  // primary.
   Node& node = read_from->primary() == nullptr && world.servers.shard_with(*read_from) == world.servers.shard_of(name)
                    ? *read_from
                    : primary_of(world, name);
@@ -58,8 +60,9 @@ CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
   if (is_refused) return Outcome::refused;
   if (!reply.starts_with('*')) report_violation("if_held", name, "has the reply " + reply);
 
-  // A counter that has fallen was lost by the server. One that has grown was changed by another holder. That is excused
-  // only without a fence, where a delayed request can bring a token back unnoticed (docs/guarantees.md).
+  // If the counter is lower than the value that we read, the server has lost writes, which if_held cannot prevent. If
+  // it is higher, we have overwritten another holder's update. That is excused only for a lease without a fence after a
+  // fault, because a delayed acquire can then restore the old token unnoticed (docs/guarantees.md).
   const bool is_excused = !is_fenced && world.checker.availability.applies_since(requested);
   if (before > read && !is_excused)
     report_violation("if_held", name, fmt::format("lost an update: {} read {}, and overwrote {}", actor, read, before));

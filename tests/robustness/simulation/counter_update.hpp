@@ -9,12 +9,12 @@
 
 namespace redlease::sim {
 
-/// Adds 1 to a counter that lives beside a lease, as an application would: it reads the counter when the work begins,
-/// and writes it with if_held() when the work ends. It never asks whether the lease is still held, so only the server
-/// can keep it from overwriting the update of a later holder.
+/// Adds 1 to a counter that is stored on the lease's server, as an application would. It reads the counter when the
+/// work begins, and writes it with if_held() when the work ends. It sends the write even if the lease was lost
+/// meanwhile, so only the server can keep it from overwriting the update of a later holder.
 class CounterUpdate {
  public:
-  /// Reads the counter and builds the write. It does nothing in some calls, and at a quorum.
+  /// Reads the counter and prepares the write. The update is skipped at random for some calls, and always at a quorum.
   template <class Holder>
   CounterUpdate(const Worker& worker, const Call& call, const LeaseOptions& options, const Holder& holder)
       : worker_(worker), call_(call), options_(options) {
@@ -27,7 +27,7 @@ class CounterUpdate {
     }
   }
 
-  /// Sends the write. It may arrive at once, or long after the release.
+  /// Sends the write, either at once or after a random delay, so that it may arrive long after the release.
   void finish(bool held) const;
 
  private:

@@ -18,7 +18,7 @@ void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tall
   leases_.try_acquire(key, options, [this, &tally, options, call = experiment_.begin(key)](AsyncResult result) {
     ++tally.completed;
     ++total_.completed;
-    // Hundreds of calls may complete at once, and one thread has to work through them.
+    // Allow an extra 50 ms, because hundreds of calls may complete at once, and one thread runs all their callbacks.
     if (options.wait == 0ms)
       call.expect_within(LeaseOptions{.ttl = options.ttl}.op_timeout_or_default() + 50ms, "an asynchronous try");
     if (result.outcome() != AcquireOutcome::acquired)

@@ -14,9 +14,10 @@ class Crowd {
   explicit Crowd(const Experiment&);
   ~Crowd();
 
-  /// Adds one caller. The tally counts it, and later its outcome.
+  /// Starts one acquire. The tally counts the call now, and its outcome when it completes.
   void add(const std::string& key, const AsyncOptions&, Tally&);
-  /// Adds callers for new names at a steady rate, whatever becomes of the earlier ones: an open loop.
+  /// Starts acquires of new names at a steady rate for this long, whether or not the earlier ones have completed (an
+  /// open-loop load). Returns the tally of these calls.
   const Tally& arrive(double per_second, Duration);
   /// Waits until all calls have completed. Reports a violation if that takes longer than the limit.
   void await_all(Duration limit) const;

@@ -1,4 +1,4 @@
-// The life of one exclusive lease, from the request to the release.
+// The workload for exclusive leases. It takes one lease from the request to the release, and checks each step.
 #include "counter_update.hpp"
 #include "framework/clients/event_loop.hpp"
 #include "history.hpp"
@@ -9,12 +9,13 @@
 namespace redlease::sim {
 namespace {
 
-// A request may be on its way when the wait ends. The waiter then sends its last one, and may have to withdraw that.
+// Returns how long a waiting acquire may take. A request may be in flight when the wait ends. The waiter then sends a
+// last request, and may have to withdraw it. Each of the three can take one op_timeout.
 Duration acquire_limit(const LeaseOptions& options) {
   return std::chrono::ceil<Millis>(options.wait) + 3 * options.op_timeout_or_default();
 }
 
-// One call and what follows from its result.
+// One attempt to acquire a lease and, if it succeeds, to work under the lease and release it.
 struct Attempt {
   void contend() const {
     if (worker.is_async) return contend_on_loop();
@@ -33,8 +34,9 @@ struct Attempt {
     on_result(std::move(result));
   }
 
-  // A release hands the lease over in the same step. So a lease is free while others wait for it only in the few
-  // milliseconds after its expiry, and a try must aim at those to have a chance of overtaking them.
+  // Sometimes retries a busy lease just when it expires, to test that a single try cannot overtake the waiters. A
+  // release hands the lease over atomically, so the few milliseconds after an expiry are the only time at which a lease
+  // with waiters is free.
   void try_again_at_expiry(const Busy& busy) const {
     call.record("busy: " + busy.holder);
     if (!busy.remaining || *busy.remaining > 500ms || !one_in(2)) return;
@@ -137,7 +139,7 @@ struct Attempt {
   void hold_in_guard(Lease lease) const {
     OnLostCheck on_lost(call);
     LeaseOptions of_guard = on_lost.added_to(options);
-    // With a floor, the guard would throw for a fence that is too low before the checker can report it.
+    // Given a fence_floor, the guard would throw if the fence is too low, before the checker could report that.
     of_guard.fence_floor.reset();
     try {
       LeaseGuard guard(worker.client, std::move(lease), of_guard);
@@ -162,7 +164,7 @@ struct Attempt {
     if (!stop.stop_requested()) report_violation("loss", call.key, "has a token that did not stop at its release");
   }
 
-  // Returns false if the lease was lost.
+  // Simulates work under the guard, with all the checks on a holder. Returns false if the lease was lost.
   bool work(const LeaseGuard& guard) const {
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
@@ -181,7 +183,8 @@ struct Attempt {
     }
     const bool held = guard.held();
     update.finish(held);
-    // Waiting for the stop signal gives on_lost time too, which work that ends at once does not.
+    // Waiting for the stop token also gives on_lost time to run. So after a loss we sometimes skip the wait, to test
+    // work that releases its guard at once.
     if (held || one_in(2)) signal.finish(held);
     if (!held && !progress.has_resumed_too_late()) worker.world.checker.on_lost(call, *guard.loss(), options);
     return held;
@@ -198,7 +201,8 @@ struct Attempt {
     call.record(fmt::format("release: {}", outcome));
   }
 
-  // A Lease refuses the options that only a guard can honour. They are for the guard that may take it over.
+  // Returns the options without those that only a guard supports, since acquiring a plain Lease with them is refused.
+  // They apply later, if a guard takes the lease over.
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();

@@ -38,7 +38,7 @@ Client Experiment::new_client(Millis fence_retention) const {
   return make_client(world, process, {.fence_retention = fence_retention});
 }
 
-// Long names make long requests, so that few of them overload a server.
+// The names are long, so that the requests are large and it takes fewer of them to overload a server.
 std::string Experiment::new_name(std::size_t of_shard) const {
   while (true) {
     std::string key = fmt::format("billing:invoice:customer:{:016x}", dice().roll());
@@ -76,7 +76,7 @@ void Experiment::cause_outage(Duration duration) const {
 
 void run_experiment(World& world) {
   start_client(world, world.processes[0], [&](const Worker& worker) {
-    // These cost so little that each such run begins with them.
+    // These experiments are so cheap that they run before whichever one was chosen.
     holds_beyond_retention({worker});
     busy_name_among_several({worker});
     if (world.scenario.is(Topology::cluster)) few_guards_end_together({worker});
@@ -84,7 +84,7 @@ void run_experiment(World& world) {
     choose_kind(world.scenario)({worker});
     record_milestone("the experiment is over");
     for (Node* const node : world.nodes) node->capacity = {};
-    sleep_for(10s);  // for the backoff of withdrawals
+    sleep_for(10s);  // lets withdrawals that are in backoff be retried
     world.checker.check_leftovers();
   }).join();
 }

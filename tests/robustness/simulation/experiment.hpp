@@ -4,28 +4,30 @@
 #include "history.hpp"
 #include "worker.hpp"
 
-// An experiment replaces a run's random workload and faults by one situation with random parameters. Nothing else goes
-// wrong meanwhile, so it can demand rates and times that a run with random faults has to excuse.
+// Declares the experiments. An experiment replaces a run's random workload and faults with one particular situation
+// that has random parameters. Since nothing else goes wrong meanwhile, it can check rates and response times that a run
+// with random faults could not guarantee.
 namespace redlease::sim {
 
-/// The first process of an experiment. It has one Client with the default options.
+/// The worker that runs an experiment, with helpers for setting up its situation. Its Client has the default options.
 struct Experiment : Worker {
   /// Runs `body` in a second process with its own Client.
   std::jthread start_rival(std::function<void(const Worker&)> body) const;
   /// Returns a further Client of this process.
   Client new_client(Millis fence_retention) const;
-  /// A name that nobody has used. In a cluster it belongs to that shard.
+  /// Returns a new, unused lease name. In a cluster, the name belongs to the given shard.
   std::string new_name(std::size_t of_shard) const;
-  /// The primary of `shard`, or all servers of a quorum.
+  /// Returns the primary of `shard`, or all servers of a quorum.
   std::vector<Node*> servers() const;
-  /// For so long, those servers hang, are down or refuse all connections. They keep their data.
+  /// Makes the servers() hang, go down or refuse all connections for this long. They keep their data.
   void cause_outage(Duration) const;
 
-  /// Has the experiment's names, so that the load that one server can take is enough in each topology.
+  /// The shard that holds the experiment's names. With all names in one shard, a cluster is as easy to overload as a
+  /// single server.
   const std::size_t shard{dice().one_of(world.servers.shards())};
 };
 
-// Each is described where it is defined.
+// Each experiment is described at its definition, in one of the files *_experiments.cpp.
 void holds_beyond_retention(const Experiment&);
 void busy_name_among_several(const Experiment&);
 void few_guards_end_together(const Experiment&);

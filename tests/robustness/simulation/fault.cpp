@@ -1,4 +1,4 @@
-// The schedule of faults, and the faults of networks and clients.
+// Schedules the faults of a run, and defines the faults that affect the network or a client.
 #include "fault.hpp"
 
 namespace redlease::sim {
@@ -17,7 +17,7 @@ void delay_packets(Fault& fault) {
   fault.recovery += 2 * delay;
 }
 
-// Either end of some connection, or null.
+// Returns either end of a random connection of this host, or null if the host has none.
 std::shared_ptr<Socket> any_socket(const Host& host) {
   const auto sockets = connections(host);
   if (sockets.empty()) return nullptr;
@@ -45,12 +45,12 @@ void silence_connection(Fault& fault) {
   socket->cut(Socket::Cut::silence, dice().one_of(400));
   fault.last();
   socket->cut(Socket::Cut::silence);
-  // An idle subscriber learns of the silence only from keepalive or from a grant that it has missed, and then one
-  // hand-over is slow. The experiment silent_subscriber() checks that the later ones are fast.
+  // An idle subscriber notices a dead connection only through TCP keepalive, or when it has missed a grant, which makes
+  // one hand-over slow. The experiment silent_subscriber() checks that later hand-overs are fast again.
   fault.recovery = keepalive_timeout;
 }
 
-// So requests on different connections overtake each other.
+// Stalls single connections, so that requests on different connections overtake each other.
 void stall_connections(Fault& fault) {
   const Host& host = fault.any_host();
   fault.strike_network(fmt::format("connections of {} stall", host.ip));
@@ -59,8 +59,9 @@ void stall_connections(Fault& fault) {
   }
 }
 
-// As if the program's log went to the descriptor of a connection. The server answers the line, which shifts all later
-// replies. A host with short writes is spared, since a line in the middle of a request would change that request.
+// Simulates a program that writes its log to a connection's file descriptor by mistake. The server replies to the stray
+// line, which shifts all later replies by one. Hosts with short writes are skipped, because there the line could land
+// in the middle of a request and change it.
 void write_stray_lines(Fault& fault) {
   const Host& host = fault.any_client();
   if (host.short_io_percent > 0) return;
@@ -142,7 +143,8 @@ void restart_client(Fault& fault) {
   start_process(fault.world, process);
 }
 
-// A run has only some of the kinds. Otherwise the drastic ones would always hide the subtle ones.
+// Chooses the kinds of fault for this run. A run uses only a few, because otherwise the drastic faults would always
+// hide the effects of the subtle ones.
 std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
   std::vector<FaultKind> all = server_faults(scenario);
   std::ranges::copy(topology_faults(scenario), std::back_inserter(all));
@@ -150,7 +152,8 @@ std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
              {delay_packets, cut_connections, stall_connections, write_stray_lines, partition_network, restart_client});
   if (one_in(2)) all.push_back(silence_connection);
   if (scenario.passwords) all.push_back(disturb_provider);
-  // All processes share the library's resolver, so none may stop while it uses that.
+  // Clients are paused only in runs without host names. All simulated processes share the library's resolver, so a
+  // process that was paused during a lookup could block the others.
   all.push_back(scenario.host_names ? disturb_dns : pause_client);
   std::vector<FaultKind> chosen(1 + dice().one_of(7));
   for (FaultKind& kind : chosen) kind = pick(all);
@@ -206,7 +209,8 @@ void Fault::strike_network(std::string description) {
   waive(state.discovery);
 }
 
-// An error reply has no request ID. So a client may take a surplus one as the proof that its request was not executed.
+// Replies carry no request ID, so a client may take a surplus error reply as proof that its request was not executed.
+// It then does not withdraw the request, so leftover keys are excused.
 void Fault::strike_replies(std::string description) {
   strike_network(std::move(description));
   waive(checker.cleanup.of_all());

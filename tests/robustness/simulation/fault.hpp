@@ -1,4 +1,5 @@
 #pragma once
+// Declares what the simulated faults have in common. Each kind of fault is a function that takes a Fault.
 #include <set>
 
 #include "framework/sim/kernel/network.hpp"
@@ -7,32 +8,35 @@
 
 namespace redlease::sim {
 
-/// What the faults of a run share.
+/// The state that all faults of a run share.
 struct FaultState {
   std::set<const void*> claimed;
-  Waiver discovery;                ///< a sentinel's reply may be late
+  Waiver discovery;                ///< applies while a client may get a sentinel's or a node's reply late
   std::set<std::string> migrated;  ///< names whose slot has moved or is moving
-  std::string migrating;           ///< the latest of them
+  std::string migrating;           ///< the name whose slot began to move most recently
 };
 
-/// One fault, from its strike until it is healed. It runs on a thread of its own.
+/// One occurrence of a fault. It takes effect with strike(), and counts as healed when this object is destroyed. Each
+/// fault runs on its own thread.
 class Fault {
  public:
   Fault(World& in, FaultState& shared) : world(in), state(shared) {}
   Fault(const Fault&) = delete;
   ~Fault();
 
-  /// False: another fault is changing that object, so this one must not happen.
+  /// Reserves an object for this fault. Returns false if another fault has reserved it. This fault must then be
+  /// skipped.
   [[nodiscard]] bool claim(const void* object);
   [[nodiscard]] bool claim_shard(std::size_t shard);
-  /// Records it. Service may suffer from now on.
+  /// Records that the fault begins. From now on, the checker excuses calls that fail.
   void strike(std::string description);
-  /// The same for one that may keep a client from hearing a sentinel.
+  /// Like strike(), for a fault that may keep a sentinel's reply from reaching a client.
   void strike_network(std::string description);
-  /// The same for one that gives a client more replies than it has sent requests.
+  /// Like strike_network(), for a fault that makes a client receive more replies than it has sent requests.
   void strike_replies(std::string description);
-  /// Until it is healed.
+  /// Applies the waiver until this fault is healed.
   void waive(Waiver&);
+  /// Sleeps for the duration of the fault.
   void last() const { sleep_for(duration); }
 
   Host& any_client() const { return pick(world.processes).host; }
@@ -45,8 +49,8 @@ class Fault {
   Deployment& servers{world.servers};
   Checker& checker{world.checker};
   const Duration duration{one_in(4) ? between(1ms, 5s) : dice().up_to(2 * scenario.max_fault_interval)};
-  /// How soon after its end the service must be as before. A waiter that could send requests, but could not subscribe,
-  /// polls for six heartbeats.
+  /// How long after the end of the fault the service may still be degraded. The default allows for a waiter that could
+  /// send requests but could not subscribe, and therefore polls for six heartbeats.
   Duration recovery{8s};
 
  private:
@@ -56,7 +60,8 @@ class Fault {
 };
 
 using FaultKind = void (*)(Fault&);
-// The kinds that are possible in the scenario. Each waives only what docs/guarantees.md does not promise for it.
+// These return the kinds of fault that are possible in the scenario. A fault waives only the guarantees that
+// docs/guarantees.md does not give for it.
 std::vector<FaultKind> server_faults(const Scenario&);
 std::vector<FaultKind> topology_faults(const Scenario&);
 

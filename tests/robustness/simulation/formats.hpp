@@ -7,23 +7,23 @@
 #include "framework/sim/server/keyspace.hpp"
 #include "redlease/types.hpp"
 
-// Reads the formats that docs/protocol.md promises. The checks know nothing else about the scripts, so they stay valid
-// when a script is rewritten. They do not use the library's parsers either, whose mistakes they would then share.
-// All results point into the text or the entry that they were read from.
+// Parses the stored formats that docs/protocol.md describes. The checks know nothing else about the scripts, so they
+// stay valid when a script is rewritten. We do not use the library's parsers, because the checks would then share their
+// bugs. All string_views in the results point into the text or entry that was parsed.
 namespace redlease::sim {
 
 /// Returns the name of the lease that a key belongs to. No name of the workload has a hash tag.
 std::string_view name_of(std::string_view key);
 
-/// Convert between a fence and the time of a server's clock that it stands for.
+/// These two convert between a fence and the time on a server's clock that the fence stands for.
 std::chrono::nanoseconds time_of(FencingToken);
 FencingToken fence_at(std::chrono::nanoseconds wall_time);
 
 /// The holder of an exclusive lease, or of a share.
 struct StoredHolder {
   std::string_view token;
-  std::int64_t expires_at;  ///< its last millisecond. A share has its own, apart from that of the key
-  FencingToken fence{0};    ///< of a share. The fence of an exclusive lease is in the helper key `meta`
+  std::int64_t expires_at;  ///< the last millisecond of the hold. A share has its own expiry, apart from the key's
+  FencingToken fence{0};    ///< set only for a share. The fence of an exclusive lease is in the helper key `meta`
 };
 /// Returns all holders in the key of a lease, including shares that have expired but have not been removed yet.
 std::vector<StoredHolder> holders_in(const Entry& lease);
@@ -35,7 +35,7 @@ struct StoredGrant {
 };
 StoredGrant grant_in(const Entry& meta);
 
-/// A member of the queue.
+/// A waiter's entry in the queue.
 struct StoredWaiter {
   std::string_view token;
   std::int64_t lifetime_ms;  ///< how long it counts as alive after its arrival
@@ -45,7 +45,8 @@ StoredWaiter waiter_in(std::string_view queue_member);
 
 /// The record of a job's last run.
 struct StoredRecord {
-  std::optional<FencingToken> cancelled;  ///< the fence of a start that was taken back. The rest is the run before it
+  /// If the last start was cancelled, this is its fence, and the other members describe the run before it.
+  std::optional<FencingToken> cancelled;
   std::string_view token;
   FencingToken fence{0};
   bool has_result{false};

@@ -25,7 +25,7 @@ void add_to_digest(std::string_view bytes) noexcept {
 void print_line(const Line& line) {
   fmt::print("{:11.6f}  {:<14} {}\n", std::chrono::duration<double>(line.at).count(),
              line.actor.empty() ? "==============" : line.actor, line.text);
-  if (tracing) std::fflush(stdout);  // the run may crash
+  if (tracing) std::fflush(stdout);  // so that the trace is complete even if the run crashes
 }
 
 std::string readable(std::string_view word) {

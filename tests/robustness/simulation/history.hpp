@@ -8,21 +8,24 @@
 
 #include "framework/sim/kernel/kernel.hpp"
 
-// The history of the one run that this process simulates.
+// Records the events of a simulated run, and prints them when a check fails. The history is global, because each run
+// has a process of its own.
 namespace redlease::sim {
 
 struct Summary {
-  std::uint64_t digest{0};  ///< of every event, command and reply, and their times
+  std::uint64_t digest{0};  ///< a hash of every event, command and reply, and of their times
   std::uint64_t acquisitions{0}, faults{0}, losses{0};
-  std::uint64_t excused_overlaps{0};  ///< two holders, after a fault that docs/guarantees.md allows that for
+  /// How often a lease had two holders after a fault for which docs/guarantees.md allows that.
+  std::uint64_t excused_overlaps{0};
 };
 Summary& summary() noexcept;
 
-/// Prints all of the history as it happens.
+/// Makes the run print every event, command and reply as it happens.
 void enable_trace() noexcept;
 
 void record_event(std::string_view actor, const std::string& text);
-/// The scenario, a phase or a fault. A report has all of them, however old.
+/// Records a major event, such as the start of a phase or a fault. The report of a violation shows all milestones, but
+/// only the latest ordinary events.
 void record_milestone(const std::string& text);
 void record_command(std::string_view server, std::string_view client, std::span<const std::string_view> words,
                     std::string_view reply);

@@ -20,7 +20,7 @@ constexpr Millis job_retention = std::chrono::days(400);
 
 GuardRequest choose_request(const World& world, const std::string& key, const std::string& other) {
   GuardRequest request = testing_support::random_request(dice(), key, other, !world.scenario.is(Topology::quorum));
-  // Only three or more names are tried in a pipeline.
+  // Sometimes add a third name, because the library pipelines its requests only for three or more names.
   if (request.keys.size() > 1 && one_in(3)) request.keys.emplace_back(other + 'c');
   return request;
 }
@@ -31,6 +31,7 @@ Claim claim_of(const Guard& guard, const Call& call, const Share& share) {
   return claim;
 }
 
+// One use of a lease, as a guard of any kind, as a leader or as a periodic job.
 struct Turn {
   void hold(const GuardRequest& request, const std::function<void()>& on_grant) const {
     const Share& share = request.share;
@@ -96,8 +97,9 @@ struct Turn {
     check_job_result(result, token);
   }
 
-  // A start, a result or a cancellation may reach the server after its lease has ended, when another run has started.
-  // With run_once that takes a rare delay, so this job uses the single steps, and releases its lease between them.
+  // Tests requests that record a job's start, result or cancellation only after its lease has ended, when another run
+  // may have started. With run_once that needs a rare delay, so this function calls the steps of OnceRun itself, and
+  // releases the lease between them.
   void run_job_with_late_record() const {
     detail::OnceRun job(client, call.key, once_options(), options);
     LeaseOptions lease = options;
@@ -125,7 +127,7 @@ struct Turn {
     check_job_result(job.result(), guard->token().str());
   }
 
-  // Ends the lease at the server, while its guard still counts on it. If that fails, the guard is released instead.
+  // Releases the lease on the server without the guard knowing. If that fails, the guard itself is released instead.
   void end_unnoticed(LeaseGuard& guard) const {
     Lease twin = client.adopt(call.key, guard.token(), {.ttl = options.ttl});
     if (twin.release() != ReleaseOutcome::released) (void)guard.release();
@@ -135,7 +137,7 @@ struct Turn {
     return {.period = 300ms, .attempts = world.scenario.attempts, .retention = job_retention};
   }
 
-  // Returns the exit code.
+  // Simulates the work of a job, and checks that the job was allowed to start. Returns a random exit code.
   int do_job(const LeaseGuard& guard, const RunRecord& run) const {
     const Checker::Holder holder(world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
@@ -182,7 +184,8 @@ void take_guard(const Worker& worker, const Turn& turn, const RandomStop& stop) 
   const GuardRequest request = choose_request(worker.world, call.key, other == call.key ? other + 'b' : other);
   const bool has_several = request.keys.size() > 1;
   const auto on_return = [&] {
-    // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
+    // The call may take several op_timeouts longer than its wait. After the wait has ended, it still tries a remaining
+    // name once, leaves the queue, and releases the names that it has already acquired.
     const Millis op_timeout = options.op_timeout_or_default();
     call.expect_within(std::chrono::ceil<Millis>(options.wait) + 4 * op_timeout, "a guard's acquire");
     stop.on_return(call, has_several ? 2 * op_timeout : 0ms);
@@ -208,13 +211,16 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   const bool is_job = call.key.starts_with("job:");
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) {
     if (!one_in(5)) return turn.run_job();
-    options.progress_timeout.reset();  // only run_once stops this time while it records the start
+    // This job reports no progress between its grant and its work, so it must not have a progress_timeout.
+    options.progress_timeout.reset();
     return turn.run_job_with_late_record();
   }
 
   const bool leads = options.wait > 0ms && one_in(5);
-  if (leads && options.max_hold) *options.max_hold += 1s;  // or each term may end before its work, which resigns
-  if (leads && is_job && one_in(4)) {                      // its lease ends during its work
+  // A leader resigns only from within its work. With a very short max_hold, every term could end before the work
+  // starts, and the leader would never resign.
+  if (leads && options.max_hold) *options.max_hold += 1s;
+  if (leads && is_job && one_in(4)) {  // let the leader's lease expire during its work
     options = {.ttl = std::chrono::ceil<Millis>(6 * world.scenario.min_timeout), .wait = options.wait, .renew = false};
     turn.hold_time = 2 * options.ttl;
   }
@@ -267,7 +273,8 @@ void take_fair_turns(const Worker& worker) {
   if (!world.scenario.all_kinds) return;
   const bool is_baseline = world.phase == World::Phase::baseline;
   const std::string key = is_baseline ? "fair:before" : "fair:after";
-  const Duration transit = 5ms + 40 * world.scenario.latency;  // to connect and queue, or to learn of a grant
+  // Enough time for a worker to connect and join the queue, or to learn of its grant.
+  const Duration transit = 5ms + 40 * world.scenario.latency;
   const LeaseOptions options{.ttl = 3s, .wait = 5s, .label = actor};
   for (int round = 0; round < 3; ++round) {
     const Call call{worker.process, actor, key};
@@ -278,7 +285,8 @@ void take_fair_turns(const Worker& worker) {
     } catch (const AcquireError& error) {
       report_violation("starvation", key, fmt::format("never went to {}: {}", actor, error.what()));
     }
-    // After faults, a request may first meet a dead connection.
+    // The order is not checked at a quorum, which has no queue. Nor is it checked after the faults, when a request may
+    // be delayed by a dead connection.
     if (!is_baseline || world.scenario.is(Topology::quorum)) continue;
     for (const auto& [other, since] : world.rivals) {
       if (since < call.begin - transit)

@@ -7,6 +7,8 @@
 namespace redlease::sim {
 namespace {
 
+// The ways in which the Client `own` can obtain a lease. Each way ends with keep(), which holds the lease for five
+// times the shortest fence_retention.
 struct LongHold {
   void take_free_lease() const { keep(LeaseGuard(own, call.key, options)); }
 
@@ -61,8 +63,8 @@ struct LongHold {
 
 }  // namespace
 
-// Leases are held for longer than their helper key `meta` would last if nobody extended it. Each holder comes by its
-// lease in another way, and mostly it is a Client with another fence_retention that has written `meta`.
+// Holds leases for longer than their helper key `meta` would last if nobody extended it. Each holder obtains its lease
+// in a different way, and in most of them `meta` was written by a Client with a different fence_retention.
 void holds_beyond_retention(const Experiment& experiment) {
   World& world = experiment.world;
   const Client brief = experiment.new_client(world.scenario.fence_retention);
@@ -86,8 +88,8 @@ void holds_beyond_retention(const Experiment& experiment) {
   for (Node* const node : experiment.servers()) send(*node, {"SCRIPT", "FLUSH"});
 }
 
-// A call for three names waits in vain for the second. If it held the third meanwhile, it could deadlock with another
-// call. It waits for long enough to write a heartbeat, and must leave nothing behind.
+// A call for three names times out while it waits for the second. It must not hold the third name meanwhile, because it
+// could then deadlock with another call. It waits long enough to send a heartbeat, and must leave no keys behind.
 void busy_name_among_several(const Experiment& experiment) {
   const Call first = experiment.begin("order:a");
   const Call second = experiment.begin("order:b");

@@ -10,7 +10,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A key still exists during the millisecond that its expiry names.
+// Converts a key's expiry to the server's monotonic clock. It adds 1 ms, because Redis keeps a key until the end of the
+// millisecond in which it expires.
 Duration to_monotonic(const Node& node, std::int64_t expires_at) {
   return node.host().monotonic_time() + (Millis(expires_at + 1) - node.host().wall_time());
 }
@@ -77,10 +78,11 @@ std::size_t Ledger::stored_at(FencingToken fence, const std::string& token) cons
 bool Ledger::depends_on(const Node& node, std::size_t others) const {
   return std::ranges::any_of(leases_, [&](const Copy& own) {
     if (own.node != &node || own.lost || own.true_expiry() < now()) return false;
-    // A holder's deadline is at least 2 ms before the expiry, so a copy that ends this much sooner still covers it.
+    // A holder's deadline is at least 2 ms before the key's expiry. So another server's copy still protects the holder
+    // if it expires up to 2 ms earlier than this one.
     const auto covers = [&](const Copy& other) {
-      // A server that a renewal has just repaired votes against that renewal. So until the renewal has reached `node`
-      // too, the lease still depends on the vote of `node`.
+      // When a renewal recreates a missing key on a server, that server does not count towards the renewal's majority.
+      // So until the renewal has reached `node` too, the lease still depends on `node`.
       const bool is_being_repaired = other.is_new && other.true_expiry() > own.true_expiry() + 2ms;
       if (is_being_repaired) return false;
       return other.node != &node && !other.lost && other.token == own.token &&

@@ -9,35 +9,40 @@
 
 namespace redlease::sim {
 
-/// What the servers have stored for one name. It follows their data and not their replies, so it does not depend on
-/// anything that a client believes.
+/// Tracks what the servers have stored for one lease name. It is built from the changes of their data and not from
+/// their replies, so it does not depend on anything that a client believes.
 class Ledger {
  public:
-  /// `key` is the name or one of its helper keys. An empty entry was deleted.
+  /// Records a write to `key`, which is the lease's own key or one of its helper keys. An empty entry means that the
+  /// key was deleted.
   void on_write(const Node&, std::string_view key, const std::optional<Entry>&);
-  /// The server has lost its data, or let it expire early.
+  /// Records that the server has lost its data, or let it expire early.
   void on_data_loss(const Node&);
 
-  /// The latest true time from which `servers` servers have all promised this token a whole ttl, or Duration::min().
-  /// A server that has lost its data still counts, because the holder cannot know of that.
+  /// Returns the latest time from which at least `servers` servers keep this token's lease for a whole `ttl`. The
+  /// result is in true time, which is the simulation's time without any host's drift. Returns Duration::min() if too
+  /// few servers have the lease. A server that has lost its data still counts, because the holder cannot know of the
+  /// loss.
   Duration promised_from(std::string_view token, Millis ttl, std::size_t servers) const;
-  /// How many servers have ever stored this fence or a higher one for this token, or 0 if none has stored exactly it.
+  /// Returns how many servers have ever stored this fence or a higher one for this token. Returns 0 if no server has
+  /// stored exactly this fence.
   std::size_t stored_at(FencingToken, const std::string& token) const;
-  /// Whether this server has a lease that fewer than `others` other servers keep for as long.
+  /// Returns whether a lease depends on this server, because fewer than `others` other servers keep it for as long.
   bool depends_on(const Node&, std::size_t others) const;
 
   enum class Stage : bool { start, result };
-  /// How many servers have written that stage of this token's run to the job's record, to last until that true time.
+  /// Returns how many servers have written this stage of the token's run to the job's record, with an expiry no earlier
+  /// than the true time `until`.
   std::size_t recorded_at(const std::string& token, Stage, Duration until) const;
 
  private:
-  /// A lease, a share or a record at one server.
+  /// One server's copy of a lease, a share or a job's record.
   struct Copy {
     Duration true_expiry() const { return node->host().true_time(expiry); }
 
     const Node* node;
     std::string token;
-    Duration expiry;  // by the server's monotonic clock, which has its drift but not its steps
+    Duration expiry;  // by the server's monotonic clock, which drifts but never jumps
     bool lost{false};
     bool is_new{false};  // the server did not have this lease before its latest write
   };

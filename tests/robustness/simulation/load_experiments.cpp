@@ -1,4 +1,5 @@
-// Experiments with a crowd at a slow server. They look for metastable failures, which outlast their cause.
+// Experiments in which many callers use a slow server. They look for metastable failures, in which the service stays
+// degraded after the outage or overload has ended.
 #include <atomic>
 
 #include "crowd.hpp"
@@ -7,7 +8,7 @@
 namespace redlease::sim {
 namespace {
 
-// Guards of a process that must outlast the experiment.
+// Holds guards on the given names while it exists, and reports a violation if any of them was lost.
 class KeptGuards {
  public:
   KeptGuards(const Worker& worker, const std::vector<std::string>& keys, Millis ttl) {
@@ -35,7 +36,8 @@ std::vector<std::string> new_names(const Experiment& experiment, std::size_t cou
   return keys;
 }
 
-// What the experiment's servers have received since this object was made, on average.
+// Measures the traffic that the experiment's servers have received since this object was created, as an average per
+// server.
 class Meter {
  public:
   explicit Meter(const Experiment& experiment) {
@@ -48,7 +50,9 @@ class Meter {
     return static_cast<double>(sum) / static_cast<double>(start_.size());
   }
 
-  // Each connection may add its handshake, and send the text of each of its few scripts. Three may be older.
+  // Checks that the servers have not received too many commands or script texts. Each connection is allowed some extra
+  // commands for its handshake, and may send the text of each of its few scripts. Up to three connections may have been
+  // opened before the measurement began.
   void expect_at_most(double commands_allowed) const {
     const double connections = 3 + (*this)[&Usage::connections];
     if (const double texts = (*this)[&Usage::script_texts]; texts > 4 * connections)
@@ -63,7 +67,9 @@ class Meter {
   std::vector<std::pair<const Node*, Usage>> start_;
 };
 
-// A crowd of single tries and a few guards, at servers that take `turn` for a full read from one connection.
+// Slows the servers down, and provides a Crowd of callers that do not wait, while a few guards are held in the
+// background. `turn` is how long one iteration of a server's event loop takes if it reads a full buffer from one
+// connection. The constructor measures how many grants a second that allows.
 class Load {
  public:
   Load(const Experiment& experiment, Duration turn)
@@ -88,7 +94,8 @@ class Load {
     meter_.emplace(experiment);
   }
 
-  // From 3 s after the trouble, nine in ten callers must be granted their lease. Without trouble, all are.
+  // Checks that at least nine in ten callers get their lease, starting 3 s after the outage or overload has ended.
+  // Normally all of them would.
   void expect_recovery(double rate) {
     crowd.arrive(rate, 3s);
     const Crowd::Tally& after = crowd.arrive(rate, 1s);
@@ -107,7 +114,7 @@ class Load {
   const Crowd::Tally& serve_a_few(Duration turn) {
     const Crowd::Tally& tally = crowd.arrive(20, 500ms);
     crowd.await_all(2s);
-    sleep_for(100ms + 3 * turn);  // for the releases
+    sleep_for(100ms + 3 * turn);  // lets the releases reach the servers
     return tally;
   }
 
@@ -122,7 +129,7 @@ double fraction_between(unsigned min_percent, unsigned max_percent) {
 
 }  // namespace
 
-// The servers are away for up to 2 s, under a load that they can easily take.
+// The servers are unavailable for up to 2 s, under a load that they can easily handle. The service must then recover.
 void outage_under_load(const Experiment& experiment) {
   Load load(experiment, between(20ms, 100ms));
   const double rate = load.capacity * fraction_between(15, 40);
@@ -134,7 +141,8 @@ void outage_under_load(const Experiment& experiment) {
   load.expect_recovery(rate);
 }
 
-// Up to five times as many callers arrive as the servers can take. Most of what they can take must still be granted.
+// Up to five times as many callers arrive as the servers can handle. The servers must still grant leases at 70 % of
+// their capacity or more, and recover afterwards.
 void overload(const Experiment& experiment) {
   Load load(experiment, between(70ms, 120ms));
   const double rate = load.capacity * (one_in(2) ? 5 : fraction_between(120, 500));
@@ -149,7 +157,8 @@ void overload(const Experiment& experiment) {
   load.expect_recovery(load.capacity * fraction_between(15, 40));
 }
 
-// Hundreds of waiters sit out an outage behind another process's guards. Then each must get its turn.
+// Up to about 300 callers wait for leases that another process holds, while the servers have an outage. The waiters
+// must not flood the servers afterwards, and each must get its lease once the holder releases it.
 void outage_with_waiters(const Experiment& experiment) {
   const std::vector<std::string> keys = new_names(experiment, 5 + dice().one_of(25));
   std::atomic<bool> holding{false}, released{false};
@@ -171,11 +180,12 @@ void outage_with_waiters(const Experiment& experiment) {
   const Meter meter(experiment);
   experiment.cause_outage(between(1s, 6s));
   sleep_for(3s);
-  // A waiter has two heartbeats in this time, and may have to ask, subscribe and ask again. A quorum's first waiter for
-  // each name polls instead, which is fewer requests for ten.
+  // Allow ten commands for each waiter. In this time it sends two heartbeats, and may have to send an acquire,
+  // subscribe and send the acquire again. At a quorum only the first of the ten waiters for each name polls, which
+  // takes fewer requests in total.
   meter.expect_at_most(10 * static_cast<double>(waiters.calls));
   released = true;
-  crowd.await_all(15s);  // a waiter that was skipped asks within two heartbeats
+  crowd.await_all(15s);  // a waiter that was skipped sends a new request within two heartbeats
   if (waiters.granted < waiters.calls)
     report_violation("starvation", "billing", fmt::format("went to {} of {} waiters", waiters.granted, waiters.calls));
 }

@@ -9,8 +9,8 @@
 
 namespace redlease::sim {
 
-/// Checks that the on_lost of one guard is called once if the guard is lost, and never twice. It must outlive the
-/// guard.
+/// Checks that a guard's on_lost callback is called if the guard is lost, and is never called twice. This object must
+/// outlive the guard.
 class OnLostCheck {
  public:
   explicit OnLostCheck(const Call& call) : call_(call) {}
@@ -22,11 +22,13 @@ class OnLostCheck {
     return options;
   }
 
-  /// Call it when the work finds its guard lost. Half of the time, it checks that on_lost comes without a release.
+  /// Call it when the work finds that its guard is lost. In half of the cases, it waits briefly and checks that on_lost
+  /// is called although the guard has not been released yet.
   void on_loss() {
     is_lost_ = true;
     if (one_in(2)) return;
-    // It sleeps in steps, since one sleep could end together with a pause.
+    // Sleep in several steps. If the process is paused meanwhile, a single sleep would end as soon as the process
+    // resumes, before the library has had time to call on_lost.
     for (int step = 0; step < 5; ++step) sleep_for(2ms);
     if (!was_called_) report("too late, or never");
   }
@@ -66,7 +68,8 @@ class LostEventCheck final : public Observer {
   /// Call it when the Client has been destroyed, so that all its leases have ended and all events have been reported.
   void finish() const {
     for (const auto& [lease, counts] : leases_) {
-      if (counts.grants == 0) continue;  // an adoption has given it a new fence
+      // An adoption can give a lease a new fence, for which there is no `acquired` event.
+      if (counts.grants == 0) continue;
       if (counts.losses <= counts.grants && counts.losses + counts.other_endings >= counts.grants) continue;
       report_violation("loss", lease.first,
                        fmt::format("with fence {} has {} `lost` events", to_integer(lease.second), counts.losses));

@@ -1,4 +1,5 @@
-// The program behind scripts/simulate, which documents its options. It forks a process for each run.
+// The main program of the simulation, which runs each seed in a forked process and prints the totals. The script
+// scripts/simulate builds and starts it, and documents its options.
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -50,7 +51,8 @@ Arguments parse_arguments(std::span<char*> words) {
 }
 
 void add(Summary& total, const Summary& run) {
-  total.digest += run.digest;  // runs end in any order
+  // The digests are added, so that the total does not depend on the order in which the runs end.
+  total.digest += run.digest;
   total.acquisitions += run.acquisitions;
   total.faults += run.faults;
   total.losses += run.losses;
@@ -76,7 +78,7 @@ class Campaign {
   struct Run {
     std::size_t topology;
     std::uint64_t seed;
-    Summary* summary;  // shared with its process
+    Summary* summary;  // in memory that is shared with the run's process
   };
 
   void start_run(std::size_t topology, std::uint64_t seed) {
@@ -86,11 +88,12 @@ class Campaign {
     if (pid < 0) throw std::system_error(errno, std::generic_category(), "cannot start a run");
     running_[pid] = {topology, seed, static_cast<Summary*>(page)};
     if (pid > 0) return;
-    ::alarm(300);  // for a loop that makes no system call
+    // Virtual time stands still in an endless loop that makes no system call, so a run also has a limit in real time.
+    ::alarm(300);
     if (arguments_.trace) enable_trace();
     simulate(static_cast<Topology>(topology), seed);
     new (page) Summary(summary());
-    std::exit(0);  // writes the counts of a coverage build
+    std::exit(0);  // unlike _Exit(), this lets a coverage build write its counters
   }
 
   void finish_run() {
@@ -132,12 +135,13 @@ class Campaign {
 }  // namespace
 }  // namespace redlease::sim
 
-// A killed process leaves its memory behind.
+// Turns the leak checker off, because a simulated process that is killed never frees its memory.
 extern "C" int __lsan_is_turned_off() { return 1; }  // NOLINT
 
 int main(int count, char** words) try {
   using namespace redlease::sim;
-  static char buffer[1 << 16];  // so that the reports of concurrent runs do not mix
+  // A large output buffer keeps the reports of concurrent runs from being interleaved.
+  static char buffer[1 << 16];
   std::setvbuf(stdout, buffer, _IOFBF, sizeof buffer);
   precompile_scripts();
   return Campaign(parse_arguments({words, static_cast<std::size_t>(count)})).run() ? 0 : 1;

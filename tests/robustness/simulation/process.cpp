@@ -1,4 +1,4 @@
-// A client process: its Client, and the threads that share it.
+// Runs a simulated client process, which has one Client with random options and several worker threads that share it.
 #include "history.hpp"
 #include "loss_check.hpp"
 #include "redlease/observer.hpp"

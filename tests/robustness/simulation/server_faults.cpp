@@ -1,4 +1,5 @@
-// The faults of single servers.
+// Defines the faults that affect a server itself, such as pauses, restarts, refused commands, bad replies and clock
+// jumps.
 #include "fault.hpp"
 
 namespace redlease::sim {
@@ -38,14 +39,16 @@ void restart_server(Fault& fault) {
   const std::size_t shard = fault.servers.shard_with(node);
   if (empty && shard < fault.servers.shards()) {  // a sentinel has no data
     durable ? fault.checker.on_data_loss(node) : fault.checker.on_quarantine(node);
-    // Until it is back, its replicas go on with the data that they will then lose.
+    // While the server is down, its replicas still have the data. They lose it when the server comes back empty, so
+    // exclusion is waived until then.
     if (fault.scenario.is_replicated()) fault.waive(fault.checker.exclusion.of_shard(shard));
   }
   node.kill(power_failure ? Host::Peers::unaware : Host::Peers::notified);
   fault.last();
   node.restart(empty ? Node::Data::lost : Node::Data::kept, loading);
   sleep_for(loading);
-  if (fault.scenario.is(Topology::single)) fault.recovery = 2s;  // waiters subscribe at its first reply
+  // With a single server, recovery is faster, because waiters subscribe again as soon as the server replies.
+  if (fault.scenario.is(Topology::single)) fault.recovery = 2s;
   fault.recovery += fault.scenario.quarantine;
 }
 
@@ -100,8 +103,9 @@ void deny_command(Fault& fault) {
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '+' + command});
 }
 
-// A pipeline is not atomic: a slot may move, or another client's script may hang, between two of its commands. The
-// other faults hardly ever hit so short a moment. This one lets a command succeed and the one behind it fail.
+// Makes single commands fail, so that one command of a pipeline can succeed while the next one fails. That happens in
+// reality if a slot moves, or another client's script hangs, between the two. The other faults hardly ever hit so short
+// a moment.
 void fail_single_commands(Fault& fault) {
   Node& node = fault.servers.primary(fault.any_shard());
   if (!fault.claim(&node.interference)) return;
@@ -133,7 +137,7 @@ void send_garbage(Fault& fault) {
   for (const auto& socket : connections(host)) socket->send(pick(garbage));
 }
 
-// Each of these replies is well-formed, and would be a success for some request.
+// Sends replies that no client has asked for. Each is well-formed, and would mean success for some request.
 void send_surplus_replies(Fault& fault) {
   const Host& host = pick(fault.world.nodes)->host();
   const std::string_view replies[]{"+OK\r\n", ":1\r\n", ":2\r\n", "$-1\r\n"};

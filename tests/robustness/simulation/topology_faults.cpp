@@ -1,4 +1,4 @@
-// Faults of replication, failovers and slot migrations.
+// Defines the faults that need Sentinel or Cluster, such as lagging replicas, failovers and slot migrations.
 #include "fault.hpp"
 
 namespace redlease::sim {
@@ -14,16 +14,19 @@ void lag_replica(Fault& fault) {
   sleep_for(lag);
 }
 
-// `synced`: the replica has all that the primary has executed.
+// Makes the replica the primary, and waives the guarantees that this failover can break. `synced` says whether the
+// replica has every write of the primary.
 void promote(Fault& fault, Node& replica, bool synced) {
   Checker& checker = fault.checker;
   const std::size_t shard = fault.servers.shard_with(replica);
   Waiver& exclusion = checker.exclusion.of_shard(shard);
-  // Acks do not cover what a replica has lost since.
+  // `acks` protects leases only if the shard has never lost data, since a replica may have lost a write that it had
+  // acknowledged.
   const bool acknowledged = fault.scenario.acks > 0 && !exclusion.applies_since({});
   if (!(synced || acknowledged) || checker.clock_lag() > 0s) fault.waive(exclusion);
   if (!synced) fault.waive(checker.cleanup.of_shard(shard));
-  // Nor do they cover migrated keys. And a promotion leaves the keys of a moving slot where they are.
+  // `acks` does not protect keys that have migrated. Also, a promotion aborts a running migration, and leaves the
+  // slot's keys where they are.
   for (const std::string& key : fault.state.migrated) {
     const bool moving = fault.servers.is_migrating() && key == fault.state.migrating;
     if (!fault.servers.has_hosted(shard, key) || (synced && !moving)) continue;
@@ -34,6 +37,7 @@ void promote(Fault& fault, Node& replica, bool synced) {
   fault.servers.promote(replica);
 }
 
+// Tells the servers and sentinels about the current topology, one after another with random delays.
 void spread_news(Fault& fault, const std::set<const Node*>& except) {
   for (Node* const node : fault.world.nodes) {
     sleep_for(between(10us, 50ms));
@@ -41,8 +45,9 @@ void spread_news(Fault& fault, const std::set<const Node*>& except) {
   }
 }
 
-// A new Client takes the only cluster that replies at the addresses of its URL (docs/cluster.md#reused-addresses).
-// Any other Client that runs a script at a stranger is not excused.
+// Returns whether this process is allowed to mistake another cluster for the real one. A new Client knows no node IDs
+// yet, so it accepts the only cluster that replies at the addresses in its URL (docs/cluster.md#reused-addresses). A
+// Client that has certainly heard from the real cluster has no such excuse.
 bool may_mistake_cluster(const Fault& fault, const Process& process) {
   if (process.contact == Process::Contact::was_sent_slot_map)
     return fault.state.discovery.applies_since(process.started);
@@ -52,7 +57,8 @@ bool may_mistake_cluster(const Fault& fault, const Process& process) {
 // A standalone server, or a node of another cluster, takes the address of a dead node.
 void reuse_address(Fault& fault, const Node& dead) {
   const bool cluster = fault.scenario.is(Topology::cluster) && one_in(2);
-  static auto& strangers = *new std::deque<Deployment>;  // their timers outlive the fault
+  // These servers are never destroyed, because their timers outlive the fault.
+  static auto& strangers = *new std::deque<Deployment>;
   Deployment& other = strangers.emplace_back(Deployment::Options{
       cluster ? Topology::cluster : Topology::single, 1, 0, dead.config, fmt::format("10.1.{}.", strangers.size())});
   Node& stranger = other.primary();
@@ -81,7 +87,7 @@ void crash_primary(Fault& fault) {
   sleep_for(between(1ms, 2s));
   promote(fault, replica, synced);
   spread_news(fault, {});
-  // Most addresses of a URL must be right, so there is one stranger at a time.
+  // Most addresses in a URL must lead to the real servers, so only one address at a time passes to a foreign server.
   one_in(2) && fault.claim(&fault.servers) ? reuse_address(fault, primary) : fault.last();
   primary.restart(Node::Data::kept);
   fault.servers.inform(primary);
@@ -102,7 +108,7 @@ void switch_primary(Fault& fault) {
   spread_news(fault, {});
 }
 
-// The former primary goes on granting leases to the clients that reach it.
+// Promotes a replica without telling the former primary, which goes on granting leases to the clients that reach it.
 void split_brain(Fault& fault) {
   const std::size_t shard = fault.any_shard();
   if (!fault.claim_shard(shard)) return;
@@ -119,7 +125,8 @@ void split_brain(Fault& fault) {
   fault.servers.inform(primary);
 }
 
-// A primary and a sentinel miss a failover. Then the clients reach both again.
+// The primary and one sentinel miss a failover. Afterwards clients can reach both, so the sentinel directs them to the
+// former primary.
 void stale_sentinel(Fault& fault) {
   if (!fault.claim_shard(0)) return;
   Node &primary = fault.servers.primary(), &replica = *pick(fault.servers.replicas());

@@ -8,7 +8,9 @@
 
 namespace redlease::sim {
 
-/// A time during which some promise does not hold. Waivers nest.
+/// Tracks when a guarantee is suspended because of a fault, so that the checker excuses violations of it. Several
+/// faults may use one Waiver at once. It applies until each begin() has had its end(), and for as long as extend() has
+/// asked.
 class Waiver {
  public:
   void begin() noexcept { ++active_; }
@@ -24,16 +26,17 @@ class Waiver {
   Duration until_{Duration::min()};
 };
 
-/// The waivers of a promise that is made for each name, so that a fault excuses only the names that it can have
-/// touched.
+/// The waivers of a guarantee that applies to each lease name separately. They are kept by shard and by name, so that a
+/// fault excuses violations only for the names that it can have affected.
 class NameWaivers {
  public:
   explicit NameWaivers(const Deployment& servers) : servers_(servers) {}
 
   Waiver& of_all() { return all_; }
-  /// Outside of a cluster, each shard has all names.
+  /// Returns the waiver for the names in this shard. Outside of a cluster, that covers all names.
   Waiver& of_shard(std::size_t shard) { return shards_[shard]; }
-  /// Covers the name's hash slot, since that migrates as a whole. Two names of a run rarely share one.
+  /// Returns the waiver for this name. It covers the name's whole hash slot, because a slot migrates as a whole. Two
+  /// names of a run rarely share a slot.
   Waiver& of_name(std::string_view key) { return slots_[detail::slot_of(key)]; }
 
   bool applies_since(std::string_view key, Duration time) const {

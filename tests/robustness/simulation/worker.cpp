@@ -1,4 +1,4 @@
-// Which calls a worker makes, and with which options.
+// Chooses the calls that a worker makes and their options, and checks whether a failed call was allowed to fail.
 #include "worker.hpp"
 
 #include "formats.hpp"
@@ -32,7 +32,7 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   return options;
 }
 
-// With these options a guard often ends during its work, also without a fault.
+// Returns options with which a guard often ends during its work, even without a fault.
 LeaseOptions options_for_long_hold(const Worker& worker) {
   LeaseOptions options{.ttl = millis_between(6 * worker.world.scenario.min_timeout, 1s), .label = worker.name};
   if (one_in(2)) options.wait = millis_between(1ms, 1s);
@@ -79,7 +79,8 @@ void administer(const Worker& worker) {
   if (!has_worked) worker.expect_fault(call, {}, "inspect or ping");
 }
 
-// The Client may have to find out first that an idle connection is dead.
+// Checks that a free lease can be acquired after the faults. The call may wait, because the Client may first have to
+// find out that an idle connection is dead.
 void probe(const Worker& worker) {
   const Call call = worker.begin("probe:" + worker.name);
   try {

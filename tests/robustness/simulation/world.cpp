@@ -27,7 +27,8 @@ void run_phases(World& world) {
   for (Process& process : world.processes) start_process(world, process);
   sleep_for(600ms);
   while (!world.rivals.empty()) sleep_for(100ms);
-  // An idle connection may prove dead, which costs one retry. At a quorum, rivals may split the votes and back off.
+  // A hand-over may cost one retry, if an idle connection turns out to be dead. A quorum gets more time, because
+  // competing clients may split the votes and then have to back off.
   const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 20ms) + 40 * world.scenario.latency;
   const Duration before = run_convoy(world);
   if (before > tolerance)
@@ -35,7 +36,8 @@ void run_phases(World& world) {
 
   record_milestone(fmt::format("faults begin; the slowest hand-over took {}", in_millis(before)));
   world.phase = World::Phase::faults;
-  one_in(10) ? sleep_for(6s) : inject_faults(world);  // without faults, no failure is excused
+  // One run in ten has no faults. Such a run is the strictest, because nothing excuses a failure.
+  one_in(10) ? sleep_for(6s) : inject_faults(world);
   record_milestone("all faults are healed");
   world.phase = World::Phase::settling;
   while (world.checker.availability.applies_since(now())) sleep_for(100ms);
@@ -45,7 +47,7 @@ void run_phases(World& world) {
   if (const Duration after = run_convoy(world); after > before + tolerance)
     report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
 
-  sleep_for(8s);  // for the last calls, and the backoff of withdrawals
+  sleep_for(8s);  // lets the last calls end, and withdrawals that are in backoff be retried
   world.checker.check_leftovers();
   for (Process& process : world.processes) process.exiting = true;
   for (Process& process : world.processes) {
@@ -63,7 +65,7 @@ World::World(Topology topology) : scenario{topology}, servers(deployment_of(scen
       "{}: {} servers, {} clients, latency {}, acks {}, durable {}, lossy {}, host names {}, passwords {}, drift {}",
       topology_names[static_cast<std::size_t>(topology)], servers.nodes().size(), s.clients, in_millis(s.latency),
       s.acks, s.durable, s.lossy, s.host_names, s.passwords, s.drift));
-  // Any two rates differ by less than ClientOptions::drift.
+  // These clock rates differ from each other by less than ClientOptions::drift allows.
   const auto random_rate = [] { return 0.996 + 0.001 * static_cast<double>(dice().one_of(9)); };
   for (Node& node : servers.nodes()) nodes.push_back(&node);
   for (Node& node : servers.sentinels()) nodes.push_back(&node);
@@ -102,7 +104,8 @@ Process* World::process_at(std::string_view address) {
   return nullptr;
 }
 
-// Each process has its own host names, since all share the library's cache.
+// Returns the URL for this process's Client. Each process gets its own host names, because all simulated processes live
+// in one real process, and so share the library's cache of host name lookups.
 std::string World::url(const Process& process) {
   const auto host_of = [&](const Node& node) {
     if (!scenario.host_names) return node.host().ip;
@@ -132,7 +135,8 @@ void simulate(Topology topology, std::uint64_t seed) {
          .max_preemption = seed % 2 == 0 ? 0us : 30us,
          .time_limit = 5min,
          .on_stuck = [](const std::string& report) { report_violation("progress", "", report); }});
-  static World& world = *new World(topology);  // detached threads of the library outlive the run
+  // The World is never destroyed, because detached threads of the library outlive the run.
+  static World& world = *new World(topology);
   world.scenario.experiment ? run_experiment(world) : run_phases(world);
 }
 

@@ -1,11 +1,14 @@
 #pragma once
+// Declares World, which holds the servers, the client processes and the checker of one simulated run, and the functions
+// that drive the run.
 #include <deque>
 
 #include "checker.hpp"
 
 namespace redlease::sim {
 
-/// Waiters of all processes for one lease. Its holder keeps it until the convoy starts. Then each takes one turn.
+/// A queue of workers from all processes that wait for the same lease, which is used to measure hand-over times. The
+/// first holder keeps the lease until `moving` is set. Then each worker acquires it once and releases it at once.
 struct Convoy {
   int round{0};
   bool moving{false};
@@ -13,8 +16,9 @@ struct Convoy {
   Duration released_at{0}, slowest_hand_over{0};
 };
 
+/// What the workload has seen of a periodic job in one period.
 struct JobPeriod {
-  Duration first_request{Duration::max()};  ///< of those that started it
+  Duration first_request{Duration::max()};  ///< when the earliest of the calls that started the job began
   unsigned starts{0};
   bool succeeded{false}, confirmed{false};
 };
@@ -24,34 +28,39 @@ struct Process : Machine {
   std::jthread thread{};
   bool exiting{false};
   Duration started{0};
-  /// What its Client has had to do with the real cluster: see reuse_address().
+  /// The most that this process's Client has got from the real cluster so far. reuse_address() in topology_faults.cpp
+  /// uses it to decide whether the Client may mistake another cluster for the real one.
   enum class Contact : std::uint8_t { none, was_sent_slot_map, ran_script } contact{Contact::none};
 };
 
-/// All that the workload and the faults share. Threads switch only in system calls, so it needs no lock.
+/// The state that the workload and the faults share. It needs no mutex, because simulated threads switch only in system
+/// calls.
 struct World {
   explicit World(Topology);
 
   std::string url(const Process&);
-  /// Adds the node's commands to the history and its data to the checker.
+  /// Records the node's commands in the history and passes them to `on_command`. Also reports each change of the node's
+  /// data to the checker.
   void observe(Node&, Redis::Observer on_command);
-  /// The running process that has a connection from this ip:port, or null.
+  /// Returns the running process that has a connection from this ip:port, or null.
   Process* process_at(std::string_view address);
-  /// Few keys, so that they are contended.
+  /// Returns one of a few names at random. There are so few that workers contend for them.
   std::string shared_key() const;
-  /// In use only for a moment, so that no later call cleans up what an earlier one has left.
+  /// Returns a name that changes every 200 ms. As each such name is used only briefly, a later call cannot hide a leak
+  /// by cleaning up what an earlier call has left behind.
   static std::string order_key();
 
   const Scenario scenario;
   Deployment servers;
   Checker checker{scenario, servers};
   std::deque<Process> processes;
-  std::vector<Node*> nodes;  ///< sentinels too
+  std::vector<Node*> nodes;  ///< all servers, including the sentinels
   std::vector<std::string> host_names;
 
   enum class Phase : std::uint8_t { baseline, faults, settling, recovery } phase{Phase::baseline};
   Convoy convoy;
-  std::map<std::string, Duration> rivals;    ///< in take_fair_turns(), and since when each waits
+  /// The workers that are in take_fair_turns(), each with the time since which it has been waiting.
+  std::map<std::string, Duration> rivals;
   std::map<std::string, JobPeriod> periods;  ///< by key and period
 
   struct Provider {
@@ -61,15 +70,18 @@ struct World {
   } provider;
 };
 
-/// Starts a Client with a random workload, which follows World::phase and ends after Process::exiting.
+/// Starts the process, with a Client and a random workload. The workload follows World::phase, and ends once
+/// Process::exiting is set.
 void start_process(World&, Process&);
-/// Lets the convoy move until all have had their turn. Returns its slowest hand-over.
+/// Starts the convoy, and waits until each of its workers has held the lease. Returns the time of the slowest
+/// hand-over.
 Duration run_convoy(World&);
-/// Runs Scenario::experiment.
+/// Runs the experiment that Scenario::experiment selects.
 void run_experiment(World&);
-/// Runs a random subset of the kinds of faults, several at once. Returns when all are healed.
+/// Chooses a few kinds of fault and injects them at random times, often several at once. Returns when all faults are
+/// healed.
 void inject_faults(World&);
-/// Turns this process into a simulation. A violation ends it.
+/// Runs one simulation in this process. If a check fails, the process exits with an error.
 void simulate(Topology, std::uint64_t seed);
 
 }  // namespace redlease::sim

@@ -18,13 +18,13 @@ bool has_token(const std::vector<StoredHolder>& holders, std::string_view token)
   return std::ranges::find(holders, token, &StoredHolder::token) != holders.end();
 }
 
-// One command of a client, and the keys that the server had before it.
+// Checks the writes of one client command against the keys that the server had before the command.
 class Step {
  public:
   Step(Node& node, const Keyspace& before)
       : node_(node), before_(before), now_ms_(std::chrono::floor<Millis>(node.host().wall_time()).count()) {}
 
-  // Nobody gets the lease, or a share of it, while a live waiter that came earlier goes on waiting.
+  // Checks that nobody gets the lease, or a share of it, while a live waiter that came earlier is still waiting.
   void check_order(const std::string& name, const Entry& lease, const Arrivals& arrivals) const {
     const Entry* const queue = find_before(detail::helper_name(name, detail::queue_suffix));
     // A lease without a fence is taken by a plain SET, which cannot look at the queue. That is a documented limit.
@@ -45,7 +45,7 @@ class Step {
     }
   }
 
-  // Only a request with the holder's token changes when an exclusive lease expires.
+  // Checks that only a request with the holder's token changes the expiry of an exclusive lease.
   void check_extension(const std::string& name, const Entry& lease) const {
     const Entry* const old_lease = find_before(name);
     if (lease.type != Entry::Type::string || old_lease == nullptr || old_lease->text != lease.text) return;
@@ -53,10 +53,12 @@ class Step {
       report("exclusion", name, fmt::format("of {} was extended by somebody else", lease.text));
   }
 
-  // A fence is kept until the clock is one retention past it. Otherwise the next fence would fall after a step of the
-  // clock, which seldom comes at just the right moment to show that.
+  // Checks that the server keeps a fence until its clock is `retention` past the time that the fence stands for.
+  // Otherwise the next fence could be lower after the clock is set back. We check the expiry directly, because a
+  // simulated clock jump seldom comes at the right moment to show that.
   void check_retention(const std::string& key, const std::optional<Entry>& meta, Duration retention) const {
-    // The scripts spread a second's 2^20 fences evenly over it, although the clock uses only the first million.
+    // A second has 2^20 fence values, of which the clock produces only the first million. The scripts convert a fence
+    // to a time as if all were used, so their result can be up to 50 ms earlier than that of time_of().
     constexpr Millis rounding{50};
     const Entry* const last = meta ? &*meta : find_before(key);
     if (last == nullptr) return;
@@ -75,7 +77,8 @@ class Step {
     }
   }
 
-  // If the key ended before one of its shares, the server would forget a holder that still counts on its ttl.
+  // Checks that the key does not expire before any of its shares. If it did, the server would forget a holder that
+  // still relies on its share.
   void check_shares(const std::string& name, const Entry& lease) const {
     for (const StoredHolder& share : holders_in(lease)) {
       if (share.expires_at < now_ms_ || lease.expires_at == 0 || share.expires_at <= lease.expires_at) continue;
@@ -84,7 +87,8 @@ class Step {
     }
   }
 
-  // Only the holder of the lease records a start. A result or a cancellation replaces only the start of its own run.
+  // Checks a write to a job's record. Only the holder of the lease may record a start, and a result or a cancellation
+  // may replace only the start of the same run.
   void check_record(const std::string& key, const Entry& once) const {
     const Entry* const old_entry = find_before(key);
     if (old_entry != nullptr && old_entry->text == once.text) return;
@@ -103,7 +107,7 @@ class Step {
     }
   }
 
-  // A value that fenced_set has written is never replaced by a writer with a lower fence.
+  // Checks that a value written by fenced_set is never replaced by a writer with a lower fence.
   void check_fenced_value(const std::string& key, const Entry& value) const {
     const Entry* const old_value = find_before(key);
     const std::optional<FencingToken> fence = fence_of_value(value);
@@ -128,11 +132,12 @@ class Step {
     return holders_in(*lease);
   }
 
-  // When a waiter gives up, its own request may admit those behind it.
+  // Returns whether the running command is this waiter's own. When a waiter gives up, its request may grant the lease
+  // to the waiters behind it, which is no violation of the order.
   bool is_leaving(const StoredWaiter& waiter) const { return std::ranges::count(command(), waiter.token) > 0; }
 
-  // A waiter is alive if its last heartbeat is recent and it listens on its channel, if it has one. Its last
-  // millisecond does not count, so that a script may round either way.
+  // A waiter is alive if its last heartbeat is recent and it is subscribed to its channel, if it has one. In the last
+  // millisecond of its lifetime it already counts as dead, so that the scripts may round either way.
   bool is_alive(const std::string& name, const StoredWaiter& waiter, double arrival_us) const {
     const auto arrival_ms = static_cast<std::int64_t>(arrival_us / 1'000);
     // After the clock has gone back, an arrival in the future says nothing about the waiter.
@@ -173,7 +178,8 @@ void WriteCheck::on_changes(Node& node, const Changes& changes, Clocks clocks) {
   Keyspace& copy = copies_[node.redis().run_id()];
   if (changes.flush) copy.clear();
 
-  // What arrives by replication or migration has been checked at the server that wrote it.
+  // Changes that arrive by replication or migration are skipped, because they were checked at the server that made
+  // them.
   if (!node.redis().running_command().empty()) {
     const Step step(node, copy);
     for (const auto& [key, entry] : changes.keys) {

@@ -1,4 +1,5 @@
-// What is sent for each script, and what its replies mean. There is no server and no connection: only bytes.
+// Tests how the request for each script is encoded, and how its replies are decoded. The tests work on bytes alone,
+// without a server or a connection.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -24,7 +25,8 @@ using namespace std::chrono_literals;
 using testing_support::Element;
 using testing_support::script_result;
 
-// The same reply however the reply is split, and doubt wherever it breaks off.
+// Splits `reply` at every position, and checks that the decoded result always satisfies `is_right`. It also checks that
+// the result satisfies `is_doubt` if the connection closes before the reply is complete.
 template <class Decode, class IsRight, class IsDoubt>
 void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsDoubt is_doubt) {
   for (std::size_t split = 0; split <= reply.size(); ++split) {
@@ -42,6 +44,7 @@ void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsD
   }
 }
 
+// Returns the bytes that `encode` writes, with each CRLF replaced by a space.
 template <class Encode, class... Arguments>
 std::string frame_of(Encode encode, const Arguments&... arguments) {
   std::string frame;
@@ -177,7 +180,8 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   expect_reply(
       withdrawal, script_result({"released_before"}),
       [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, in_doubt_requests);
-  // A second sending that finds nothing does not tell what the first one did.
+  // If a release was sent twice and the second request finds no key, the first may have deleted it, so the outcome is
+  // unknown.
   ReplyReader reader;
   reader.feed(script_result({"gone"}));
   ASSERT_EQ(reader.next(), ReplyReader::State::ready);
@@ -209,7 +213,7 @@ TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
       [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, in_doubt_requests);
 }
 
-// A read changes nothing, so no reply leaves it in doubt.
+// A read changes nothing, so a missing or bad reply is a plain failure and never an unknown outcome.
 TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
   const auto decode_read = [](Response& response) { return decode_fenced_get(response, /*stores_fence=*/false); };
   using Read = Result<std::optional<std::string>>;

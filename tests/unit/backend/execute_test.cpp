@@ -1,3 +1,4 @@
+// Tests execute(), which sends a command to the right server and retries it, on a simulated connection.
 #include "redlease/detail/backend/redis/execute.hpp"
 
 #include <memory>

@@ -1,3 +1,4 @@
+// Tests InDoubtRequests, which tracks the requests that got no reply and that the server may still execute.
 #include "redlease/detail/backend/in_doubt_requests.hpp"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,4 @@
+// Tests when WithdrawalQueue sends, repeats and gives up withdrawals, which remove unwanted owner tokens from a server.
 #include "redlease/detail/backend/withdrawal_queue.hpp"
 
 #include <map>

@@ -1,4 +1,4 @@
-// Tests what RenewalTimers adds to std::priority_queue.
+// Tests the operations that RenewalTimers adds to std::priority_queue.
 #include "redlease/detail/background/renewal_timers.hpp"
 
 #include <gtest/gtest.h>

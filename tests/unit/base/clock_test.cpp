@@ -1,3 +1,4 @@
+// Tests LeaseClock, and the arithmetic on deadlines, which must saturate instead of overflowing.
 #include "redlease/clock.hpp"
 
 #include <gtest/gtest.h>
@@ -19,7 +20,8 @@ static_assert(noexcept(LeaseClock::now()));
 
 constexpr Deadline early = Deadline{} + 1h;
 
-// In 32 bits, what is left of the clock's range has a wrong sign for half of all uptimes.
+// deadline_after compares the duration with the remaining range of the clock. If that range were converted to the
+// duration's 32-bit type, it would have the wrong sign for half of all uptimes, so several uptimes are checked.
 constexpr bool adds_a_second_of_32_bits(std::chrono::days uptime) {
   const Deadline now = Deadline{} + uptime;
   return deadline_after(now, std::chrono::duration<std::int32_t, std::milli>(1000)) == now + 1s &&

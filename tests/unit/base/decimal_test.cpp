@@ -1,3 +1,4 @@
+// Tests parsing the scores of sorted sets, which servers print in various notations.
 #include "redlease/detail/resp/decimal.hpp"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,4 @@
+// Tests the error codes, Result, and the exceptions AcquireError and LeaseLost.
 #include "redlease/error.hpp"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Events that wait for a slow observer.
+// Tests EventQueue, which stores events until they can be delivered to an observer that may be slow.
 #include "redlease/detail/base/event_queue.hpp"
 
 #include <gtest/gtest.h>
@@ -51,7 +51,8 @@ TEST(EventQueueDelivery, EventsAreDeliveredOnceInOrderWithAllFields) {
   EXPECT_EQ(listener.events.size(), 5U);
 }
 
-// The lease that an event is about may be gone when the event is delivered.
+// The queue must copy an event's strings, because the lease that owns them may be destroyed before the event is
+// delivered.
 TEST(EventQueueDelivery, TextsAndErrorsAreCopies) {
   EventQueue first, second;
   for (const std::string number : {"1", "2"}) {

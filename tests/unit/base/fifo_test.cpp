@@ -1,3 +1,4 @@
+// Tests Fifo by comparing it with std::deque over a sequence of random operations.
 #include "redlease/detail/base/fifo.hpp"
 
 #include <gtest/gtest.h>
@@ -15,7 +16,7 @@ static_assert(std::is_nothrow_default_constructible_v<Fifo<int>> && std::is_noth
               std::is_nothrow_move_assignable_v<Fifo<int>>);
 
 TEST(Fifo, FifoBehavesLikeDeque) {
-  std::mt19937 random;  // always the same numbers
+  std::mt19937 random;  // The default seed makes the test repeatable.
   Fifo<int> fifo;
   std::deque<int> expected;
   for (int i = 0; i < 20'000; ++i) {

@@ -1,4 +1,4 @@
-// Enums and fences print alike with streams, fmt and std::format.
+// Tests that enums and fencing tokens are printed in the same way by streams, fmt and std::format.
 #include "redlease/format.hpp"
 
 #include <fmt/format.h>
@@ -27,7 +27,8 @@ void expect_printed_as(Value value, const std::string& text) {
 #endif
 }
 
-// `names` are those of the enumerators from `first` on. The value after the last one has no name.
+// Checks that the enumerators from `first` on are printed as the space-separated `names`, and that the value after the
+// last one is printed as "?".
 template <class Enum>
 void expect_names(Enum first, const std::string& names) {
   std::istringstream words(names + " ?");

@@ -1,3 +1,4 @@
+// Tests the validation and the defaults of LeaseOptions and ClientOptions.
 #include "redlease/options.hpp"
 
 #include <gtest/gtest.h>
@@ -11,6 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// validate() returns this value if the options are valid.
 constexpr auto sound = std::nullopt;
 constexpr auto ttl_error = "ttl must be between 10 ms and 24 h";
 constexpr auto op_timeout_error = "op_timeout must be between 1 ms and a third of ttl";

@@ -1,3 +1,4 @@
+// Tests the library's own SHA-1 implementation against OpenSSL's.
 #include "redlease/detail/base/sha1.hpp"
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@
 namespace redlease::detail {
 namespace {
 
-// The sizes cross the ends of several blocks, where the padding changes.
+// The sizes cover several of SHA-1's 64-byte blocks, because the padding changes near the end of a block.
 TEST(Sha1, AgreesWithOpenSslForEachSizeAndSplit) {
   std::string text;
   for (std::size_t size = 0; size < 300; ++size) {

@@ -1,3 +1,4 @@
+// Tests the basic types, such as LeaseKey and OwnerToken, and the names of a lease's helper keys.
 #include "redlease/types.hpp"
 
 #include <gtest/gtest.h>
@@ -128,8 +129,8 @@ TEST(OwnerToken, ForkedChildGetsItsOwnClientId) {
   EXPECT_EQ(OwnerToken::generate().str().substr(0, 16), before);
 }
 
-// _Fork runs no fork handlers, so the library cannot know that it was copied. That is what happens to a process in
-// the snapshot of a virtual machine.
+// _Fork runs no fork handlers, so the library cannot notice that the process was copied. The same happens to a process
+// when a virtual machine is restored from a snapshot.
 TEST(OwnerToken, CopyOfTheProcessThatTheLibraryCannotNoticeGetsOtherTokens) {
   for (int round = 0; round < 20; ++round) {
     std::array<int, 2> ends{};
@@ -179,7 +180,8 @@ TEST(FencingToken, FencingTokenPrintsAsNumber) {
   EXPECT_EQ(text.str(), "1885276733643311");
 }
 
-// Redis Cluster's slot of a key, written from its specification: CRC16 (XMODEM) of the hash tag or of the whole key.
+// Returns the cluster slot of a key, which is the CRC16 (XMODEM) of its hash tag or else of the whole key, modulo
+// 16384. It is written from Redis Cluster's specification, independently of the library's code.
 unsigned slot(std::string_view key) {
   if (const auto open = key.find('{'); open != std::string_view::npos) {
     const auto close = key.find('}', open);

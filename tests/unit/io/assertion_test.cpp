@@ -1,4 +1,5 @@
-// That the assertions stop a mistake, and say where it is. All other tests show that they accept correct code.
+// Tests that the library's internal assertions abort on a mistake and report its location. That they accept correct
+// code is shown by all the other tests.
 #include "redlease/detail/base/assertion.hpp"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// Tests HelperPool, which runs blocking jobs, such as host name lookups, on helper threads.
 #include "redlease/detail/io/helper_pool.hpp"
 
 #include <gtest/gtest.h>
@@ -24,14 +25,14 @@ class HelperPoolTest : public ::testing::Test {
  protected:
   ~HelperPoolTest() override { pool.join_idle(); }
 
-  // Runs one job to its end, and returns the folder of its thread in /proc.
+  // Runs one job and waits for it. Returns the /proc directory of the thread that ran it.
   std::string run_job() {
     const auto thread = std::make_shared<std::atomic<pid_t>>();
     pool.wait(pool.submit([thread] { *thread = ::gettid(); }), deadline_in(20s));
     EXPECT_NE(*thread, 0) << "the job has not run";
     return "/proc/self/task/" + std::to_string(*thread);
   }
-  // The job hangs until `go_on` is set.
+  // Submits a job that blocks until the test sets `go_on`.
   HelperPool::JobId submit_hung_job() {
     return pool.submit([until = signal] { until.wait(); });
   }
@@ -42,7 +43,8 @@ class HelperPoolTest : public ::testing::Test {
 };
 
 TEST_F(HelperPoolTest, HungJobsDelayNoOther) {
-  run_job();  // leaves one idle thread, which the next jobs must not all count on
+  // This leaves one idle thread. The pool must not assign all of the following jobs to that one thread.
+  run_job();
   std::set<HelperPool::JobId> hung;
   for (int i = 0; i < 8; ++i) hung.insert(submit_hung_job());
   run_job();
@@ -69,7 +71,8 @@ TEST_F(HelperPoolTest, JoinIdleEndsIdleThreadsAndDoesNotWaitForHungOnes) {
     until.wait();
   });
   started.get_future().wait();
-  // A thread's own objects are destroyed before a join returns, while /proc may still show the thread.
+  // A thread_local object shows whether the idle thread has ended, since it is destroyed before a join returns. /proc
+  // would be unreliable, because it may still list a thread that has been joined.
   const auto of_thread = std::make_shared<int>();
   pool.wait(pool.submit([&of_thread] { thread_local const std::shared_ptr<int> copy = of_thread; }), deadline_in(20s));
   pool.join_idle();

@@ -1,3 +1,4 @@
+// Tests the event loop's tasks, timers and signals on a single thread, with a simulated clock.
 #include <optional>
 #include <stdexcept>
 #include <vector>

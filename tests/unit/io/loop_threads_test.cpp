@@ -1,4 +1,5 @@
-// Which thread drives a Loop, and that no wake-up is lost between threads.
+// Tests a Loop that several threads use. The tests check which thread drives (polls) the loop, and that no wake-up is
+// lost between threads.
 #include <atomic>
 #include <stdexcept>
 #include <thread>
@@ -10,8 +11,9 @@
 namespace redlease::inline v0 {
 namespace {
 
-// The real clock and poll. A loop polls again every second, which would hide a lost wake-up: here such a poll lasts
-// until it is interrupted.
+// A System that uses the real clock and poll, and fails the test if a wake-up is lost. A Loop normally polls again
+// after a second at most, which would hide a lost wake-up. So this System extends such a poll to 30 s, and expects it
+// to be interrupted.
 class StrictSystem final : public System {
  public:
   Deadline now() noexcept override {
@@ -46,7 +48,7 @@ class StrictSystem final : public System {
 
 class LoopThreads : public testing::Test {
  protected:
-  // Returns the thread that resumed the task.
+  // Sleeps in a task on the loop, and returns the ID of the thread that resumed the task.
   std::thread::id sleep(Deadline until, const std::stop_token& stop = {}) {
     const Cancellation cancellation{until, stop};
     const auto task = [&]() -> Task<std::thread::id> {
@@ -57,7 +59,8 @@ class LoopThreads : public testing::Test {
     return loop_.run(task);
   }
 
-  // Returns when the new thread is blocked in a call, which ends with the thread's stop request.
+  // Starts a thread that blocks in Loop::run until the thread is asked to stop. Returns once the thread's task has
+  // started and the loop is being polled.
   std::jthread start_caller() {
     const int before = started_;
     std::jthread caller([this](const std::stop_token& stop) { sleep(Deadline::max(), stop); });
@@ -81,7 +84,7 @@ TEST_F(LoopThreads, EarlierTimerInterruptsAnotherThreadsPoll) {
   for (int i = 0; i < 100 && !HasFailure(); ++i) sleep(deadline_in(1ms));
 }
 
-// As in a signal handler.
+// The thread that drives the loop gets stuck in its poll, as it would if a slow signal handler interrupted it.
 TEST_F(LoopThreads, BlockedDriverDelaysNoOtherCaller) {
   system_.block_next = true;
   const std::jthread driver = start_caller();
@@ -132,7 +135,8 @@ TEST_F(LoopThreads, JobRunsOnItsCallerWithoutTheLockAndMayThrow) {
   EXPECT_THROW(loop_.run(task), std::range_error);
 }
 
-// The callers take turns, so one lost wake-up blocks them all. Posts and stops also hit signals that are going away.
+// The callers take turns, so a single lost wake-up blocks them all. The notifications and stop requests also race with
+// the destruction of the signals that they wake.
 TEST_F(LoopThreads, PostsAndStopsRacingWithHandOverAreNotLost) {
   for (const std::size_t count : {2U, 3U, 16U}) {
     constexpr std::size_t turns = 600;

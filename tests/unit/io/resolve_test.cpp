@@ -1,3 +1,4 @@
+// Tests host name resolution, with fake lookup functions that fail or hang.
 #include "redlease/detail/io/resolve.hpp"
 
 #include <netdb.h>
@@ -23,7 +24,8 @@ Result<Resolved> resolve_blocking(const std::string& host, std::uint16_t port, c
   return loop.run([&] { return resolve(loop, host, port, cancellation, lookup); });
 }
 
-// A name server that keeps everybody waiting until it is told to answer.
+// slow_lookup imitates a name server that blocks every lookup until `answering` is set. `asked` and `answered` count
+// the lookups that have started and finished.
 std::atomic<bool> answering{false};
 std::atomic<int> asked{0};
 std::atomic<int> answered{0};

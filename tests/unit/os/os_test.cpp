@@ -1,3 +1,4 @@
+// Tests the wrappers around the operating system's poll, wake-up descriptor and non-blocking sockets.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>

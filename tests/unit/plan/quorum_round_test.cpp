@@ -1,3 +1,5 @@
+// Tests AcquireRound and Ballot, which count the replies of a quorum's servers. The first tests compare AcquireRound
+// with an independent model, for many combinations and orders of replies.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -20,18 +22,18 @@ using Vote = Ballot::Vote;
 constexpr Deadline begun = Deadline{} + 1h;
 constexpr std::uint64_t low = 10, high = 12, alice = 1, bob = 2;
 
-// What a server answers to the request, and then to raise().
+// First is a server's reply to the acquire request. Second is its reply to the request to raise its fence.
 enum class First : std::uint8_t { grants_low, grants_high, busy_alice, busy_bob, unknown, unavailable, silent };
 enum class Second : std::uint8_t { raised, lost, unknown, silent };
 constexpr std::size_t firsts = 7, seconds = 4;
 
-// What the client knows of a server, kept apart from the round.
+// What the model knows about one server. It is tracked independently of the AcquireRound under test.
 struct Known {
   enum class Is : std::uint8_t { open, ours, anothers, untouched, in_doubt } is{};
   std::uint64_t granted{}, stored{}, holder{};
 };
 
-// A round and the replies that it gets, delivered one by one.
+// Delivers replies one by one both to an AcquireRound and to a model of it, and checks that the two agree.
 struct Play {
   explicit Play(std::size_t count) : nodes(count), round(count, begun) {}
 
@@ -45,8 +47,9 @@ struct Play {
     return largest;
   }
 
-  // The reference. The lease is acquired with a fence that a majority stores, that none of it had exceeded, and that no
-  // server was asked to exceed.
+  // Returns the fence with which the model considers the lease acquired, or 0 if there is none. A majority of the
+  // servers must store that fence, and must have granted the lease with no higher one. Also, no server may have been
+  // asked to store a higher fence.
   std::uint64_t common_fence() const {
     for (std::uint64_t fence = high; fence >= std::max(low, highest_sent); --fence) {
       std::size_t agree = 0;
@@ -63,7 +66,7 @@ struct Play {
     if (2 * (nodes - count(Known::Is::untouched)) < nodes) return Outcome::unavailable;
     return is_held_with(0) ? Outcome::busy : Outcome::contested;
   }
-  // Whether another client would hold the lease at a majority if it had so many further servers.
+  // Returns whether another client would hold the lease at a majority if it had `further` more servers.
   bool is_held_with(std::size_t further) const {
     const auto has = [&](std::uint64_t who) {
       const auto servers = std::count_if(all.begin(), all.end(), [&](const Known& one) { return one.holder == who; });
@@ -108,7 +111,7 @@ struct Play {
     round.on_failure(node, what == Second::unknown, begun);
   }
 
-  // Sends what is to be sent now. Whether the round is over.
+  // Checks that the round asks the right servers to raise their fences. Returns whether the round is decided.
   bool proceed() {
     for (std::size_t i = 0; i < nodes; ++i) {
       if (!asked[i] || raising[i] != 0 || silent[i]) continue;
@@ -143,7 +146,7 @@ struct Play {
 
 using Plan = std::array<First, 5>;
 
-// Continues with every reply that may come next.
+// Recursively tries every reply that may arrive next, and counts the final outcomes in `ends`.
 void play_on(Play play, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
   const bool over = play.proceed();
   play.check();
@@ -159,7 +162,8 @@ void play_on(Play play, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
       play_on(next, plan, ends);
       more = true;
     }
-    for (std::size_t what = 0; play.raising[i] != 0 && what < seconds - 1; ++what) {  // silence is the end below
+    // Second::silent is left out, because a silent server changes nothing in the round, whose state was checked above.
+    for (std::size_t what = 0; play.raising[i] != 0 && what < seconds - 1; ++what) {
       Play next = play;
       next.second(i, static_cast<Second>(what));
       play_on(next, plan, ends);
@@ -189,7 +193,7 @@ TEST(QuorumRound, RoundMatchesSpecForManyRepliesOfFiveServers) {
   for (int game = 0; game < 50'000; ++game) {
     Play play(5);
     Plan plan{};
-    // Two of three are grants, so that there is something to raise.
+    // Most replies are grants, so that many rounds get a majority and have to raise fences.
     for (First& each : plan) each = static_cast<First>(dice.chance(60) ? dice.one_of(2) : dice.one_of(firsts));
     while (!play.proceed()) {
       std::array<std::size_t, 10> next{};
@@ -240,12 +244,12 @@ TEST(QuorumRound, AContendedRoundDoesNotWaitForAServerThatIsMuchSlower) {
     EXPECT_EQ(round->until(), Deadline::max());
     round->on_busy(1, alice, begun + took);
   }
-  // Four times as long as a majority took, and at least 10 ms.
+  // Once a majority has replied, the round waits four times as long as that took, but at least 10 ms.
   EXPECT_EQ(quick.until(), begun + 1ms + 10ms);
   EXPECT_EQ(slow.until(), begun + 100ms + 400ms);
   EXPECT_FALSE(slow.decided(slow.until() - 1ns));
   EXPECT_TRUE(slow.decided(slow.until()));
-  // A later answer moves nothing.
+  // A reply that arrives after the majority's does not extend that time limit.
   AcquireRound five(5, begun);
   for (const std::size_t node : {0U, 1U}) five.on_granted(node, FencingToken{low}, begun + 100ms);
   five.on_busy(2, alice, begun + 100ms);
@@ -274,7 +278,8 @@ TEST(QuorumRound, AnUncontendedRoundWaitsForASlowServer) {
   EXPECT_EQ(round.outcome(), Outcome::acquired);
 }
 
-// By all that may still come, or that may have happened unseen.
+// Tries every combination of votes. The expected results come from assuming that the servers which have not replied, or
+// whose outcome is unknown, either all executed the request or all did not.
 TEST(QuorumBallot, BallotCountsVotesAsSpecified) {
   for (const std::size_t nodes : {3U, 5U}) {
     std::size_t combinations = 1;
@@ -285,7 +290,8 @@ TEST(QuorumBallot, BallotCountsVotesAsSpecified) {
       for (std::size_t i = 0, rest = number; i < nodes; ++i, rest /= 5) {
         ballot.record(i, votes[i] = static_cast<Vote>(rest % 5));
       }
-      // Whether a majority did it, if of the servers in doubt those in `did` did it.
+      // Returns whether a majority has executed the request, assuming that the servers in doubt did so if their bit is
+      // set in `did`. A server is in doubt if it has not replied or, if `unseen` is true, if its outcome is unknown.
       const auto done = [&](std::size_t did, bool unseen) {
         std::size_t yes = 0;
         for (std::size_t i = 0; i < nodes; ++i) {
@@ -317,7 +323,8 @@ TEST(QuorumRound, FenceIsRaisedToTheSlowestClockOfTheMajority) {
   EXPECT_EQ(round.fence(), FencingToken{50});
 }
 
-// Two servers got the request late. The third got it in time, but its reply comes after the others were told to raise.
+// Servers 0 and 1 receive the request late and report a later time, so they are asked to raise their fences to 50.
+// Server 2 received it earlier and reports an earlier time, but its reply arrives after those raises were sent.
 TEST(QuorumRound, FenceIsNoLowerThanARaiseInFlight) {
   AcquireRound round(3, begun);
   for (const std::size_t node : {0U, 1U}) round.on_granted(node, FencingToken{low}, begun, 50);

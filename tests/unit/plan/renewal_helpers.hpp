@@ -1,4 +1,5 @@
 #pragma once
+// Provides the default configuration and the helpers that the tests of RenewalPlan share.
 #include <algorithm>
 #include <chrono>
 
@@ -15,6 +16,7 @@ using Span = LeaseClock::duration;
 inline RenewalConfig config(Millis ttl = 10s) {
   return {.ttl = ttl, .margin = Span(ttl) / 100 + 2ms, .op_timeout = std::clamp<Millis>(ttl / 3, 1ms, 1s)};
 }
+// Returns the deadline of a lease that was acquired or renewed at the time `from`.
 inline Deadline full_deadline(const RenewalConfig& t, Deadline from = start) { return from + t.ttl - t.margin; }
 inline RenewalPlan new_plan(const RenewalConfig& t, std::uint64_t seed = 1) { return {t, full_deadline(t), seed}; }
 

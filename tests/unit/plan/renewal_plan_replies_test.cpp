@@ -1,4 +1,5 @@
-// What a RenewalPlan makes of replies: early, late, out of order, none.
+// Tests how a RenewalPlan handles replies that are on time, late, out of order or missing, and how it takes over a
+// lease that was acquired with a different ttl.
 #include <gtest/gtest.h>
 
 #include "renewal_helpers.hpp"
@@ -14,7 +15,7 @@ TEST(RenewalPlan, AFailureOfARenewalThatIsNotInFlightChangesNothing) {
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
   const auto due = plan.next().at;
-  plan.on_failed(first, start + 4s + 1ms);  // it was given up already
+  plan.on_failed(first, start + 4s + 1ms);  // This renewal has already timed out.
   EXPECT_EQ(plan.next().at, due);
   plan.sent(due);
   plan.on_failed(first, due + 1ms);

@@ -1,4 +1,4 @@
-// When a RenewalPlan renews, asks and loses.
+// Tests when a RenewalPlan renews a lease, when it asks the work to stop, and when it declares the lease lost.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -13,11 +13,12 @@ namespace {
 
 using namespace testing_support;
 
-// Everything fails from now on: each step when it is due, until the lease is lost.
+// The times at which a plan sent renewals, asked the work to stop, and lost the lease.
 struct Course {
   std::vector<Deadline> renewals;
   Deadline asked{}, lost{};
 };
+// Carries out each step of the plan when it is due, but lets every renewal time out, until the lease is lost.
 Course fail_on(RenewalPlan plan) {
   Course course;
   Deadline now = start;
@@ -104,7 +105,8 @@ TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
 }
 
 TEST(RenewalPlan, WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced) {
-  for (const Span margin : {6'900us, 4'900us}) {  // of a drift of 0.49 and of 0.29
+  // These are the margins for a drift of 0.49 and of 0.29, with a ttl of 10 ms.
+  for (const Span margin : {6'900us, 4'900us}) {
     RenewalConfig t = config(10ms);
     t.margin = margin;
     t.stop_before = 5ms;
@@ -132,7 +134,7 @@ TEST(RenewalPlan, FailedRenewalIsRetriedWithBackoffBeforeDeadline) {
     while (plan.next().step == Step::renew) {
       now = plan.next().at;
       ASSERT_LT(now, full_deadline(t));
-      plan.on_failed(plan.sent(now), now);  // refused at once
+      plan.on_failed(plan.sent(now), now);  // The renewal fails immediately.
       if (plan.next().step == Step::renew) pauses.push_back(plan.next().at - now);
     }
     ASSERT_GE(pauses.size(), 3U) << ttl.count();
@@ -238,7 +240,7 @@ TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
 
 TEST(RenewalPlan, StopIsRequestedBeforeDeadlineAndRenewalsContinue) {
   RenewalConfig t = config();
-  t.stop_before = 5s;  // half of the ttl, the most there may be
+  t.stop_before = 5s;  // the maximum, which is half of the ttl
   const Course course = fail_on(new_plan(t));
   EXPECT_EQ(course.asked, full_deadline(t) - 5s);
   EXPECT_EQ(course.lost, full_deadline(t));

@@ -1,4 +1,5 @@
 #pragma once
+// Provides the default configuration and the helpers that the tests of WaitPlan share.
 #include <optional>
 #include <ostream>
 #include <string>
@@ -11,14 +12,15 @@ using namespace detail;
 
 using namespace std::chrono_literals;
 
-constexpr std::int64_t server_start = 1'700'000'000'000'000;  // what the server's clock shows at `start`
+constexpr std::int64_t server_start = 1'700'000'000'000'000;  // the server's time at `start`, in microseconds
 
-// A wait for ever at a backend with a queue.
+// Returns the configuration of a wait that has no time limit, on a backend that has a queue.
 inline WaitPlan::Config long_wait(std::uint64_t seed = 1) {
   return {.start = start, .give_up = Deadline::max(), .ttl = 12s, .margin = 122ms, .seed = seed};
 }
 
-// A place in the queue as it is told `after` the start, in reply to a request that took no time.
+// Returns the queue position that the server reports for a request which is sent at `start + after` and is answered
+// instantly.
 inline QueuePosition position_at(LeaseClock::duration after, std::optional<Millis> remaining = 1h,
                                  std::size_t ahead = 0) {
   return {.remaining = remaining,
@@ -27,7 +29,7 @@ inline QueuePosition position_at(LeaseClock::duration after, std::optional<Milli
           .server_time = server_start + after / std::chrono::microseconds(1)};
 }
 
-// What the plan wants at a time, in words.
+// Describes in words the step that the plan wants to take at the time `now`.
 inline std::string next_step_of(const WaitPlan& plan, Deadline now) {
   const WaitPlan::Next next = plan.next(now);
   switch (next.step) {
@@ -45,13 +47,13 @@ inline std::string next_step_of(const WaitPlan& plan, Deadline now) {
   return "?";
 }
 
-// How long it listens from there.
+// Returns how long the plan wants to listen for messages from `now` on, or zero if it has another step to take.
 inline LeaseClock::duration listen_time(const WaitPlan& plan, Deadline now) {
   const WaitPlan::Next next = plan.next(now);
   return next.step == WaitPlan::Step::listen ? next.until - now : LeaseClock::duration::zero();
 }
 
-// Has been told "another holds it", has got a subscription, and a place in the queue.
+// Returns the plan of a waiter that has found the lease busy, has subscribed, and has joined the queue.
 inline WaitPlan queued_plan(const WaitPlan::Config& config, const QueuePosition& position = position_at({})) {
   WaitPlan plan(config);
   plan.on_busy(config.start, 1h);

@@ -1,4 +1,5 @@
-// What a waiter makes of a grant that it receives; and times and replies that no sane server gives.
+// Tests when a WaitPlan trusts a message that hands the lease over, and from which time it counts the ttl. Also tests
+// extreme times and replies that no working server would send.
 #include <gtest/gtest.h>
 
 #include <limits>
@@ -12,6 +13,8 @@ namespace {
 using namespace testing_support;
 using std::chrono::microseconds;
 
+// Delivers a grant that the server made at `start + made_after`, and whose message arrives at `start + received_after`.
+// Returns the time from which the ttl counts, or nothing if the plan does not trust the message.
 std::optional<Deadline> granted(WaitPlan& plan, LeaseClock::duration received_after, LeaseClock::duration made_after) {
   return plan.on_grant(start + received_after, server_start + made_after / microseconds(1));
 }
@@ -28,7 +31,8 @@ TEST(WaitPlan, GrantCountsFromEarliestPossibleTime) {
 TEST(WaitPlan, GrantTimeCountsFromLatestRequestNotItsReply) {
   WaitPlan plan = queued_plan(long_wait());
   plan.on_round_trip(500ms);
-  plan.on_queued(start + 1'500ms, position_at(1s));  // sent at 1 s, answered at once, received half a second later
+  // The request is sent at 1 s and the server answers it at once, but the reply arrives half a second later.
+  plan.on_queued(start + 1'500ms, position_at(1s));
   EXPECT_EQ(granted(plan, 2s, 1s), start + 1s);
   EXPECT_EQ(granted(plan, 2s, 1'100ms), start + 1'099ms);
 }
@@ -59,9 +63,10 @@ TEST(WaitPlan, GrantMessageIsDistrustedAfterServerClockJumpsForward) {
 }
 
 TEST(WaitPlan, GrantMessageIsDistrustedBelowTwoThirdsOfTtl) {
-  // It counts from 990 ms; of 12 s, 8 are left 4 s less the margin later.
+  // The ttl of 12 s counts from 990 ms. So two thirds of it are left until 4 s later, less the drift margin of 122 ms.
   WaitPlan plan = queued_plan(long_wait());
-  plan.on_round_trip(2s);  // so it is not late
+  // With such a long round trip, the message is not rejected for being late.
+  plan.on_round_trip(2s);
   EXPECT_EQ(granted(plan, 990ms + 4s - 122ms, 1s), start + 990ms);
   WaitPlan late = queued_plan(long_wait());
   late.on_round_trip(2s);
@@ -69,7 +74,8 @@ TEST(WaitPlan, GrantMessageIsDistrustedBelowTwoThirdsOfTtl) {
   EXPECT_EQ(next_step_of(late, start + 5s), "to ask for a place");
 }
 
-// The server's clock may have been set forward by as much as the message is late: then its time shows neither.
+// A late message could hide a forward jump of the server's clock. If the jump is as large as the delay, the message
+// looks as if it had arrived on time.
 TEST(WaitPlan, LateGrantMessageIsDistrusted) {
   for (const LeaseClock::duration trip : {0ms, 60ms}) {
     const LeaseClock::duration room = 20ms + 2 * trip;
@@ -111,7 +117,8 @@ TEST(WaitPlan, GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced) {
   };
   const auto had_again = [&](WaitPlan& plan) {
     lose(plan);
-    plan.on_queued(start, position_at({}));  // perhaps of another server than the new subscription
+    // This reply may come from a different server than the one that the new subscription reaches.
+    plan.on_queued(start, position_at({}));
     plan.on_subscribed(start);
   };
   const auto refused = [](WaitPlan& plan) { plan.on_subscription_refused(start); };
@@ -192,7 +199,8 @@ TEST(WaitPlan, AGrantMessageWithAnExtremeTimeNeverCountsFromTheFuture) {
           WaitPlan plan = queued_plan(long_wait(), position);
           const auto from = plan.on_grant(subscribed, made);
           EXPECT_LE(from.value_or(subscribed), subscribed);
-          // Only what was made when the request left; where times saturate, anything.
+          // The message is trusted only if the grant has the same server time as the "queued" reply, and arrives at the
+          // very time at which that request was sent. If the arithmetic saturates, either result is acceptable.
           const bool saturates = sent != Deadline{} || subscribed == Deadline::max();
           EXPECT_TRUE(saturates || from.has_value() == (reported == made && sent == subscribed))
               << reported << ' ' << made;

@@ -1,4 +1,5 @@
-// When a waiter wants a subscription, and how it asks with and without.
+// Tests when a WaitPlan subscribes for hand-over messages, and how it paces its requests with and without a
+// subscription.
 #include <gtest/gtest.h>
 
 #include "wait_helpers.hpp"
@@ -9,7 +10,8 @@ namespace {
 
 using namespace testing_support;
 
-// In line, and then told twice that its channel has no subscriber.
+// Returns the plan of a queued waiter that has fallen back to polling, because the server has reported twice in a row
+// that the waiter's channel has no subscriber.
 WaitPlan reserving(const WaitPlan::Config& config) {
   WaitPlan plan = queued_plan(config);
   QueuePosition unsubscribed = position_at({});

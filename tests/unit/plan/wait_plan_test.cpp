@@ -1,5 +1,5 @@
-// When a waiter asks, and when it gives up. Its subscription: wait_plan_subscription_test.cpp; grants:
-// wait_plan_grant_test.cpp.
+// Tests when a WaitPlan sends its requests and when it gives up. Subscriptions are tested in
+// wait_plan_subscription_test.cpp, and grant messages in wait_plan_grant_test.cpp.
 #include "redlease/detail/plan/wait_plan.hpp"
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ WaitPlan::Config no_queue(std::uint64_t seed, Deadline give_up = Deadline::max()
   return config;
 }
 
-// The pauses that a plan makes when it is always told the same.
+// Returns the plan's first `count` pauses between requests, if `on_reply` gives every request the same result.
 std::vector<Pause> pauses(WaitPlan plan, std::size_t count, auto on_reply) {
   std::vector<Pause> out;
   for (Deadline now = start; out.size() < count;) {
@@ -216,7 +216,8 @@ TEST(WaitPlan, WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{500}, std::size_t{100'000}}) {
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
       QueuePosition position = position_at({}, 0ms, ahead);
-      position.foreign = true;  // there is no holder, thus none of ours
+      // A free lease has no holder, so in particular it has no holder that uses redlease.
+      position.foreign = true;
       EXPECT_LE(listen_time(queued_plan(long_wait(seed), position), start), 12ms);
     }
   }

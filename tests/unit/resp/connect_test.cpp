@@ -1,3 +1,4 @@
+// Tests opening real TCP and Unix socket connections, including errors, timeouts and cancellation.
 #include <fcntl.h>
 #include <netinet/tcp.h>
 
@@ -25,6 +26,7 @@ Error connect_error(const std::string& url, const Cancellation& cancellation = w
   return {};
 }
 
+// Connects to `url`, and checks that bytes travel in both directions between the connection and `listener`.
 void expect_talks(const std::string& url, const Listener& listener) {
   Loop loop("test-loop");
   const auto opened = connect_blocking(loop, parse_server(url), within(5s));

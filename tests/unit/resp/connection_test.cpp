@@ -1,3 +1,5 @@
+// Tests Connection against fake peers. The tests check that replies are matched to the right requests, and whether a
+// failed request counts as not executed or as in doubt.
 #include <string>
 #include <vector>
 
@@ -49,8 +51,8 @@ TEST_F(ConnectionTest, AReplyCutAnywhereIsInDoubt) {
 
 class WritingAtOnce : public SimulatedLink {
  protected:
-  // Returns whether a caller writes its request itself, although another thread is polling. `in_flight` includes that
-  // request.
+  // Returns whether a caller writes its request to the socket itself, although another thread is polling. `distance` is
+  // the round-trip time to the server, and `in_flight` is the number of requests in flight, including this one.
   bool caller_writes(LeaseClock::duration distance, std::size_t in_flight) {
     FakePeer& peer = open_peer();
     submit("measures the distance");

@@ -1,3 +1,4 @@
+// Tests CredentialSchedule, which decides when to call the credentials provider again.
 #include "redlease/detail/resp/credential_schedule.hpp"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,4 @@
+// Tests how Dialer tries the addresses of a host and performs the handshake, against fake peers.
 #include "redlease/detail/resp/dialer.hpp"
 
 #include <string>
@@ -12,7 +13,7 @@ namespace {
 
 class DialerTest : public SimulatedLoop {
  protected:
-  // The server sends `replies` on every connection.
+  // Opens a connection, including its handshake, to a fake server that sends `replies` on every connection.
   Opened open(const std::string& url, const std::string& replies, bool hangs_up = false) {
     system_.upcoming.assign(2, {.replies = {replies}, .hung_up = hangs_up});
     ServerConfig endpoint = parse_server(url);
@@ -22,7 +23,7 @@ class DialerTest : public SimulatedLoop {
     return loop_.run([&] { return dialer.open(cancellation); });
   }
 
-  // The host has an address for each peer.
+  // Connects to a host name that resolves to one address for each of `peers`.
   Opened connect_to_any(const std::deque<FakePeer>& peers, const std::string& url = "redis://example.org") {
     system_.upcoming = peers;
     system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", port_));
@@ -43,7 +44,8 @@ class DialerTest : public SimulatedLoop {
   }
 
   static inline std::uint16_t ports_used_ = 0;
-  const std::uint16_t port_{++ports_used_};  // The process remembers failed addresses, so each test has its own.
+  // The process remembers which addresses have failed, so each test uses a port of its own.
+  const std::uint16_t port_{++ports_used_};
   const std::string name_and_time_ = "+OK\r\n*2\r\n$10\r\n1700000000\r\n$6\r\n500000\r\n";
   const FakePeer silent_{.room = 0}, refusing_{.connect_error = make_error_code(std::errc::connection_refused)};
 };

@@ -1,3 +1,4 @@
+// Tests parsing server URLs, and that neither error messages nor displayed URLs reveal credentials.
 #include "redlease/endpoint.hpp"
 
 #include <gtest/gtest.h>
@@ -115,7 +116,7 @@ TEST(Endpoint, ClusterUrlsAreParsed) {
   EXPECT_EQ(e.password, "s,ecret");
   EXPECT_EQ(e.db, 0U);
   EXPECT_EQ(e.display, "rediss+cluster://a:6379,[::1]:7000");
-  // Hosts are often called so.
+  // A host name that begins with "redis" after a comma must not be mistaken for the start of another URL.
   EXPECT_EQ(parse_server("redis+cluster://redis-1,redis-2").cluster.size(), 2U);
   EXPECT_EQ(parse_server("redis+sentinel://redis-1,redis-2/mymaster").sentinels.size(), 2U);
   ASSERT_EQ(e.cluster.size(), 2U);
@@ -257,7 +258,8 @@ TEST(Endpoint, PercentEncodedPasswordMayContainAnyPunctuation) {
   EXPECT_EQ(percent_encoded("a-1._~ %/?@:,\xff"), "a-1._~%20%25%2F%3F%40%3A%2C%FF");
 }
 
-// These parts of a URL appear in errors, logs and metrics, or in the commands that the tool suggests.
+// The socket path, the primary's name and the sentinel user appear in errors, logs and metrics, or in commands that the
+// tool suggests. So a URL is refused if a typo has put a password into one of them.
 TEST(Endpoint, PasswordInAPartThatIsShownIsRefused) {
   for (const std::string url : {"unix:///app:S3cret@/s", "unix:///s&password=S3cret", "unix:///s,redsi://:S3cret@h",
                                 "redis+sentinel://h/m&sentinel_password=S3cret",

@@ -1,4 +1,5 @@
-// What a connection begins with, without a connection: all that goes out and comes back is text.
+// Tests Handshake, which produces the first commands of a new connection and interprets their replies. The tests pass
+// the bytes and replies by hand, without a connection.
 #include "redlease/detail/resp/handshake.hpp"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,5 @@
+// Tests Link against fake peers. The tests cover its backlog of unsent requests, reconnecting, replacing a stalled
+// connection, and subscriptions.
 #include <algorithm>
 #include <string>
 
@@ -8,6 +10,7 @@ namespace {
 
 class LinkTest : public SimulatedLink {
  protected:
+  // Opens a connection and sends as many requests as may be in flight, so that further ones wait in the backlog.
   FakePeer& fill_window() {
     FakePeer& peer = open_peer();
     for (int i = 0; i < 512; ++i) submit(".");
@@ -15,6 +18,7 @@ class LinkTest : public SimulatedLink {
     return peer;
   }
 
+  // Sends a request and lets it time out without a reply, so that its connection counts as stalled.
   const Call& stall() {
     const Call& overdue = submit("!", {.timeout = 500ms});
     advance(501ms);
@@ -119,7 +123,8 @@ TEST_F(LinkTest, BacklogIsServedInOrderWithReleasesFirst) {
   respond(peer, "+\r\n");
   EXPECT_EQ(peer.received, "R");
   peer.replies = {"+\r\n+\r\n+\r\n+\r\n"};
-  submit("c");  // finds the room itself, and must not overtake
+  // This call itself reads the replies that make room in the window, but must not overtake the backlog.
+  submit("c");
   EXPECT_EQ(peer.received, "RSabc");
 }
 
@@ -262,7 +267,7 @@ TEST_F(LinkTest, RenewalsGoBeforeReleases) {
   EXPECT_EQ(peer.received, "NR");
 }
 
-// The server answers 100 requests in a second.
+// Starts each test with a Link that has seen its server take one second to answer 100 requests.
 class SlowServer : public LinkTest {
  protected:
   SlowServer() {

@@ -1,3 +1,4 @@
+// Tests the request ID that each script returns with its result, which shows whether a reply belongs to its request.
 #include "redlease/detail/resp/request_id.hpp"
 
 #include <gtest/gtest.h>

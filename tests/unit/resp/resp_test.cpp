@@ -1,3 +1,4 @@
+// Tests encoding commands and parsing replies in Redis's protocol RESP, including the limits on the size of a reply.
 #include "redlease/detail/resp/resp.hpp"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,8 @@ using State = ReplyReader::State;
 
 namespace {
 
-// What the reader makes of `bytes` fed in pieces of `step` bytes: one line a reply, then "needs more" or "broken".
+// Feeds `bytes` to a ReplyReader in pieces of `step` bytes. Returns one line for each parsed reply, followed by the
+// reader's final state, "needs more" or "broken".
 std::string read_all(std::string_view bytes, std::size_t step) {
   ReplyReader reader;
   std::string seen;
@@ -152,7 +154,8 @@ std::size_t elements_kept(const Reply& reply) {
   return count;
 }
 
-// Each reply has its large array at another position, where it would stay behind as a leftover.
+// The reader reuses its Reply object. Each reply has a large array at a different position, so the memory would add up
+// if the reader kept the arrays of earlier replies.
 TEST(ReplyReader, MemoryOfRepliesWithDifferentShapesDoesNotAddUp) {
   ReplyReader reader;
   for (std::size_t position = 0; position < 100; ++position) {

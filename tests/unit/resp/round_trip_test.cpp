@@ -1,3 +1,4 @@
+// Tests RoundTrip and LatencyModel, which estimate how long a server takes to reply.
 #include "redlease/detail/resp/round_trip.hpp"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,4 @@
+// Tests how a server's error replies are classified, and which advice the user gets for them.
 #include "redlease/detail/resp/server_errors.hpp"
 
 #include <gtest/gtest.h>
@@ -41,7 +42,7 @@ TEST(ServerErrors, ARefusalInsideAScriptIsReadInEveryServersForm) {
   EXPECT_EQ(classify_refusal("NOPERM no"), Errc::denied);
   EXPECT_EQ(classify_refusal("WRONGTYPE Operation against"), Errc::not_a_lease);
   EXPECT_EQ(classify_refusal("Invalid argument: WRONGTYPE Operation against"), Errc::not_a_lease) << "Kvrocks";
-  // Renamed or disabled: Redis 6.0, Redis 7 and 8, Valkey 8.
+  // These are the errors for a renamed or disabled command in Redis 6.0, in Redis 7 and 8, and in Valkey 8.
   EXPECT_EQ(classify_refusal("@user_script: 1: Unknown Redis command called from Lua script"), Errc::unsupported);
   EXPECT_EQ(classify_refusal("ERR Unknown Redis command called from script"), Errc::unsupported);
   EXPECT_EQ(classify_refusal("ERR Unknown command called from script"), Errc::unsupported);
@@ -53,7 +54,7 @@ TEST(ServerErrors, ARefusalInsideAScriptIsReadInEveryServersForm) {
 
 TEST(ServerErrors, AdviceNamesTheRulesThatADeniedUserLacks) {
   EXPECT_NE(advice(Errc::denied, "NOPERM no").find("+evalsha"), std::string_view::npos);
-  // Who may use all channels gets an error for this rule.
+  // A user who may already use all channels gets an error when this rule is added, so the advice must mention that.
   EXPECT_NE(advice(Errc::denied, "NOPERM no").find("&redlease:notify:* (unless it may use all"),
             std::string_view::npos);
   EXPECT_NE(advice(Errc::unsupported, "MOVED 1 a:1").find("redis+cluster://"), std::string_view::npos);

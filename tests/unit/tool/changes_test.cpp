@@ -1,3 +1,4 @@
+// Tests how the tool compares two successive inspections of a lease to find what has changed between them.
 #include "cli/leases/changes.hpp"
 
 #include <gtest/gtest.h>

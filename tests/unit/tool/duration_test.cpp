@@ -1,3 +1,4 @@
+// Tests parsing the durations on the tool's command line.
 #include "cli/input/duration.hpp"
 
 #include <gtest/gtest.h>

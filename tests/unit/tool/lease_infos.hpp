@@ -1,4 +1,5 @@
 #pragma once
+// Provides functions that build the LeaseInfo values which inspecting a lease can return.
 #include <optional>
 #include <string>
 #include <vector>
@@ -6,8 +7,6 @@
 #include "redlease/lease_info.hpp"
 
 namespace redlease::inline v0 {
-
-// What a look at a key may tell.
 
 inline LeaseInfo held_by(const std::string& holder, std::uint64_t fence, Millis held_for,
                          Millis remaining = Millis(60'000)) {
@@ -21,7 +20,7 @@ inline LeaseInfo held_by_other_library(std::optional<Millis> remaining) {
   return {.held = true, .remaining = remaining, .holders = {{.remaining = remaining}}};
 }
 
-// These holders together, as readers. Oldest first.
+// Combines the holders of `readers`, which must be given oldest first, into one lease that they share as readers.
 inline LeaseInfo held_by_readers(const std::vector<LeaseInfo>& readers) {
   LeaseInfo info = readers.front();
   info.fence = readers.back().fence;

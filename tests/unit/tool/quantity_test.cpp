@@ -1,3 +1,4 @@
+// Tests how the tool formats counts, durations and sizes.
 #include "cli/input/quantity.hpp"
 
 #include <gtest/gtest.h>

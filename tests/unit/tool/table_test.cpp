@@ -1,3 +1,4 @@
+// Tests how the tool fits a table into the width of the terminal.
 #include "cli/terminal/table.hpp"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Text that others wrote, as it is shown on a terminal.
+// Tests how the tool escapes, measures, shortens and wraps untrusted text for display on a terminal.
 #include "cli/terminal/text.hpp"
 
 #include <gtest/gtest.h>

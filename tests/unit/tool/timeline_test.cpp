@@ -1,3 +1,4 @@
+// Tests how the tool builds a timeline of holders and waiters from repeated polls of a lease, and draws it as SVG.
 #include "cli/terminal/timeline.hpp"
 
 #include <gtest/gtest.h>
@@ -23,7 +24,8 @@ LeaseInfo queued(LeaseInfo info, const std::vector<std::pair<std::string, int>>&
   return info;
 }
 
-// "who[held 100-900 f7 x, waited 0+-100]; …": + began before, ~ goes on, x expired.
+// Describes a timeline as text, such as "a:1[waited 0+-100, held 100-900 f7 x]". A "+" marks a span that began before
+// the trace, "~" one that continues after it, and "x" a lease that expired. "f7" is the fence.
 std::string summarize(const KeyTimeline& key) {
   std::string out;
   for (const Track& track : key.tracks) {
@@ -82,14 +84,16 @@ TEST_F(TimelineSpans, UnreleasedLeaseIsMarkedExpired) {
   EXPECT_EQ(ends(400), "a:1[held 0-150 f7 x]");
 }
 
-// The server read the key at 60 and replied at 340. The middle of that, 200, puts the expiry at 500, not at 360.
+// The server read the key at 60 ms, but the reply arrived only at 340 ms. The poll is recorded at the midpoint, 200 ms,
+// so the lease seems to expire at 500 ms, although it really expires at 360 ms.
 TEST_F(TimelineSpans, ExpiryAfterASlowReplyIsNotARelease) {
   builder_.see("k", Millis(200), held("a:1", 7, 60, 300), Millis(140));
   see(400, free_after(7));
   EXPECT_EQ(ends(600), "a:1[held 140-400 f7 x]");
 }
 
-// The request left at 110, and the server read the key at 390, after the expiry at 300.
+// The second poll is recorded at 250 ms. But its request was sent at 110 ms and the server read the key at 390 ms,
+// after the lease had expired at 300 ms.
 TEST_F(TimelineSpans, ExpiryDuringASlowRequestIsNotARelease) {
   see(100, held("a:1", 7, 100, 200));
   builder_.see("k", Millis(250), free_after(7), Millis(140));
@@ -194,7 +198,7 @@ TEST_F(TimelineSvg, SvgShowsHoldersWaitersFencesAndGaps) {
   EXPECT_NE(svg.find("a:1 held it, fence 1234567890123456: 0 ms to 900 ms, when it expired"), std::string::npos) << svg;
   EXPECT_NE(svg.find("b:2 waited: 0 ms to 900 ms"), std::string::npos) << svg;
   EXPECT_NE(svg.find("Polled every 100 ms"), std::string::npos);
-  EXPECT_NE(svg.find("fill=\"#ffffff\"/>"), std::string::npos);  // a ground of its own
+  EXPECT_NE(svg.find("fill=\"#ffffff\"/>"), std::string::npos);  // the image has its own white background
   EXPECT_EQ(svg, drawn());
 }
 

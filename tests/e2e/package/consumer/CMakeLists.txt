@@ -57,10 +57,10 @@ endif()
 add_executable(consumer main.cpp)
 target_link_libraries(consumer PRIVATE redlease::redlease)
 
-# The cookbook's C++17 program, which does not compile if redlease raises its standard.
+# The cookbook's C++17 program fails to compile if redlease's targets raise its C++ standard.
 add_subdirectory(${REDLEASE_SOURCE}/examples/cpp17 cpp17)
 
-# A program that has fmt itself.
+# This program uses spdlog, which brings its own dependency on fmt.
 find_package(spdlog REQUIRED)
 add_executable(logging logging.cpp)
 target_link_libraries(logging PRIVATE redlease::redlease spdlog::spdlog)

@@ -25,7 +25,7 @@ int main() {
   try {
     redlease::LeaseGuard third{client, "report:monthly"};
     return 2;
-  } catch (const redlease::AcquireError& error) {  // caught by type across the library's edge
+  } catch (const redlease::AcquireError& error) {  // its type must match across the library's boundary
     if (error.outcome() != redlease::AcquireOutcome::busy || error.code() != redlease::Errc::busy) return 3;
   }
   redlease::Client other{"memory:"};

@@ -1,5 +1,6 @@
-# A project that gets its hiredis in one of many WAYs. It takes redlease from REDLEASE_SOURCE, or else finds its COMPONENT.
-# ../hiredis.cmake installs the stand-in for hiredis into HIREDIS_PREFIX, and says what each way must lead to.
+# This project gets its own hiredis in the way that WAY names. It adds redlease from REDLEASE_SOURCE, or else finds the installed
+# COMPONENT. ../hiredis.cmake installs a stand-in for hiredis into HIREDIS_PREFIX, and says which ways must build and which must
+# fail.
 cmake_minimum_required(VERSION 3.10)
 project(own_hiredis LANGUAGES CXX)
 include(FetchContent)
@@ -19,19 +20,19 @@ elseif(WAY STREQUAL "FetchContent")
 elseif(WAY STREQUAL "override")
   FetchContent_Declare(hiredis SOURCE_DIR ${stand_in} OVERRIDE_FIND_PACKAGE)
   FetchContent_MakeAvailable(hiredis)
-elseif(WAY STREQUAL "override_on_demand")  # redlease's call of find_package adds it
+elseif(WAY STREQUAL "override_on_demand")  # hiredis is added only when redlease calls find_package
   FetchContent_Declare(hiredis SOURCE_DIR ${stand_in} OVERRIDE_FIND_PACKAGE)
-elseif(WAY STREQUAL "CPM")  # it adds the folder, and redirects find_package to an empty package
+elseif(WAY STREQUAL "CPM")  # CPM adds the folder, and redirects find_package to an empty package
   add_subdirectory(stand_in)
   file(TOUCH ${CMAKE_FIND_PACKAGE_REDIRECTS_DIR}/hiredis-config.cmake)
   file(WRITE ${CMAKE_FIND_PACKAGE_REDIRECTS_DIR}/hiredis-config-version.cmake "set(PACKAGE_VERSION_COMPATIBLE TRUE)\n")
-elseif(WAY STREQUAL "vendored")  # the project compiles it from a folder above, and calls it by an alias
+elseif(WAY STREQUAL "vendored")  # the project compiles hiredis in a target of its own, and defines an alias
   add_library(vendored STATIC stand_in/read.cpp)
   target_include_directories(vendored PUBLIC stand_in)
   add_library(hiredis ALIAS vendored)
 elseif(WAY STREQUAL "imported")
   import(hiredis ${HIREDIS_PREFIX}/include)
-elseif(WAY STREQUAL "pkg-config")  # it names the folder hiredis/, and not the one around it
+elseif(WAY STREQUAL "pkg-config")  # pkg-config gives the folder hiredis/ itself, not its parent
   import(hiredis::hiredis ${HIREDIS_PREFIX}/include/hiredis)
 elseif(WAY STREQUAL "wrapper")
   import(PkgConfig::hiredis ${HIREDIS_PREFIX}/include/hiredis)
@@ -47,7 +48,7 @@ elseif(WAY STREQUAL "Conan")
   set(CMAKE_BUILD_TYPE Release)
   set(hiredis_DIR ${HIREDIS_PREFIX})
   set(package_folders $<$<CONFIG:Release>:${HIREDIS_PREFIX}/include>)
-elseif(WAY STREQUAL "beside_another")  # the include folder of fmt has a hiredis too
+elseif(WAY STREQUAL "beside_another")  # the include folder of fmt contains another, older hiredis
   import(hiredis ${HIREDIS_PREFIX}/include)
   find_package(fmt REQUIRED)
   target_include_directories(fmt::fmt INTERFACE ${HIREDIS_PREFIX}/old)
@@ -80,7 +81,7 @@ if(WAY STREQUAL "too_late")
   add_subdirectory(stand_in)
 endif()
 
-# redlease's targets keep all their settings, but compile one small file instead of the library.
+# Replace the sources of redlease's targets with one small file, so that the build is quick. The targets keep all their settings.
 foreach(library IN LISTS libraries)
   if(TARGET ${library})
     set_property(TARGET ${library} PROPERTY SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/probe.cpp)

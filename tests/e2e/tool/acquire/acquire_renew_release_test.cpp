@@ -1,4 +1,4 @@
-// acquire, renew and release by the real binary.
+// Tests the tool's commands acquire, renew and release.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -254,18 +254,19 @@ TEST_F(ToolAcquire, EveryCommandTakesTheOpTimeout) {
 }
 
 TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
-  // So that the server knows the scripts.
+  // Run each command once, so that the server has the scripts in its cache.
   ASSERT_EQ(run({"release", "other", "--token", acquired("other")}).exit, 0);
   const std::string token = acquired("held");
   ASSERT_EQ(run({"renew", "held", "--token", token}).exit, 0);
   FaultProxy proxy(server_.unix_url());
-  // Both commands also send INFO when they connect. Only a refusal of that has a constant size.
+  // Both commands also send INFO when they connect. The cut below counts bytes, so deny INFO: unlike the real reply,
+  // the error has a constant size.
   raw_.command({"ACL", "SETUSER", "default", "-info"});
   const std::size_t refusal = raw_.command({"INFO", "memory"}).text.size() + 3;
-  // A renewal would be asked again: that is as good twice.
+  // renew is left out, because a renewal is safe to repeat and the tool would simply send it again.
   for (const Words& arguments : {Words{"acquire", "nightly"}, Words{"release", "held", "--token", token}}) {
-    // The whole introduction (SETNAME and TIME), and one byte of the reply, or two or three: the time has fewer digits
-    // now and then.
+    // Let the replies to the handshake (SETNAME, TIME and INFO) pass, and cut the connection one byte into the next
+    // reply. If the time has fewer digits than usual, the cut comes a byte or two later.
     proxy.on_next({.down = {.cut_after = 39 + refusal}});
     Words all = arguments;
     all.insert(all.end(), {"--url", proxy.url(), "--json"});

@@ -1,4 +1,4 @@
-// bench by the real binary, and its figures alone.
+// Tests the tool's command bench, and the class Latencies that computes its figures.
 #include <gtest/gtest.h>
 #include <signal.h>
 

@@ -1,4 +1,5 @@
-// What a long wait shows on a terminal: in a real one, which breaks lines anew when it becomes narrower.
+// Tests the progress line that the tool shows on a terminal while it waits. The test of resizing uses tmux, because a
+// real terminal wraps its lines again when it becomes narrower.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -18,7 +19,7 @@ class ToolProgress : public ::testing::Test {
  protected:
   void TearDown() override { (void)tmux("kill-server"); }
 
-  // What it prints.
+  // Runs a command at this test's own tmux server, and returns its output.
   std::string tmux(const std::string& command) const {
     std::string out;
     FILE* pipe =
@@ -28,7 +29,7 @@ class ToolProgress : public ::testing::Test {
     ::pclose(pipe);
     return out;
   }
-  // The lines of the screen that are not empty, from "before" on.
+  // Returns the screen's non-empty lines, starting at the line "before".
   std::vector<std::string> screen() const {
     std::istringstream text(tmux("capture-pane -p"));
     std::vector<std::string> lines;

@@ -1,4 +1,4 @@
-// The tool on a cluster, where each lease is on one of the nodes.
+// Tests the tool's commands, including doctor, on a real cluster.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -14,8 +14,8 @@
 namespace redlease {
 namespace {
 
-// One cluster for all tests of this program, which run in this order. The first node loses a slot and a replica on the
-// way, and dies at the end.
+// Returns the cluster that the tests share. They must run in this file's order, because the last ones damage it: the
+// first node loses a slot, then its replica, and is finally killed.
 TestCluster& cluster() {
   static TestCluster cluster(3, true, nullptr, {"cluster-node-timeout 4000"});
   return cluster;
@@ -175,7 +175,7 @@ TEST(ToolOnACluster, ReleaseWorksDuringSlotMigration) {
   const auto token = Json::parse(run({"acquire", key, "--ttl", "10m", "--json"}).out).at("token").get<std::string>();
   cluster().begin_move(key, 1);
   const ToolResult released = run({"release", key, "--token", token});
-  cluster().move_keys(key, 1);  // its fence
+  cluster().move_keys(key, 1);  // the meta key with the fence remains after the release
   cluster().end_move(key, 1);
   EXPECT_EQ(released.exit, 0) << released.err;
 }
@@ -186,7 +186,7 @@ TEST(DoctorCluster, MigratingAndUnassignedSlotsAreFound) {
   expect_finding(run_doctor(cluster().url()), "cluster.moves", "warn", slot + " at ");
   cluster().end_move(key, 1);
   DoctorReport report;
-  // More than once: a node may still tell others that it has the slot.
+  // Repeat DELSLOTS until it lasts, because a node may still tell the others that it owns the slot.
   EXPECT_TRUE(eventually(
       [&] {
         for (std::size_t i = 0; i < cluster().size(); ++i) {

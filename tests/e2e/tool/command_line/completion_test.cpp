@@ -1,4 +1,4 @@
-// The completions and the manual page know all that the tool knows, and nothing else.
+// Tests that the shell completions and the manual page have exactly the commands and options that the tool has.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -23,7 +23,7 @@ std::string content(const std::string& file) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// What a command prints, standard error included, and its exit status.
+// Runs a shell command, and returns its output (including stderr) and its wait status.
 std::pair<std::string, int> output_of(const std::string& command) {
   FILE* pipe = ::popen((command + " 2>&1").c_str(), "r");
   std::string out;
@@ -39,7 +39,7 @@ std::string help(std::vector<std::string> arguments) {
   return result.out;
 }
 
-// The long options in these lines of --help.
+// Returns the long options that a help text lists.
 Names options_in(const std::string& text) {
   Names out;
   const std::regex option(R"(^  (?:-[a-z], )?(--[a-z-]+))", std::regex::multiline);
@@ -62,7 +62,8 @@ Names commands() {
   return out;
 }
 
-// Without --help, which all have.
+// Returns the options of each command, according to its help. The entry "every" has the options that all commands
+// share, except --help.
 std::map<std::string, Names> options_by_command() {
   std::map<std::string, Names> out;
   for (const auto& command : commands()) out[command] = options_in(help({command}));
@@ -71,7 +72,7 @@ std::map<std::string, Names> options_by_command() {
   return out;
 }
 
-// The long options in each branch of a script's `case`.
+// Returns the long options in each branch of a shell script's `case` statement.
 std::map<std::string, Names> options_in_cases(const std::string& script) {
   std::map<std::string, Names> out;
   const std::regex branch(R"(^ +([a-z]+)\)([^;]*);;)", std::regex::multiline);
@@ -163,7 +164,7 @@ TEST(Manual, ManualDescribesEveryOptionUnderItsCommand) {
 }
 
 TEST(Manual, ManualHasNoUnknownOption) {
-  Names known{"--help", "--version", "--foreground"};  // the last belongs to timeout(1)
+  Names known{"--help", "--version", "--foreground"};  // --foreground is an option of timeout(1)
   for (const auto& [command, options] : options_by_command()) known = joined(known, options);
   for (const auto& option : options_mentioned(content("docs/tool.md"))) EXPECT_TRUE(known.contains(option)) << option;
 }

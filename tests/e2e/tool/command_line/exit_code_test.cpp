@@ -1,4 +1,5 @@
-// How errors of the library reach a script: as an exit code, and as a name in JSON.
+// Tests that the tool reports each error of the library with the right exit code, and with the right name in its JSON
+// output.
 #include "cli/input/exit_code.hpp"
 
 #include <gtest/gtest.h>

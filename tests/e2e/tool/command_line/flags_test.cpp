@@ -1,4 +1,5 @@
-// What the library says reaches whoever typed a command in the words of the command line.
+// Tests that the tool's error messages name its command-line flags, such as --ttl, instead of the library's C++
+// options.
 #include "cli/input/flags.hpp"
 
 #include <gtest/gtest.h>
@@ -25,7 +26,7 @@ std::string text_of(const fs::path& file) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// Calls back with what the expression finds in each source file below a folder.
+// Calls `on_match` for each match of the regular expression in each file below the folder.
 template <class OnMatch>
 void each_match(const fs::path& folder, const std::regex& expression, OnMatch on_match) {
   for (const auto& entry : fs::recursive_directory_iterator(folder)) {
@@ -40,7 +41,8 @@ TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
   int found = 0;
   each_match(library, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
              [&](const fs::path& file, const std::smatch& literal) {
-               // The tool sets no clock, gives the options of a guard to no Lease, and makes no asynchronous call.
+               // Skip the messages that the tool cannot cause. It sets no clock, passes no guard's options to a plain
+               // Lease, and makes no asynchronous call.
                const std::string text = literal.str();
                if (std::regex_search(text, std::regex("Options::clock|needs a guard|asynchronous call"))) return;
                ++found;

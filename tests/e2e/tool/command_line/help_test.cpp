@@ -1,4 +1,4 @@
-// The help texts, as they appear on a screen of 80 by 24.
+// Tests the tool's help texts, and that they fit a screen of 80 columns and 24 rows.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,4 +1,5 @@
-// Files that the command line names: passwords, certificates, drawings. Pipes can be read and written only once.
+// Tests how the tool uses the files that its command line names, such as passwords, certificates and the output of
+// trace. Such a file may be a pipe, which can be read only once and can block.
 #include "cli/input/input_file.hpp"
 
 #include <fcntl.h>
@@ -26,17 +27,18 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-constexpr int spare = 9;  // a descriptor that nobody uses
+constexpr int spare = 9;  // a file descriptor that is otherwise unused
 
-// What can be read at `number` in the tool: `content`, once, and then the end.
+// Returns a before_exec hook that gives the tool a pipe, or a socket, as its descriptor `number`. The tool can read
+// `content` from it once, and then gets end of file.
 std::function<void()> given_at(int number, const std::string& content, bool socket = false) {
   int ends[2];
   if ((socket ? ::socketpair(AF_UNIX, SOCK_STREAM, 0, ends) : ::pipe(ends)) != 0) throw_errno("pipe");
   for (const int end : ends) ::fcntl(end, F_SETFD, FD_CLOEXEC);
   if (::write(ends[1], content.data(), content.size()) != static_cast<ssize_t>(content.size())) throw_errno("write");
   ::close(ends[1]);
-  return [number, from = ends[0]] {  // closed with the test
-    // It may be that number already, which dup2() would leave closed on exec.
+  return [number, from = ends[0]] {  // stays open until the test process exits
+    // If the two descriptors are the same, dup2() does nothing, so clear the close-on-exec flag by hand.
     if (from == number) ::fcntl(number, F_SETFD, 0);
     ::dup2(from, number);
   };
@@ -56,7 +58,7 @@ class ToolInput : public ::testing::Test {
     raw_.command({"ACL", "SETUSER", "strong", "on", ">p@ss w:rd", "~*", "&*", "+@all"});
     lease_.emplace(client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000)}).lease().value());
   }
-  // With the user that needs the password, which is in `file`.
+  // Runs the tool as the user "strong", and tells it to read the password from `file`.
   ToolResult run(Words arguments, const std::string& file, ToolSetup setup = {}) const {
     setup.url = url();
     setup.env["REDLEASE_PASSWORD_FILE"] = file;
@@ -73,7 +75,7 @@ class ToolInput : public ::testing::Test {
 };
 
 TEST_F(ToolInput, PasswordIsReadOnceFromAnyReadableFile) {
-  // Commands that connect once, twice, and many times.
+  // These commands open different numbers of connections, and each connection needs the password.
   for (const Words& command : {Words{"show", "nightly"}, Words{"ls"}, Words{"trace", "nightly", "--for", "200ms"},
                                Words{"run", "other", "--", "true"}}) {
     const auto from_pipe = run(command, "/dev/fd/9", {.before_exec = given_at(spare, password_ + "\n")});
@@ -88,7 +90,7 @@ TEST_F(ToolInput, RegularPasswordFileIsReadAgainAfterARotation) {
   std::ofstream(file("password")) << password_ << "\n";
   Tool tool({"run", "nightly", "--wait", "1m", "--password-file", file("password"), "--", "true"}, {.url = url()});
   ASSERT_TRUE(eventually([&] { return !client_.inspect("nightly").value().waiting.empty(); }, 10s));
-  std::ofstream rewritten(file("password"));  // empty for a while
+  std::ofstream rewritten(file("password"));  // the file stays empty until we write to it below
   raw_.command({"ACL", "SETUSER", "strong", "resetpass", ">next"});
   raw_.command({"CLIENT", "KILL", "USER", "strong"});
   ASSERT_TRUE(eventually([&] { return !raw_.command({"ACL", "LOG"}).elements.empty(); }, 10s));
@@ -151,7 +153,7 @@ TEST_F(ToolInput, AFileWithoutAPasswordIsAUsageError) {
     EXPECT_EQ(result.exit, 64) << path;
     EXPECT_NE(result.err.find(path), std::string::npos) << result.err;
   }
-  // Nobody waits for a password that would be of no use.
+  // An invalid URL is a usage error at once. The tool does not wait for a password that it could not use.
   EXPECT_EQ(run_tool({"ls", "--url", "foo", "--password-file", "/dev/fd/9"}).exit, 64);
 }
 
@@ -177,7 +179,7 @@ TEST_F(ToolInput, CertificatesAreReadOnceTooWhereTheyComeThroughAPipe) {
 TEST_F(ToolInput, BlockedTraceOutputDoesNotBlockSignals) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
   const int reader = ::open(file("fifo").c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-  ::fcntl(reader, F_SETPIPE_SZ, 4096);  // a drawing is larger
+  ::fcntl(reader, F_SETPIPE_SZ, 4096);  // smaller than the SVG, so the tool blocks while it writes
   Tool tool({"trace", "nightly", "--for", "100ms", "--output", file("fifo")}, {.url = server_.unix_url()});
   int waiting = 0;
   ASSERT_TRUE(eventually([&] { return ::ioctl(reader, FIONREAD, &waiting) == 0 && waiting > 0; }, 10s));
@@ -186,7 +188,7 @@ TEST_F(ToolInput, BlockedTraceOutputDoesNotBlockSignals) {
   ::close(reader);
 }
 
-// What is said of a file that cannot be read, or cannot be read in time.
+// Reads the file with the given method of InputFile. Returns the error message, or "none" if it succeeds.
 template <class Read>
 std::string complaint(const std::string& path, Millis limit, Read read) {
   try {

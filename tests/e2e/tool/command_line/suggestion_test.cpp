@@ -1,5 +1,5 @@
-// What the tool suggests to type works when it is pasted into a shell: at the same server and on the same keys,
-// although that shell knows another server. No password is printed.
+// Tests the command lines that the tool suggests. Pasted into a shell, they must reach the same server and keys, even
+// if that shell's REDLEASE_URL names another server. They must never contain a password.
 #include <array>
 #include <cstdio>
 #include <fstream>
@@ -24,7 +24,7 @@ struct Ran {
   std::string out;
 };
 
-// In bash, with `redlease` in its PATH and these variables.
+// Runs the line in bash, with these variables exported and with `redlease` calling the tool under test.
 Ran paste(const std::string& line, const std::vector<std::string>& variables) {
   const TempDir dir;
   std::ofstream script(dir.path() + "/line");
@@ -39,7 +39,8 @@ Ran paste(const std::string& line, const std::vector<std::string>& variables) {
   return {WEXITSTATUS(::pclose(pipe)), out};
 }
 
-// The suggestion whose command is `verb`, from "redlease" to `end`.
+// Returns the suggested command line in `text` whose command is `verb`, from "redlease" up to the character `end`.
+// Returns an empty string if there is none.
 std::string suggested(const std::string& text, const std::string& verb, char end) {
   const auto at = text.find(" " + verb);
   if (at == text.npos) return "";
@@ -187,7 +188,8 @@ TEST(SuggestedServerShell, SuggestedShellReachesServerRequiringCertificate) {
 TEST_F(Suggestion, SuggestedAcceptKeepsOtherDoctorOptions) {
   make_user(here_, "~*", lease_rules());
   const std::string url = limited_user_url(server_);
-  // The warnings that a young server and a busy machine give, and a part of what this user may not ask.
+  // Accept the warnings that a newly started server and a busy machine cause, and only some of the checks that this
+  // user is not allowed to run.
   const std::string accepted = "durability.restart,lease.latency,lease.handover,clock,topology";
   const auto reported = run_tool({"doctor", "--server-only", "--ttl", "20s", "--accept", accepted}, {.url = url});
   EXPECT_EQ(reported.exit, 3) << reported.out;

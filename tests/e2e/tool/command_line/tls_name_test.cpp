@@ -1,4 +1,5 @@
-// The library and the tool at a server whose certificate comes from a private authority and does not name the host.
+// Tests the library and the tool with a server whose certificate comes from a private authority and does not name the
+// host.
 #include <gtest/gtest.h>
 
 #include <stdexcept>
@@ -29,7 +30,7 @@ class UnnamedServer : public ::testing::Test {
                              "tls-key-file " + identity_.key_file, "tls-ca-cert-file " + ca_.cert_file,
                              "tls-auth-clients no"}};
   const std::string url_{"rediss://127.0.0.1:" + port_};
-  // The tool takes the server's authority for one of the system's.
+  // With this setup, the tool trusts the server's authority as if it were one of the system's.
   const ToolSetup publicly_trusted_{.url = url_, .env = {{"SSL_CERT_FILE", ca_.cert_file}}};
 };
 

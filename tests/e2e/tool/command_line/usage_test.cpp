@@ -1,4 +1,4 @@
-// What the tool says to a command line that it cannot follow.
+// Tests the error messages that the tool gives for an invalid command line.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
@@ -66,7 +66,7 @@ TEST(ToolUsage, OptionsOfRedisCliPointToOurs) {
                                     "break a", "reset a", "watch", "trace", "doctor", "bench"}) {
     expect_usage_error(command + " -h myhost", "--url redis://");
   }
-  // The variable with the host was empty.
+  // This is what the tool gets from `-h $HOST` if the variable is empty.
   expect_usage_error("run job -h -- true", "--url redis://");
   expect_usage_error("show job --max-age 1h -h", "--url redis://");
 }
@@ -210,7 +210,7 @@ TEST(ToolErrors, SystemErrorsAreReportedAsJson) {
   rlimit now{};
   ASSERT_EQ(::getrlimit(RLIMIT_STACK, &now), 0);
   if (now.rlim_max != RLIM_INFINITY) GTEST_SKIP() << "this user may not choose so large a stack";
-  // Threads get stacks of this size, for which no address space is large enough.
+  // New threads get stacks of this size. No address space is that large, so starting a thread fails.
   const auto no_threads = [] {
     const rlimit size{rlim_t{1} << 60, RLIM_INFINITY};
     ::setrlimit(RLIMIT_STACK, &size);

@@ -1,4 +1,5 @@
-// Users who may do less than docs/acl.md says: each rule that is missing is named, and granting it fixes the finding.
+// Tests doctor with users who lack some of the ACL rules in docs/acl.md. It must name each missing rule, and granting
+// that rule must fix the finding.
 #include <algorithm>
 
 #include "framework/tool/doctor.hpp"
@@ -32,7 +33,7 @@ std::vector<Missing> missing_rules() {
   add("+info", "memory.evictions", "unknown");
   add("+scan", "keys.expiry", "unknown");
   add("+config|get", "durability.persistence", "unknown");
-  // Nothing suffers from these.
+  // Exclusive leases work without these rules, so doctor only mentions them and the status stays "ok".
   add("+hmget +hgetall", "acl.shares", "ok");
   add("+client|setname", "acl.name", "ok");
   return rows;
@@ -51,7 +52,7 @@ TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
   const DoctorReport before = run_doctor(url, {"--prefix", "billing:"});
   expect_finding(before, missing.check, missing.status, missing.rule);
   EXPECT_GT(before.json.at("summary").at("refused_commands"), 0);
-  // No other rule is made responsible.
+  // The checks that do not depend on the missing rule must still pass.
   for (const std::string& rule : words("acl.lease acl.queue acl.wake")) {
     const bool concerned =
         rule == missing.check || missing.status == "fail" || (missing.rule.starts_with("+h") && rule == "acl.queue");
@@ -135,7 +136,7 @@ TEST_F(DoctorUsers, RenamedCommandIsNotReportedAllowed) {
   for (const auto* check : {"memory.policy", "durability.persistence", "topology.product"}) {
     EXPECT_NE(report.status(check), "ok") << report.finding(check);
   }
-  // What it says: the same without those lines.
+  // Follow doctor's advice: a server without the rename-command lines passes the check.
   RedisServer fixed;
   EXPECT_EQ(run_doctor(fixed.unix_url()).status("acl.lease"), "ok");
 }

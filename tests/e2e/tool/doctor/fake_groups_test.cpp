@@ -1,4 +1,5 @@
-// Clusters and sentinels that are set up badly. They are played, because real ones take long to start.
+// Tests doctor with badly configured clusters and sentinels. They are scripted fakes, because real ones take long to
+// start.
 #include <algorithm>
 
 #include "fake_product.hpp"
@@ -16,8 +17,8 @@ std::string list(const Words& items) {
   return all;
 }
 
-// The only primary of a cluster, and what it says about the state and its replicas. Its
-// user may not follow a slot that moves.
+// Fakes the only primary of a cluster. It reports the given cluster state, and lists `replicas` in CLUSTER NODES. It
+// refuses ASKING, so a client could not follow a slot that is migrating.
 class FakePrimary {
  public:
   FakePrimary(std::string state, std::string replicas) : state_(std::move(state)), replicas_(std::move(replicas)) {}
@@ -94,7 +95,8 @@ TEST(DoctorScriptedCluster, FailedSlotQueryIsAnErrorWithReason) {
   }
 }
 
-// A sentinel that knows this primary, three other sentinels and no replica.
+// Fakes a sentinel that knows the given primary, three other sentinels and no replica. `quorum` is its reply to
+// SENTINEL CKQUORUM.
 class FakeSentinel {
  public:
   FakeSentinel(const RedisServer& primary, std::string quorum)

@@ -1,5 +1,5 @@
 #pragma once
-// A server that is only played, for products and clocks that a test cannot have.
+// Provides a fake server, with which the tests imitate other Redis-like products and wrong clocks.
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -15,15 +15,16 @@ inline std::int64_t wall_micros() {
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
 
-/// Knows INFO, TIME and CONFIG GET active-replica, and nothing else; but scripts if it has a reply to them.
+/// Answers INFO with `info` and EVAL with `scripts`, and also answers TIME and CONFIG GET active-replica. All other
+/// commands get an error.
 class FakeProduct {
  public:
   explicit FakeProduct(std::string info, std::string scripts = "-ERR no such thing here\r\n")
       : info_(std::move(info)), scripts_(std::move(scripts)) {}
   std::string url() const { return server_.url(); }
 
-  std::atomic<std::int64_t> offset{0};  ///< of its clock, in microseconds
-  std::atomic<double> rate{1};          ///< of its clock
+  std::atomic<std::int64_t> offset{0};  ///< how far its clock is ahead, in microseconds
+  std::atomic<double> rate{1};          ///< how fast its clock runs, relative to real time
 
  private:
   std::string reply(const ScriptedServer::Command& command) const {

@@ -1,4 +1,5 @@
-// Servers that are set up like managed services: CONFIG is removed or denied, and keys with a ttl are evicted.
+// Tests doctor with servers that are configured like managed services: CONFIG is removed or denied, and keys with a ttl
+// are evicted.
 #include <gtest/gtest.h>
 
 #include "framework/tool/doctor.hpp"

@@ -1,4 +1,4 @@
-// Deployments that were set up badly: each is found, and fixed by what the doctor says.
+// Tests that doctor finds each kind of misconfigured server, and that following its advice fixes the problem.
 #include <filesystem>
 #include <functional>
 
@@ -13,18 +13,18 @@ using Prepare = std::function<void(RedisServer&, RawClient&)>;
 struct Bad {
   std::string name;
   Words config;     ///< lines of redis.conf
-  Prepare prepare;  ///< what has happened to it
-  Words options;    ///< of the doctor
+  Prepare prepare;  ///< brings the running server into the bad state
+  Words options;    ///< further options for doctor
   std::string check, status, found;
-  Prepare half_fixed{};  ///< what is told in words alone
-  int reported{1};       ///< how many commands are suggested
+  Prepare half_fixed{};  ///< follows the part of the advice that is not a command
+  int reported{1};       ///< how many commands the advice contains
 };
 
 Prepare nothing() {
   return [](RedisServer&, RawClient&) {};
 }
 
-// Until the field of INFO is no longer 0, or the server takes no more.
+// Fills the server with keys until it refuses a write. If `field` is "evicted_keys", stops once it has evicted some.
 Prepare filled(const std::string& field) {
   return [field](RedisServer&, RawClient& raw) {
     const std::string value(1'000, 'v');
@@ -197,7 +197,7 @@ TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   const DoctorReport before = run_doctor(url, bad.options);
   expect_finding(before, bad.check, bad.status, bad.found);
   if (HasFatalFailure()) return;
-  // A server that refuses to write the scratch keys is not accused of keeping them.
+  // If the server refuses to write doctor's scratch keys, doctor must not warn that they were left behind.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
   if (bad.half_fixed) bad.half_fixed(server, raw);
   EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.reported);
@@ -238,7 +238,7 @@ TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
   RawClient(server.unix_url()).command({"EVAL", "for i = 1, 20000 do redis.call('SET', i, i) end", "0"});
   server.restart_with_data(RedisServer::Await::answer);
   const DoctorReport loading =
-      run_doctor(server.unix_url(), {"--op-timeout", "8s"});  // it replies between batches of keys
+      run_doctor(server.unix_url(), {"--op-timeout", "8s"});  // a loading server replies only now and then
   if (loading.status("topology.loading") == "ok") GTEST_SKIP() << "the server has loaded already";
   expect_finding(loading, "durability.persistence", "ok", "appendfsync always");
 }
@@ -263,7 +263,7 @@ TEST(DoctorDeployments, SlowLinkIsReportedAndLongerTtlFixesIt) {
   slow.up.delay = slow.down.delay = Millis(50);
   proxy.on_new(slow);
   const DoctorReport report = run_doctor(proxy.url(), {"--ttl", "300ms"});
-  // Two round trips are as much as the op_timeout allows, so a loaded machine may go past it.
+  // A round trip takes about 100 ms, which is the whole op_timeout for this ttl. Accept a warning or a failure.
   const std::string status = report.status("lease.latency");
   EXPECT_TRUE(status == "warn" || status == "fail") << report.json;
   expect_finding(report, "lease.latency", status, "op_timeout 100 ms");

@@ -1,4 +1,4 @@
-// doctor on a quorum: what concerns its servers together.
+// Tests the checks of doctor that concern a quorum as a whole.
 #include "fake_product.hpp"
 #include "framework/servers/past_quarantine.hpp"
 #include "framework/servers/quorum_servers.hpp"
@@ -88,7 +88,7 @@ TEST(DoctorQuorum, ServerWithIoThreadsNeedsAQuarantine) {
   EXPECT_EQ(run_doctor(url).status("quorum.persistence"), "ok");
 }
 
-// The parameter is the servers' settings, and how many settings must change.
+// The parameter holds the servers' settings, and the number of commands that doctor suggests to fix them.
 class DoctorNonDurableQuorum : public ::testing::TestWithParam<std::pair<Words, int>> {};
 
 TEST_P(DoctorNonDurableQuorum, NonDurableQuorumWithoutQuarantineFails) {

@@ -1,4 +1,5 @@
-// A good deployment; how the doctor speaks; and what it leaves behind, which is nothing.
+// Tests that doctor passes a healthy server, how it formats its report, and that it leaves no keys behind. Also tests
+// its checks of the local host.
 #include <signal.h>
 
 #include <deque>
@@ -17,7 +18,7 @@ namespace {
 
 class DoctorHealthyServer : public ::testing::TestWithParam<const char*> {
  protected:
-  // What is less than the ttl after a start is rightly warned of.
+  // Waits until the server's uptime reaches the ttl of 12 s. Before that, doctor rightly warns of a recent restart.
   void grow_old() {
     ASSERT_TRUE(eventually([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 12; }, Millis(60'000)));
   }
@@ -38,7 +39,7 @@ TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
   const DoctorReport report = run_doctor(limited_user_url(server_), options_);
   EXPECT_TRUE(report.exit == 0 || report.status("clock.rate") == "unknown") << report.json;
   for (const Json& check : report.json.at("checks")) {
-    // On a machine that is busy enough the rate of a clock can not be measured.
+    // On a very busy machine doctor cannot measure the clock's rate, so that check may be "unknown".
     const bool succeeded =
         check.at("status") == "ok" || (check.at("id") == "clock.rate" && check.at("status") == "unknown");
     EXPECT_TRUE(succeeded) << check;
@@ -184,7 +185,7 @@ TEST_F(Doctor, UnresponsiveServerDoesNotCostTimeoutPerRequest) {
   EXPECT_EQ(run({}).exit, 69);
   EXPECT_LE(LeaseClock::now() - begun, Millis(10'000));
   server_.resume();
-  // One that answers at first, and then no more.
+  // This server answers the first two requests, and then stops replying.
   int answered = 0;
   ScriptedServer mute([&](const ScriptedServer::Command& command) -> std::string {
     return ++answered > 2 ? "" : command[0] == "TIME" ? "*2\r\n$1\r\n1\r\n$1\r\n1\r\n" : "+OK\r\n";

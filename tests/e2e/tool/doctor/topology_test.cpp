@@ -1,4 +1,5 @@
-// What the URL leads to: real replicas, nodes and sentinels, and in the end products that are only played.
+// Tests that doctor recognizes what kind of server a URL leads to. The first tests use real replicas, cluster nodes and
+// sentinels, and the later ones use fakes of other products.
 #include <atomic>
 #include <chrono>
 #include <filesystem>
@@ -19,7 +20,8 @@ bool linked(const RedisServer& replica) {
       Millis(60'000));
 }
 
-// Advice about this server would be of no use: it is not the one to be used.
+// Expects that the check `wrong` fails and that only topology checks are reported. The URL leads to the wrong server,
+// so other advice about that server would be useless.
 void expect_nothing_else(const DoctorReport& report, const std::string& wrong) {
   EXPECT_EQ(report.exit, 2);
   EXPECT_EQ(report.json.at("wrong_server"), wrong);
@@ -141,13 +143,13 @@ TEST(DoctorProducts, MultiMasterAndStrangeProductsAreNamed) {
 TEST(DoctorProducts, FindingsClaimNoMoreThanInfoFieldsShow) {
   const std::vector<std::tuple<std::string, std::string, std::string>> fields{
       {"rdb_last_bgsave_status:ok\r\naof_last_write_status:err\r\n", "durability.disk", "fail"},
-      {"rdb_last_bgsave_status:err\r\n", "durability.disk", "warn"},  // writes may be refused: CONFIG does not tell
+      {"rdb_last_bgsave_status:err\r\n", "durability.disk", "warn"},  // without CONFIG, writes may or may not stop
       {"maxmemory:100\r\nmaxmemory_policy:strange\r\n", "memory.policy", "unknown"},
       {"maxmemory:100\r\n", "memory.policy", "unknown"},
       {"maxmemory:lots\r\nmaxmemory_policy:allkeys-lru\r\n", "memory.policy", "unknown"},
       {"maxmemory:100\r\nmaxmemory_policy:allkeys-lfu\r\n", "memory.policy", "fail"},
       {"aof_enabled:2\r\n", "durability.persistence", "unknown"},
-      {"aof_enabled:0\r\n", "durability.persistence", "warn"},  // snapshots or not: CONFIG does not tell
+      {"aof_enabled:0\r\n", "durability.persistence", "warn"},  // without CONFIG, it may or may not have snapshots
       {"aof_enabled:1\r\n", "durability.persistence", "unknown"},
       {"uptime_in_seconds:-\r\n", "durability.restart", "unknown"},
       {"role:queen\r\n", "topology.role", "unknown"},
@@ -164,7 +166,8 @@ TEST(DoctorProducts, FindingsClaimNoMoreThanInfoFieldsShow) {
   }
 }
 
-// Before Redis 7.0 scripts write however many replicas are missing, and leases are taken by scripts.
+// Before Redis 7.0, scripts can write even if min-replicas-to-write is not met. That matters because scripts acquire
+// the leases.
 TEST(DoctorProducts, ServerIgnoringMinReplicasInScriptsIsNotReportedSafe) {
   const std::string some = "role:master\r\nconnected_slaves:2\r\nmin_slaves_good_slaves:2\r\n";
   expect_finding(run_doctor(FakeProduct(some, ":0\r\n").url()), "replication.replicas", "warn", "upgrade to Redis 7.0");

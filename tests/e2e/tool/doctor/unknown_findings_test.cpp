@@ -1,4 +1,4 @@
-// What matters and could not be asked: a deployment is not called clean for want of replies.
+// Tests that doctor does not report a server as healthy if it could not run an essential check.
 #include <regex>
 #include <sstream>
 
@@ -8,7 +8,7 @@
 namespace redlease {
 namespace {
 
-// Warnings that a young server and a busy machine give.
+// These checks may warn only because the server has just started or the machine is busy, so the tests accept them.
 const std::string young = "durability.restart,lease.latency,lease.handover,clock";
 
 class DoctorUnknownFindings : public ::testing::Test {
@@ -35,7 +35,7 @@ TEST_F(DoctorUnknownFindings, LeaseOnlyUserDoesNotPassAllChecks) {
   expect_unknown(report,
                  {"topology.product", "topology.mode", "topology.role", "memory.policy", "durability.persistence"});
   EXPECT_EQ(report.status("lease.cycle"), "ok");
-  // In one go, what it says to be granted.
+  // The report suggests a single command that grants all missing rules.
   const auto reported = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
   EXPECT_NE(reported.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << reported;
   raw_.command({"ACL", "SETUSER", "limited", "+config|get", "+info", "+scan"});

@@ -1,4 +1,5 @@
-// What others wrote reaches the terminal so that it can be seen, by whatever way it comes; in JSON it stays exact.
+// Tests that the tool escapes invisible and control characters in keys, labels and addresses wherever it prints them.
+// Its JSON output must still parse to the exact original text.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <unistd.h>
@@ -26,7 +27,7 @@ class ToolEscaping : public ::testing::Test {
   static constexpr auto shown = R"(x\u202ey\u2066z\u200b-\u2028-\u0085-\ufeff-\U000e0041)";
 
   ToolResult run(const Words& arguments) const { return run_tool(arguments, {.url = server_.unix_url()}); }
-  // Shows it, and nothing of it as it is.
+  // Expects that the text has the escaped form of `hidden`, and none of its special characters unescaped.
   static void expect_shown(const std::string& text) {
     EXPECT_NE(text.find(shown), std::string::npos) << cli::printable(text);
     for (const char* raw : {"\u202e", "\u2066", "\u200b", "\u2028", "\u0085", "\ufeff", "\U000e0041"}) {
@@ -53,7 +54,7 @@ TEST_F(ToolEscaping, EveryCommandEscapesLabelsAndKeys) {
     Words json = command;
     json.emplace_back("--json");
     std::string out = run(json).out;
-    if (command[0] == "watch") out.resize(out.find('\n'));  // one document on each line
+    if (command[0] == "watch") out.resize(out.find('\n'));  // watch prints one JSON document per line
     expect_exact(out);
   }
   for (const Words& command : {Words{"acquire", key},

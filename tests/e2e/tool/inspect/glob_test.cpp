@@ -1,3 +1,4 @@
+// Tests the tool's matching of glob patterns, which must agree with the server's.
 #include "cli/input/glob.hpp"
 
 #include <gtest/gtest.h>

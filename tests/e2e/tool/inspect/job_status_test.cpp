@@ -1,5 +1,5 @@
-// What ls, show and the cookbook's monitor say about a job that is late. Time passes only on the server's clock here,
-// so these tests would fail if the tool used its own.
+// Tests what ls, show and the cookbook's monitoring script report about a job that is late. Only the server's clock is
+// moved forward here, so these tests would fail if the tool used its own clock.
 #include "cli/leases/job_status.hpp"
 
 #include <fmt/format.h>
@@ -24,7 +24,7 @@ using namespace std::chrono_literals;
 using ::testing::IsSubstring;
 
 TEST(JobSchedule, AJobIsOverdueBeforeItHasMissedAWholePeriod) {
-  ManualClock clock;  // 01:00
+  ManualClock clock;  // starts at 01:00
   const Client client("memory:", {.clock = &clock});
   const OnceOptions daily{.period = 24h, .offset = 30min};
   const auto run = [&](int exit_code) { (void)run_once(client, "job", daily, [=](auto&&...) { return exit_code; }); };
@@ -110,7 +110,7 @@ TEST_F(ToolJobs, OnlyASuccessSatisfiesMaxAge) {
   ASSERT_EQ(run_job("3", "false"), 1);
   EXPECT_EQ(check().exit, 0);
 
-  // The job checks itself, so it is certainly running at that time.
+  // The job's command is the check itself, so the job is certainly running during the check.
   clock_.set_ahead(48h + 1min);
   const ToolResult running =
       tool({"run", "invoices", "--period-id", "4", "--", REDLEASE_TOOL, "show", "invoices", "--max-age", "26h"});

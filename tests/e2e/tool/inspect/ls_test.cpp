@@ -1,4 +1,4 @@
-// ls by the real binary.
+// Tests the tool's command ls.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -36,12 +36,12 @@ class ToolLs : public ::testing::Test {
   bool gets_a_waiter(const std::string& name) {
     return eventually([&] { return client_.inspect(name).value().waiters == 1; }, 10s);
   }
-  // Moves the grant back to this many seconds after 1970.
+  // Rewrites the lease's meta key, so that the lease seems to have been granted this many seconds after 1970.
   void backdate(const std::string& name, int seconds) {
     const std::string token = raw_.command({"GET", name}).text;
     raw_.set(name + ":{" + name + "}lease:meta", "v1 7 " + token + " " + std::to_string(seconds) + "000000 host:1 ");
   }
-  // Keys that are no leases, by pipelining.
+  // Creates `count` keys that are not leases. The requests are pipelined for speed.
   void fill(int count, const std::string& prefix, const std::string& value = "x") {
     for (int i = 0; i < count; ++i) {
       raw_.send({"SET", prefix + std::to_string(i), value});
@@ -59,7 +59,7 @@ class ToolLs : public ::testing::Test {
 
 TEST_F(ToolLs, LsAndShowLeaveOutDeadWaiters) {
   hold("held");
-  // Each name has one waiter, which arrived in 1970, and has sent no heartbeat.
+  // Give each name a dead waiter, which joined the queue in 1970 and has sent no heartbeat since.
   for (const char* queue : {"held:{held}lease:queue", "free:{free}lease:queue"}) {
     raw_.command({"ZADD", queue, "1", "v1 token 30000 15000 0 - host:1 standby"});
   }
@@ -270,7 +270,7 @@ TEST_F(ToolLs, ColumnsAreDroppedToKeepTheNamesOfLeasesAndJobsWhole) {
 }
 
 TEST_F(ToolLs, InterruptEndsLongScan) {
-  // A server that has always another page.
+  // This server's SCAN never ends, because it always returns a cursor for another page.
   ScriptedServer endless([](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) != "SCAN") return "+OK\r\n";
     std::this_thread::sleep_for(std::chrono::milliseconds(5));

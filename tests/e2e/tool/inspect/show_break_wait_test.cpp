@@ -1,4 +1,4 @@
-// show, break and wait by the real binary.
+// Tests the tool's commands show, break and wait.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -234,7 +234,7 @@ TEST_F(ToolShow, WaitEndsAtOnceWhereTheCertificateIsNotTrusted) {
   EXPECT_NE(result.err.find("--tls-ca"), std::string::npos) << result.err;
 }
 
-// All its threads sleep, and it has taken every signal that it got.
+// Returns true if all threads of the process are sleeping and no signal is pending for it.
 bool is_at_rest(pid_t tool) {
   const std::string process = "/proc/" + std::to_string(tool);
   const auto has = [](const std::string& file, const std::string& text) {

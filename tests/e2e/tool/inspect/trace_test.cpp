@@ -1,4 +1,4 @@
-// trace by the real binary.
+// Tests the tool's command trace, which draws a timeline of holders and waiters as SVG.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sched.h>
@@ -52,13 +52,13 @@ TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
   ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   Tool second({"acquire", "nightly", "--wait", "forever", "--label", "second"}, {.url = server_.unix_url()});
   ASSERT_TRUE(eventually([&] { return client_.inspect("nightly").value().waiters == 1; }, 10s));
-  ::usleep(900'000);  // so long it waits
+  ::usleep(900'000);  // lets trace see the second client wait
   mine.release();
   ASSERT_EQ(second.wait().exit, 0);
-  ::usleep(900'000);  // so long it holds
+  ::usleep(900'000);  // lets trace see the second client hold the lease
   trace.signal(SIGINT);
   const auto result = trace.wait(Millis(10'000));
-  EXPECT_EQ(result.exit, 130) << result.err;  // and yet what was seen is drawn
+  EXPECT_EQ(result.exit, 130) << result.err;  // an interrupted trace still writes its output
   const Json json = Json::parse(result.out);
   const Json& spans = json.at("keys").at(0).at("spans");
   ASSERT_EQ(spans.size(), 3U) << result.out;
@@ -107,7 +107,7 @@ TEST_F(ToolTrace, NamesAreTakenAsTheyAreGiven) {
 TEST_F(ToolTrace, AServerThatIsSilentForAWhileIsAGap) {
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "20ms", "--json"}, {.url = server_.unix_url()});
   ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
-  ::usleep(900'000);  // for the first look
+  ::usleep(900'000);  // lets trace complete its first poll
   server_.kill();
   ASSERT_TRUE(eventually([&] { return trace.err().find("retrying") != std::string::npos; }, 10s)) << trace.err();
   server_.restart();
@@ -138,7 +138,7 @@ TEST_F(ToolTrace, AFullDiskIsAnErrorAndLeavesNoHalfFile) {
   rlimit before{};
   ::getrlimit(RLIMIT_FSIZE, &before);
   rlimit small = before;
-  small.rlim_cur = 1'024;  // less than any drawing; the tool inherits it
+  small.rlim_cur = 1'024;  // smaller than any SVG; the tool inherits this limit
   ::setrlimit(RLIMIT_FSIZE, &small);
   Tool tool(with(file("out.svg")), {.url = server_.unix_url()});
   ::setrlimit(RLIMIT_FSIZE, &before);
@@ -173,8 +173,8 @@ TEST_F(ToolTrace, TraceWritesThroughLinkAndKeepsMode) {
   EXPECT_TRUE(std::filesystem::exists(file("to_come.svg")));
 }
 
-// fs.protected_symlinks is a setting of the whole machine, which a test must not change. On a mount with the option
-// nosymfollow, the kernel also refuses to follow links, and also lets programs read them.
+// This test imitates fs.protected_symlinks, which it must not change because that setting affects the whole machine. A
+// mount with the option nosymfollow behaves alike: the kernel refuses to follow a link, but lets programs read it.
 TEST_F(ToolTrace, LinkThatTheKernelRefusesIsNotFollowed) {
   std::ofstream(file("victim")) << "precious";
   std::filesystem::create_symlink("victim", file("link.svg"));
@@ -217,7 +217,7 @@ TEST_F(ToolTrace, SignalDoesNotTruncateTraceOutput) {
   Tool tool(words, {.url = server_.unix_url(), .output_file = file("out")});
   ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   tool.signal(SIGTERM);
-  ::usleep(300'000);  // a slow reader
+  ::usleep(300'000);  // imitates a slow reader
   ::fcntl(reader, F_SETFL, 0);
   std::string drawing, page(4096, '\0');
   for (ssize_t n = 0; (n = ::read(reader, page.data(), page.size())) > 0;)

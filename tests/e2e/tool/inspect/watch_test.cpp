@@ -1,4 +1,4 @@
-// watch by the real binary: lines in a pipe, a table on a terminal.
+// Tests the tool's command watch, which prints a line for each change to a pipe, and a live table on a terminal.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -105,7 +105,7 @@ TEST_F(ToolWatch, WatchExitsQuietlyOnClosedPipeWhileServerHangs) {
   char text[256];
   ASSERT_TRUE(eventually([&] { return ::read(reader, text, sizeof text) > 0; }, 10s)) << tool.err();
   server_.pause();
-  ::usleep(200'000);  // it looks again meanwhile
+  ::usleep(200'000);  // lets watch start a poll, which then hangs
   ::close(reader);
   const auto result = tool.wait();
   server_.resume();
@@ -122,7 +122,7 @@ TEST_F(ToolWatch, WatchReportsOutageOnceAndRetries) {
   ::usleep(200'000);
   server_.restart();
   ASSERT_TRUE(prints(*tool, "is reachable again")) << tool->out();
-  ASSERT_TRUE(prints(*tool, "nightly released")) << tool->out();  // the server has forgotten it
+  ASSERT_TRUE(prints(*tool, "nightly released")) << tool->out();  // the restart has lost the key
   const std::string out = tool->out();
   EXPECT_EQ(out.find("retrying"), out.rfind("retrying")) << out;
 }
@@ -206,7 +206,8 @@ TEST_F(ToolWatchTerminal, TheContendedLeaseComesFirstAndTheOtherRowsStayStill) {
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
   ASSERT_TRUE(shows(terminal, "100 held, 1 waiting")) << terminal.output();
 
-  // Returns the first word of each line of the next whole picture. Its title has the time, so it differs from the last.
+  // Waits for the next complete redraw, and returns the first word of each line. The title contains the time, so a new
+  // title shows that the screen was redrawn.
   std::string title;
   const auto next_first_words = [&] {
     std::vector<std::string> lines;
@@ -246,7 +247,7 @@ TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {
   ASSERT_TRUE(shows(terminal, "0 held")) << terminal.output();
 }
 
-// As in `ssh -t host redlease watch`. ToolRunTerminal has the test with a shell.
+// The tool runs without a shell here, as in `ssh -t host redlease watch`. ToolRunTerminal tests Ctrl-Z under a shell.
 TEST_F(ToolWatchTerminal, WatchIgnoresCtrlZWithoutJobControl) {
   const Lease mine = acquired("nightly");
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());

@@ -1,4 +1,4 @@
-// The tool on a quorum of servers.
+// Tests the tool's commands on a quorum of servers.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -108,7 +108,7 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseNotifiesWaiters) {
         },
         10s);
   };
-  ASSERT_TRUE(one_replies({"CLIENT", "LIST"}, " sub=1 ")) << waiter.err();  // it listens at one of them
+  ASSERT_TRUE(one_replies({"CLIENT", "LIST"}, " sub=1 ")) << waiter.err();  // it has subscribed at one server
   EXPECT_EQ(run_tool({"release", "nightly", "--token", token}, setup).exit, 0);
   EXPECT_TRUE(one_replies({"INFO", "commandstats"}, "cmdstat_publish:"));
 }
@@ -208,7 +208,7 @@ TEST_F(ToolQuorum, OnePasswordIsForAllServersThatHaveNoneInTheirUrl) {
                           .env = {{"REDLEASE_PASSWORD_FILE", dir.path() + "/password"}, {"REDLEASE_QUARANTINE", "0"}}};
   for (const ToolSetup& setup : {by_variable, by_file}) {
     std::string said;
-    // Also as in the command lines that the tool suggests.
+    // The second URL has no passwords, like the URLs in the command lines that the tool suggests.
     for (const Words& show : {Words{"show", "nightly", "--json"}, Words{"show", "nightly", "--json", "--url", plain}}) {
       const auto shown = run_tool(show, setup);
       ASSERT_EQ(shown.exit, 0) << shown.err;

@@ -1,4 +1,4 @@
-// run: many at once.
+// Tests that commands never overlap when several `redlease run` contend for one lease.
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -11,7 +11,8 @@ namespace {
 
 using namespace testing_support;
 
-// mkdir succeeds for one at a time.
+// This script records its fence in $D/ran. It also detects an overlap, because mkdir fails while another copy is
+// running.
 constexpr auto alone =
     "mkdir $D/inside || echo overlap >> $D/overlaps; echo $REDLEASE_FENCE >> $D/ran; sleep 0.02; rmdir $D/inside";
 

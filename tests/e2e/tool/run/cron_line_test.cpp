@@ -1,4 +1,4 @@
-// The crontab line that the docs show first, through a year with daylight saving.
+// Tests the crontab line that the docs recommend, by simulating a year with daylight saving time.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -27,13 +27,13 @@ std::string first_cron_line(const std::string& page) {
   throw std::runtime_error(page + " has no crontab line");
 }
 
-// The first group of the pattern; empty if it is not found.
+// Returns what the pattern's first group matches in the line, or an empty string if there is no match.
 std::string find(const std::string& line, const char* pattern) {
   std::smatch match;
   return std::regex_search(line, match, std::regex(pattern)) ? match.str(1) : "";
 }
 
-// What the line passes to the tool on a machine that starts it at this time.
+// Returns the period options that the crontab line passes to the tool if cron starts it at this time.
 OnceOptions options_at(const std::string& line, std::time_t time) {
   static const std::regex escaped_percent(R"(\\%)");
   if (const std::string format = find(line, R"re(--period-id "\$\(date \+((\\%\w|[-:T])+)\)")re"); !format.empty()) {
@@ -47,7 +47,8 @@ OnceOptions options_at(const std::string& line, std::time_t time) {
           .offset = std::chrono::hours(std::stoi("0" + find(line, R"(--period-offset (\d+)h )")))};
 }
 
-// The days of 2027 on which the job does not run exactly once, on three machines whose crons are minutes apart.
+// Returns the days of 2027 on which the job does not run exactly once. It simulates three machines that start the line
+// ten minutes apart.
 std::string bad_days(const std::string& line, const char* zone) {
   ::setenv("TZ", zone, 1);
   ::tzset();

@@ -1,4 +1,5 @@
-// run: the tool itself is killed, and cannot end the command any more.
+// Tests what happens to the command when `redlease run` itself is killed or stopped. Its watchdog process must then end
+// the command before the lease expires.
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -14,7 +15,8 @@ namespace {
 
 using namespace testing_support;
 
-// Gone, or a zombie: whoever adopts the tool's children may take a while to reap them.
+// Returns true if the process is gone or is a zombie. Zombies count because the process that adopts the killed tool's
+// children may take a while to reap them.
 bool dead(pid_t process) {
   const std::string status = read_proc_file(process, "status");
   return status.empty() || status.find("\nState:\tZ") != status.npos;
@@ -29,7 +31,8 @@ std::vector<pid_t> processes() {
   return out;
 }
 
-// The process that is to outlive the tool, once it has taken its name; 0 if there is none.
+// Waits until the tool has a child that has named itself "lease-watchdog", and returns its process id. Returns 0 if
+// none appears.
 pid_t watchdog_of(pid_t tool) {
   pid_t found = 0;
   (void)eventually(
@@ -50,7 +53,7 @@ constexpr auto deaf =
 TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
   std::mt19937 random(20);
   for (int i = 0; i < 3; ++i) {
-    // Renewals move the deadline every 500 ms.
+    // Kill the tool at a random moment, before or after some renewals, which move the deadline every 500 ms.
     const useconds_t moment = std::uniform_int_distribution<useconds_t>(0, 2'500'000)(random);
     expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
       for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
@@ -77,7 +80,7 @@ TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
 }
 
 TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
-  // So that no other process can be meant.
+  // The argument of sleep is unique to this test, so it identifies our processes in /proc.
   const std::string mark = "86399." + std::to_string(server_.port());
   const auto left = [&] {
     std::vector<pid_t> out;
@@ -107,7 +110,7 @@ TEST_F(ToolRun, ACommandLearnsThatTheToolWasKilled) {
   EXPECT_EQ(tool.wait().exit, -SIGKILL);
   EXPECT_TRUE(eventually([&] { return file_exists("told"); }, 10s));
   EXPECT_TRUE(eventually([&] { return dead(child); }, 10s));
-  EXPECT_TRUE(raw_.exists("nightly"));  // until its ttl
+  EXPECT_TRUE(raw_.exists("nightly"));  // the key remains until it expires
 }
 
 TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
@@ -116,7 +119,8 @@ TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   const pid_t helper = pid_in("helper"), watchdog = watchdog_of(tool.pid());
   ASSERT_GT(helper, 0);
   ASSERT_GT(watchdog, 0);
-  // The watchdog stays until the group is empty, and a zombie is a member. A container may have no init that reaps.
+  // The watchdog stays until the command's process group is empty, and zombies count as members. A container may have
+  // no init process that reaps them, so this test adopts and reaps them itself.
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
   const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || is_gone(process); };
   tool.signal(SIGKILL);
@@ -134,7 +138,7 @@ TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {
   REDLEASE_RUNNING(tool, {}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
   const pid_t watchdog = watchdog_of(tool.pid());
   ASSERT_GT(watchdog, 0);
-  // By `pkill redlease` or `pkill -f 'redlease run'`, or as one of the tool's group.
+  // The watchdog must survive `pkill redlease`, `pkill -f 'redlease run'`, and a signal to the tool's process group.
   EXPECT_EQ(read_proc_file(watchdog, "comm").find("redlease"), std::string::npos);
   EXPECT_EQ(read_proc_file(watchdog, "cmdline").find("redlease"), std::string::npos);
   EXPECT_TRUE(read_proc_file(watchdog, "cmdline").starts_with("lease-watchdog"));

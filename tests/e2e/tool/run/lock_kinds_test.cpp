@@ -1,4 +1,4 @@
-// run --limit, --shared and --also, and the commands that look at several holders.
+// Tests the options --limit, --shared, --also and --no-fence, and how the other commands deal with several holders.
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
@@ -119,7 +119,7 @@ TEST_F(ToolKinds, LossOfAnyNameEndsTheCommandAndIsNamed) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-// No server is there, so a request would end with 69.
+// The URLs lead to no server. If the tool tried to send a request, it would exit with 69 instead of 64.
 TEST_F(ToolKinds, RefusalComesBeforeAnyRequest) {
   const std::string quorum = "--url=quorum:unix:///no/a,unix:///no/b,unix:///no/c";
   const std::pair<Words, std::string> cases[]{{{"--limit", "0"}, "between 1 and"},

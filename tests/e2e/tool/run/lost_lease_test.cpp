@@ -1,4 +1,4 @@
-// run: the lease is lost, or nearly.
+// Tests what `redlease run` does when its lease is lost or at risk, and when the release fails.
 #include <fcntl.h>
 
 #include <memory>
@@ -19,7 +19,8 @@ constexpr auto for_ever = "echo $$ > $D/pid; while :; do sleep 0.02; done";
 
 class ToolRunLost : public ToolRun {
  protected:
-  // A script under a lease through the proxy, running.
+  // Starts the script under `redlease run`, which connects through the proxy. Waits until the script has written its
+  // process id, and stores that in child_.
   std::unique_ptr<Tool> through_proxy(const Words& options, const std::string& text, ToolSetup setup = {}) {
     for (const char* name : {"pid", "told"}) ::unlink(path_of(name).c_str());
     Words all = options;
@@ -28,7 +29,7 @@ class ToolRunLost : public ToolRun {
     child_ = pid_in("pid");
     return tool;
   }
-  // The server is out of reach from now on; until when it keeps the lease.
+  // Makes the server unreachable for the tool, and returns the time at which the lease expires on the server.
   Deadline cut_off() {
     proxy_.refuse();
     proxy_.cut_all();
@@ -66,7 +67,8 @@ TEST_F(ToolRunLost, CommandIsSignalledEarlyAndKilledBeforeNextGrant) {
     const Deadline signalled = LeaseClock::now();
     const Deadline died = death_of_child();
     const auto result = tool->wait();
-    // pttl rounds to a millisecond; the trap runs after the shell's sleep; the margin is the holder's safety.
+    // The tool kills the command one safety margin before the lease expires. The checks allow some slack, because PTTL
+    // is rounded to a millisecond, and the shell runs its trap only after the current sleep.
     const Deadline earliest = end - 2 * margin;
     if (died > end + 1ms) return "it died after the server's end";
     if (died < earliest || signalled < earliest - grace) return "a signal came early";
@@ -107,7 +109,7 @@ TEST_F(ToolRunLost, ShortOutageIsNotReported) {
                             "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
   ASSERT_GT(child_, 0);
   cut_off();
-  ::usleep(2'500'000);  // a renewal was due after 2 s
+  ::usleep(2'500'000);  // long enough for the renewal at 2 s to fail
   proxy_.refuse(false);
   ASSERT_TRUE(is_renewed());
   std::ofstream(path_of("end")) << "";
@@ -156,7 +158,7 @@ TEST_F(ToolRunLost, LeaseFoundGoneDuringGraceKillsCommandImmediately) {
   raw_.del("nightly");
   proxy_.refuse(false);
   const Deadline back = LeaseClock::now();
-  EXPECT_LE(death_of_child() - back, 15s);  // of the grace there are 25 s
+  EXPECT_LE(death_of_child() - back, 15s);  // well before the grace period of 25 s ends
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 79);
   EXPECT_NE(result.err.find("(SIGKILL): the key is gone"), std::string::npos) << result.err;
@@ -202,7 +204,8 @@ TEST_F(ToolRunLost, TakenLeaseKillsCommandAtNextRenewal) {
     EXPECT_TRUE(is_gone(child));
     EXPECT_EQ(raw_.get("nightly").value_or("none"), taken ? "someone" : "none");
   }
-  EXPECT_FALSE(file_exists("told"));  // what is another's already is no time to tidy up
+  // The command got no SIGTERM. Another client may hold the lease already, so there is no time for cleaning up.
+  EXPECT_FALSE(file_exists("told"));
 }
 
 TEST_F(ToolRunLost, ALossThatIsSeenOnlyAtTheEndIsALoss) {
@@ -223,7 +226,8 @@ TEST_F(ToolRunLost, FailedReleaseDoesNotFailCommand) {
 TEST_F(ToolRunLost, ReleaseIsRepeatedUntilTheServerIsBack) {
   auto tool = end_command_while_cut_off({"--ttl", "10m", "--op-timeout", "1s", "--also", "second"});
   EXPECT_TRUE(is_repeating_release(*tool)) << tool->err();
-  // The end of the Client alone would repeat the release for one op_timeout.
+  // Keep the server unreachable for longer than one op_timeout. The Client's destructor alone retries only for that
+  // long, so this shows that the tool itself waits for the retries.
   std::this_thread::sleep_for(1'500ms);
   proxy_.refuse(false);
   const auto result = tool->wait();

@@ -1,4 +1,4 @@
-// run --min-hold: a short job that the cron of several machines starts runs once.
+// Tests `run --min-hold`, which makes a short job run only once when cron starts it on several machines.
 #include <sys/resource.h>
 
 #include <chrono>
@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 class ToolRunMinHold : public ToolRun {
  protected:
-  // What cron does on each machine.
+  // Runs the job as cron would on one of the machines. Each run appends a line to $D/log.
   ToolResult cron(const std::string& job, const Words& options = {"--min-hold", "1m", "--busy-exit", "0"}) const {
     return script("echo ran >> $D/log; " + job, options);
   }

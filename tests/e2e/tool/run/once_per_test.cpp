@@ -1,4 +1,4 @@
-// run --once-per and --period-id, the last run in show and ls, and reset.
+// Tests `run --once-per` and `run --period-id`, how show and ls report a job's last run, and the command reset.
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -21,7 +21,7 @@ class ToolRunOnce : public ToolRun {
 };
 
 TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
-  EXPECT_EQ(run({"/no/such/program"}, today()).exit, 127);  // uses up no attempt
+  EXPECT_EQ(run({"/no/such/program"}, today()).exit, 127);  // does not count as an attempt
   EXPECT_EQ(script("exit 3", today({"--label", "first"})).exit, 3);
   const ToolResult later = script("echo ran", today({"--json"}));
   EXPECT_EQ(later.exit, 80);
@@ -48,7 +48,7 @@ TEST_F(ToolRunOnce, CrashedRunIsRepeatedOnlyWithAttempts) {
   REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; exec sleep 60");
   first.signal(SIGKILL);
   (void)first.wait();
-  raw_.del("nightly");  // its ttl has passed
+  raw_.del("nightly");  // as if the lease had expired
   EXPECT_EQ(script("exit 3", today()).exit, 81);
   EXPECT_EQ(script("exit 3", today({"--attempts", "2"})).exit, 3);
 }
@@ -82,7 +82,7 @@ TEST_F(ToolRunOnce, WaiterAtAFullServerLearnsOfTheSuccess) {
   REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
   raw_.config_set("maxmemory", "1");
   Tool waiter(run_arguments(today(), {"false"}), with_server({}));
-  // The server keeps the waiter out of the queue, so only its subscription shows that it waits.
+  // The server is out of memory, so the waiter cannot join the queue. Only its subscription shows that it waits.
   ASSERT_TRUE(eventually([&] { return !raw_.command({"PUBSUB", "CHANNELS"}).elements.empty(); }, 10s)) << waiter.err();
   std::ofstream(path_of("end")) << "";
   EXPECT_EQ(first.wait().exit, 0);
@@ -110,7 +110,8 @@ TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
   EXPECT_EQ(script("exit 3", today()).exit, 81);
 }
 
-// A job that succeeds at once, but leaves a helper behind, which notes SIGTERM and then ends.
+// The job in these tests succeeds at once, but leaves a helper process behind. On SIGTERM, the helper creates $D/told
+// and exits.
 class ToolRunOnceWithHelper : public ToolRunOnce {
  protected:
   static constexpr auto leave_helper = "(trap 'echo > $D/told; exit' TERM; while :; do sleep 0.02; done) &";
@@ -165,7 +166,8 @@ TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterMaxHoldIsInterrupted) {
 
 TEST_F(ToolRunOnce, EachWaitSaysWhatItIsForAndEndsOnASignal) {
   ASSERT_EQ(script("exit 3", today()).exit, 3);
-  // This period of a year begins at the next midnight but one.
+  // Choose the offset so that the next yearly period begins at the second midnight from now. That is within the
+  // tolerance, so the tool waits for it.
   const auto day = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()).time_since_epoch().count();
   Tool early({"run", "yearly", "--once-per", "365d", "--period-offset", std::to_string((day + 2) % 365) + "d",
               "--period-tolerance", "3d", "--", "true"},

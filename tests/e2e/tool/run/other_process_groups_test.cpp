@@ -1,4 +1,5 @@
-// run: what the command starts in its session, but outside its process group, as timeout(1) does.
+// Tests how `redlease run` treats processes in the command's session but outside its process group, such as those that
+// timeout(1) starts. It must leave alone processes that the command did not start.
 #include "run_fixture.hpp"
 
 namespace redlease {
@@ -6,7 +7,8 @@ namespace {
 
 using namespace testing_support;
 
-// Writes the process id of what it runs to $D/import.
+// Runs a long sleep under timeout(1), which creates a new process group. The process that sleeps writes its id to
+// $D/import.
 constexpr auto import = "timeout 300 sh -c 'echo $$ > $D/import; exec sleep 300'";
 
 TEST_F(ToolRun, SignalToToolEndsChildOfTimeoutCommand) {
@@ -69,7 +71,8 @@ TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
 }
 
 TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
-  // The child starts the other process while the command runs, and ends. The tool then has that process as its child.
+  // A child that the tool inherited starts another process while the command runs, and then exits. The tool adopts that
+  // orphan, but must not take it for one of the command's processes.
   const std::string dir = server_.dir();
   const auto start_another = [&dir] {
     if (::fork() != 0) return;

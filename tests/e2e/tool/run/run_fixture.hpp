@@ -1,5 +1,6 @@
 #pragma once
-// `redlease run` on a server of its own, with commands that tell by files what befell them.
+// Provides the fixture for the tests of `redlease run`. Each test has its own server. The commands under test are shell
+// scripts that record their process ids, and the signals that they receive, in files.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -19,14 +20,14 @@
 
 namespace redlease::testing_support {
 
-// Not there, not even as a zombie.
+// Returns true if the process no longer exists, not even as a zombie.
 inline bool is_gone(pid_t pid) { return ::kill(pid, 0) != 0 && errno == ESRCH; }
 
-// Something in /proc of a process; empty if it is gone.
+// Returns the content of /proc/<process>/<what>, or an empty string if the process is gone.
 inline std::string read_proc_file(pid_t process, const std::string& what) {
   std::ifstream in("/proc/" + std::to_string(process) + "/" + what, std::ios::binary);
   std::ostringstream out;
-  out << in.rdbuf();  // throws nothing if the process ends while it is read
+  out << in.rdbuf();  // does not throw if the process ends during the read
   return out.str();
 }
 
@@ -36,8 +37,9 @@ inline pid_t parent_of(pid_t process) {
   return at == status.npos ? 0 : std::stoi(status.substr(at + 7));
 }
 
-// A command is killed 1 % of the ttl before its lease ends, and a stall of the machine can take longer. So after a
-// fault the ttl is doubled, until that margin is about a second. `run` returns what was wrong, or nothing.
+// Expects that a timing-sensitive scenario succeeds. `run` returns a description of what went wrong, or an empty
+// string. The tool kills a command only 1 % of the ttl before its lease ends, and a busy machine can stall for longer.
+// So a failed run is repeated with twice the ttl, until the ttl is at least a minute.
 inline void expect_on_time(Millis ttl, const std::function<std::string(Millis)>& run) {
   std::string fault = run(ttl);
   while (!fault.empty() && ttl < Millis(60'000)) fault = run(ttl *= 2);
@@ -48,7 +50,7 @@ class ToolRun : public ::testing::Test {
  protected:
   using Words = std::vector<std::string>;
 
-  // run nightly <options> -- <command>
+  // Returns the arguments for `run nightly <options> -- <command>`.
   static Words run_arguments(const Words& options, const Words& command) {
     Words out{"run", "nightly"};
     out.insert(out.end(), options.begin(), options.end());
@@ -64,7 +66,7 @@ class ToolRun : public ::testing::Test {
   ToolResult run(const Words& command, const Words& options = {}, const ToolSetup& setup = {}) const {
     return run_tool(run_arguments(options, command), with_server(setup));
   }
-  // A shell's script, in which $D is a directory for files.
+  // Runs a shell script under the lease "nightly". The script can write files to the directory $D.
   ToolResult script(const std::string& text, const Words& options = {}, const ToolSetup& setup = {}) const {
     return run({"sh", "-c", text}, options, setup);
   }
@@ -75,13 +77,13 @@ class ToolRun : public ::testing::Test {
     return {std::istreambuf_iterator<char>(in), {}};
   }
   bool file_exists(const std::string& name) const { return ::access(path_of(name).c_str(), F_OK) == 0; }
-  // The process id that a script has written, once it has; 0 if it never does.
+  // Waits until a script has written a process id to this file, and returns the id. Returns 0 after `limit`.
   pid_t pid_in(const std::string& name, Millis limit = Millis(10'000)) const {
     const bool written = eventually([&] { return file_content(name).ends_with('\n'); }, limit);
     return written ? std::stoi(file_content(name)) : 0;
   }
 
-  // Waits for a renewal. False if the lease ends instead.
+  // Waits for the next renewal of the lease "nightly". Returns false if none comes within 10 s.
   bool is_renewed() {
     auto before = raw_.pttl("nightly");
     return eventually(
@@ -96,7 +98,8 @@ class ToolRun : public ::testing::Test {
   RawClient raw_{server_.unix_url()};
 };
 
-// A script running under the tool, which writes its own process id to $D/pid when it is ready.
+// Starts the script `text` under `redlease run`, and waits until it has written a process id to $D/pid. Declares the
+// variable `tool`, and `child` for that id.
 // NOLINTBEGIN(bugprone-macro-parentheses): options may be {}
 #define REDLEASE_RUNNING(tool, options, text)                             \
   Tool tool(run_arguments(options, {"sh", "-c", text}), with_server({})); \

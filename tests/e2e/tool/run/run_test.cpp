@@ -1,4 +1,5 @@
-// run by the real binary: what a command gets and how it ends, while nothing goes wrong with the lease.
+// Tests `redlease run` while nothing goes wrong with the lease: what the command inherits, and which exit code the tool
+// returns.
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -147,7 +148,7 @@ TEST_F(ToolRun, TheCommandHasNoDescriptorButWhatItInherits) {
              }});
   EXPECT_TRUE(ours.out.starts_with("0\n1\n2\n")) << ours.out;
   EXPECT_TRUE(ours.out.ends_with("7\n/dev/null\n")) << ours.out;
-  EXPECT_EQ(ours.out.find("\n4\n"), std::string::npos) << ours.out;  // 3 is the shell's, reading the directory
+  EXPECT_EQ(ours.out.find("\n4\n"), std::string::npos) << ours.out;  // the shell uses 3 to read the directory
 }
 
 TEST_F(ToolRun, ClosedDescriptorsStayClosedAndAreNotReusedForSockets) {
@@ -161,7 +162,8 @@ TEST_F(ToolRun, ClosedDescriptorsStayClosedAndAreNotReusedForSockets) {
   EXPECT_EQ(file_content("open"), "");
   EXPECT_EQ(run({"/nowhere"}, {}, {.before_exec = all}).exit, 127);
   EXPECT_EQ(run({"true"}, {"--ttl", "5"}, {.before_exec = all}).exit, 64);
-  // The first that the tool opens would be its stdout, and a token that went there would count as printed.
+  // If stdout is closed, the first descriptor that the tool opens could get the number 1. A token written to that
+  // descriptor would then wrongly count as printed.
   EXPECT_EQ(run_tool({"acquire", "nightly"}, with_server({.before_exec = [] { ::close(1); }})).exit, 1);
   EXPECT_FALSE(raw_.exists("nightly"));
 }
@@ -172,7 +174,7 @@ TEST_F(ToolRun, SignalsAreIgnoredAsTheToolFoundThemAndNoneIsBlocked) {
   EXPECT_NE(plain.out.find("SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n"), std::string::npos) << plain.out;
   const auto odd = run({"grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"}, {}, {.before_exec = [] {
                          ::signal(SIGPIPE, SIG_IGN);
-                         ::signal(SIGCHLD, SIG_IGN);  // a tool that left it so would never learn how its child ended
+                         ::signal(SIGCHLD, SIG_IGN);  // unless the tool resets this, it cannot wait for its child
                          ::signal(SIGHUP, SIG_IGN);
                          sigset_t set;
                          sigemptyset(&set);

@@ -1,4 +1,5 @@
-// run: signals to the tool, to the command and to its group, and who of the group outlives whom.
+// Tests how `redlease run` handles signals to the tool, to the command and to its process group, and what it does about
+// processes that outlive the command.
 #include "framework/stopwatch.hpp"
 #include "framework/test_kit.hpp"
 #include "run_fixture.hpp"
@@ -36,12 +37,13 @@ TEST_F(ToolRun, TerminationSignalsGoToGroupAndOthersToCommand) {
   EXPECT_TRUE(eventually([&] { return file_exists("usr1"); }, 10s));
   EXPECT_FALSE(is_gone(helper));
   tool.signal(SIGTERM);
-  EXPECT_EQ(tool.wait().exit, 9);  // "wait" ended, since the helper did
+  EXPECT_EQ(tool.wait().exit, 9);  // the trap's `wait` returned, so the helper got SIGTERM too
   EXPECT_TRUE(is_gone(helper));
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-// Like a task queue's main process, it lets its worker finish when it is told to stop. SIGTERM would kill the worker.
+// This script acts like the main process of a task queue. On SIGTERM it waits for its worker to finish. The worker
+// itself would die if it got the signal.
 constexpr auto service =
     "(while ! test -e $D/end; do sleep 0.02; done; echo > $D/finished) & worker=$!;"
     "trap 'echo > $D/told' TERM; echo $worker > $D/pid; while kill -0 $worker 2> /dev/null; do wait; done; exit 0";
@@ -111,7 +113,8 @@ TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
   }
 }
 
-// A service may take SIGHUP for a reload, and a JVM exits with 143 on SIGTERM.
+// The SIGHUP must not affect the outcome, because a service may treat it as a request to reload. A JVM exits with 143
+// on SIGTERM.
 TEST_F(ToolRun, ToolDiesOfSigtermIfTheCommandAnswersItWith143) {
   REDLEASE_RUNNING(tool, {}, std::string("trap 'echo > $D/hup' HUP; trap 'exit 143' TERM; ") + until_end);
   tool.signal(SIGHUP);
@@ -167,7 +170,7 @@ TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
              {"--ttl", "10m"});
   EXPECT_EQ(result.exit, 6);
   EXPECT_EQ(result.err, "");
-  EXPECT_LE(watch.elapsed_ms(), Millis(25'000));  // and not when the next renewal is due
+  EXPECT_LE(watch.elapsed_ms(), Millis(25'000));  // the tool must not wait until the next renewal
   EXPECT_FALSE(raw_.exists("nightly"));
   const pid_t daemon = pid_in("daemon");
   ASSERT_GT(daemon, 0);
@@ -206,7 +209,8 @@ TEST_F(ToolRun, SignalEndsRemainingProcessesByForceIfNeeded) {
 }
 
 TEST_F(ToolRun, SignalsIgnoredAtStartupStayIgnored) {
-  // As under nohup; what is left of the group is ended by a SIGHUP that is not.
+  // The inner tool starts with SIGHUP ignored, as under nohup. Otherwise SIGHUP would make it end the processes that
+  // its command has left behind.
   Tool tool(
       {"run", "outer", "--", "sh", "-c",
        std::string("trap '' HUP; exec '") + REDLEASE_TOOL +
@@ -216,7 +220,7 @@ TEST_F(ToolRun, SignalsIgnoredAtStartupStayIgnored) {
   ASSERT_GT(inner, 0);
   ASSERT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s));
   ::kill(inner, SIGHUP);
-  ::kill(inner, SIGCONT);  // taken behind it
+  ::kill(inner, SIGCONT);  // the tool handles this signal after the SIGHUP
   ::usleep(100'000);
   EXPECT_TRUE(raw_.exists("nightly"));
   std::ofstream(path_of("end")) << "";
@@ -266,11 +270,12 @@ TEST_F(ToolRun, CommandExitDuringToolPauseDoesNotCountAsInTime) {
   EXPECT_NE(result.err.find("exit code 0"), std::string::npos) << result.err;
 }
 
-// The second process knows the deadline of the last renewal, not that of the acquire.
+// The tool stays paused beyond the deadline of the acquire. The watchdog must know the deadline of the last renewal, or
+// it would kill the command.
 TEST_F(ToolRun, ToolMayPauseUntilRenewedDeadline) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--grace", "100ms"}), std::string(until_end) + "; exit 2");
   ASSERT_TRUE(is_renewed() && is_renewed());
-  ::usleep(100'000);  // the reply arrives
+  ::usleep(100'000);  // lets the reply to the renewal reach the tool
   tool.signal(SIGSTOP);
   ::usleep(2'300'000);
   tool.signal(SIGCONT);

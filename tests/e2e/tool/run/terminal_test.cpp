@@ -1,4 +1,4 @@
-// run on a terminal, under a shell with job control.
+// Tests `redlease run` on a terminal, mostly under a shell with job control.
 #include <sys/stat.h>
 
 #include "framework/test_kit.hpp"
@@ -10,8 +10,9 @@ namespace {
 
 using namespace testing_support;
 
-// What is to be stopped waits in a builtin: a shell that is just starting `sleep` by vfork cannot be stopped before
-// that has run, and that may be stopped first.
+// The scripts that these tests stop with Ctrl-Z wait in the builtin `read`, not in a loop with `sleep`. A shell that
+// starts a program by vfork cannot be stopped until its child has called exec. If Ctrl-Z stopped the child before that,
+// the shell would hang.
 constexpr const char* ctrl_c = "\x03";
 constexpr const char* ctrl_z = "\x1a";
 
@@ -29,7 +30,7 @@ class ToolRunTerminal : public ToolRun {
   static bool has_reported(JobShell& shell, const std::string& text) {
     return eventually([&] { return shell.reports() == text; }, 10s);
   }
-  // 'T' for one that is stopped.
+  // Returns the process's state letter from /proc, such as 'T' if it is stopped, or '-' if it is gone.
   static char state(pid_t pid) {
     std::ifstream in("/proc/" + std::to_string(pid) + "/stat");
     std::string text((std::istreambuf_iterator<char>(in)), {});
@@ -77,7 +78,7 @@ TEST_F(ToolRunTerminal, CtrlCAlsoEndsTheScriptThatTheToolRunsIn) {
   EXPECT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
 }
 
-// It has dealt with Ctrl-C by itself, so the script is to go on.
+// A command that exits with 130, instead of dying of SIGINT, has handled Ctrl-C itself. So the calling script goes on.
 TEST_F(ToolRunTerminal, ACommandThatExitsWith130EndsNoScript) {
   JobShell::Job script = job("exit 130");
   script.argv.insert(script.argv.begin(), {"/bin/sh", "-c", "\"$@\"; echo $? > $D/next; exit 3", "sh"});
@@ -127,7 +128,7 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolAndCommandAndFgContinuesBoth) {
   EXPECT_TRUE(eventually([&] { return shell.reports().ends_with("exited 0 "); }, 10s)) << shell.reports();
 }
 
-// As mutt does.
+// Some programs, such as mutt, catch SIGTSTP and then stop themselves with SIGSTOP.
 TEST_F(ToolRunTerminal, CtrlZStopsToolIfCommandSendsItselfSigstop) {
   JobShell shell(job("trap 'kill -STOP $$' TSTP; echo $$ > $D/pid; while :; do read x && exit 3; done"),
                  JobShell::Start::foreground);
@@ -219,7 +220,7 @@ TEST_F(ToolRunTerminal, InAPipelineTheTerminalStaysWithTheJobUntilTheCommandNeed
       JobShell::Start::foreground);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
-  EXPECT_EQ(shell.foreground_group(), shell.job());  // `| less` could go on reading
+  EXPECT_EQ(shell.foreground_group(), shell.job());  // so a pager such as `less` could still read keys
   std::ofstream(path_of("go")) << "";
   EXPECT_TRUE(eventually([&] { return shell.foreground_group() == child; }, 10s));
   shell.type("hello\n");
@@ -228,7 +229,7 @@ TEST_F(ToolRunTerminal, InAPipelineTheTerminalStaysWithTheJobUntilTheCommandNeed
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   shell.fg();
   ASSERT_TRUE(eventually([&] { return state(child) != 'T' && state(shell.job()) != 'T'; }, 10s));
-  shell.type(ctrl_c);  // to the tool, which passes it on
+  shell.type(ctrl_c);  // reaches the tool, which forwards it to the command
   EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
@@ -242,7 +243,7 @@ TEST_F(ToolRunTerminal, CtrlZIsIgnoredWithoutJobControl) {
   EXPECT_TRUE(eventually([&] { return file_exists("end"); }, 10s));
 }
 
-// Also the one that has not yet become the command: whoever waited for that would wait for ever.
+// Ctrl-Z may stop the tool's child between fork and exec. If the tool blocked until the exec, it would then hang.
 TEST_F(ToolRunTerminal, CtrlZAtAnyTimeLeavesAJobThatCanBeContinued) {
   for (int i = 0; i < 30; ++i) {
     ::unlink(path_of("pid").c_str());

@@ -1,4 +1,4 @@
-// The tool at the primary that sentinels name.
+// Tests the tool's commands, including doctor, with Sentinel URLs.
 #include <fstream>
 #include <regex>
 #include <utility>
@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 
 const std::string secret = "s3cret&word", secret_in_url = "s3cret%26word";
 
-// One group for all tests of this program. Each test leaves it in order.
+// Returns the Sentinel group that the tests share. Each test must leave it healthy.
 SentinelGroup& group() {
   static SentinelGroup group(1);
   return group;
@@ -29,7 +29,7 @@ Json json_of(const Words& arguments) {
   return Json::parse(result.out);
 }
 
-// A sentinel that watches `primary` alone, and its URL without a password.
+// A single sentinel that monitors `primary`. Its url() contains no password.
 struct Lone {
   explicit Lone(const RedisServer& primary, Words config = {}, const std::string& port = "")
       : sentinel({.config = lines(port.empty() ? std::to_string(primary.port()) : port, std::move(config)),
@@ -79,7 +79,7 @@ TEST(ToolSentinel, EachPasswordReachesItsServerAndIsNeverShown) {
   const std::string whole = lone.url() + "?sentinel_password=" + secret_in_url;
   EXPECT_EQ(with(lone.url(), both, {"run", "nightly", "--", REDLEASE_TOOL, "show", "nightly"}).exit, 0);
   EXPECT_EQ(with(whole, data, {"run", "nightly", "--", REDLEASE_TOOL, "show", "nightly"}).exit, 0);
-  // As in the command lines that the tool suggests.
+  // Here --url has no password, as in the command lines that the tool suggests, so the tool takes it from REDLEASE_URL.
   EXPECT_EQ(with(whole, data, {"show", "nightly", "--url", lone.url()}).exit, 0);
   const auto refused = with(lone.url(), data, {"show", "nightly"});
   EXPECT_EQ(refused.exit, 77);
@@ -106,7 +106,7 @@ TEST(ToolSentinel, TheRuleInTheDocsIsEnoughAtASentinel) {
                                                         .env = {{"REDLEASE_SENTINEL_PASSWORD", "password"}}});
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_TRUE(sentinel.command({"ACL", "LOG"}).elements.empty());
-  // The doctor asks for more, and says so.
+  // doctor needs more permissions at a sentinel than a client does, and its advice names them.
   const std::string url = lone.url() + "?sentinel_user=redlease&sentinel_password=password";
   const DoctorReport report = run_doctor(url);
   for (const auto* id : {"sentinel.count", "sentinel.hosts", "sentinel.majority", "sentinel.replicas"}) {
@@ -132,7 +132,7 @@ TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
   const std::uint16_t data = free_port(), watch = free_port();
   const RedisServer primary(with_port(data));
   Words lines = with_port(watch);
-  lines.emplace_back("tls-replication yes");  // sentinels use TLS to the servers as well
+  lines.emplace_back("tls-replication yes");  // makes the sentinel use TLS to reach the primary
   const Lone lone(primary, lines, std::to_string(data));
   const std::string url = "rediss+sentinel://127.0.0.1:" + std::to_string(watch) + "/mymaster";
   const auto result = run_tool({"acquire", "nightly", "--tls-ca", identity.cert_file}, {.url = url});
@@ -217,7 +217,8 @@ TEST(ToolSentinelFailover, CommandSurvivesFailoverAndFindsNewPrimary) {
   Tool watch({"watch", "nightly", "--interval", "50ms", "--json"}, {.url = group().url()});
   ASSERT_TRUE(eventually([&] { return contains(tool.out(), "begun"); }, 10s)) << tool.err();
   group().fail_over();
-  // A release that comes before the first renewal there may still go to the former primary, and is forgotten.
+  // Wait for the first renewal at the new primary. An earlier release could still go to the former primary, where it
+  // would be lost.
   RawClient primary(group().server(group().primary()).unix_url());
   auto before = primary.pttl("nightly");
   ASSERT_TRUE(eventually(

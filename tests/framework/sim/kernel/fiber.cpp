@@ -10,7 +10,8 @@
 
 #include "redlease/detail/io/task.hpp"
 
-// Weak, because a program may link AddressSanitizer although this file was compiled without it.
+// These declarations are weak, so that has_asan() can tell at run time whether the program links AddressSanitizer. It
+// may do so even if this file was compiled without it.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 extern "C" {
 [[gnu::weak]] void __sanitizer_start_switch_fiber(void** fake_stack, const void* stack, std::size_t);
@@ -26,7 +27,7 @@ namespace {
 
 constexpr std::size_t stack_bytes = 1 << 20, guard_bytes = 1 << 17;
 
-// __cxa_eh_globals of the Itanium C++ ABI.
+// The exceptions that a thread is handling. This has the layout of __cxa_eh_globals in the Itanium C++ ABI.
 struct ExceptionState {
   void* caught;
   unsigned uncaught;
@@ -66,7 +67,8 @@ Fiber::~Fiber() {
 }
 
 void Fiber::switch_to(Fiber& next, bool exiting) noexcept {
-  // Straight from libc: AddressSanitizer's version forgets the red zones of the stack.
+  // swapcontext is taken directly from libc, because AddressSanitizer's wrapper clears the stack's red zones, which are
+  // what detects buffer overflows.
   static const auto swap_context =
       reinterpret_cast<int (*)(ucontext_t*, const ucontext_t*)>(::dlsym(::dlopen(LIBC_SO, RTLD_LAZY), "swapcontext"));
   auto& exceptions = *reinterpret_cast<ExceptionState*>(abi::__cxa_get_globals());

@@ -5,16 +5,18 @@
 
 namespace redlease::sim::kernel {
 
-/// A stack and its registers, with the per-thread state of libc, the C++ runtime and the library.
+/// The execution context of one simulated thread. A switch saves and restores its stack and registers, and also the
+/// per-thread state of the C++ runtime (the current exception) and of the library (the pool of coroutine frames).
 class Fiber {
  public:
-  Fiber() = default;                ///< stands for the real thread
+  Fiber() = default;                ///< represents the real thread, and uses that thread's stack
   explicit Fiber(void (*entry)());  ///< `entry` must not return
   ~Fiber();
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
 
-  /// Returns when another fiber switches back. `exiting`: none will.
+  /// Runs `next`, and returns when another fiber switches back to this one. Pass `exiting` if this fiber has finished
+  /// and will never run again.
   void switch_to(Fiber& next, bool exiting) noexcept;
 
  private:

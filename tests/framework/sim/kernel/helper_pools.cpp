@@ -1,5 +1,5 @@
-// Each simulated process has helper threads of its own. A shared pool would give one host's jobs to the threads of
-// another, which may be paused or killed.
+// Replaces HelperPool::get(), so that each simulated process has its own helper threads. A shared pool would give one
+// host's jobs to the threads of another host, which may be paused or killed.
 #include <unistd.h>
 
 #include <map>
@@ -9,7 +9,8 @@
 namespace redlease::inline v0::detail {
 
 HelperPool& HelperPool::get() {
-  static auto& pools = *new std::map<pid_t, HelperPool>;  // leaked, since threads may outlive the statics
+  // The pools are never destroyed, because their threads may outlive the static objects.
+  static auto& pools = *new std::map<pid_t, HelperPool>;
   return pools[::getpid()];
 }
 

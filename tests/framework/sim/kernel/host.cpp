@@ -7,7 +7,8 @@
 namespace redlease::sim {
 namespace {
 
-int last_pid = 5'000'000;  // above all real ones, so that a stray kill(2) hits nobody
+// Simulated pids are higher than any real pid, so that passing one to kill(2) by mistake cannot hit a real process.
+int last_pid = 5'000'000;
 
 std::vector<Host*>& all_hosts() {
   static auto* const all = new std::vector<Host*>;

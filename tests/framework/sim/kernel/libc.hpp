@@ -1,4 +1,5 @@
 #pragma once
+// Helpers for the files that replace libc's functions.
 #include <dlfcn.h>
 
 #include <cerrno>
@@ -6,7 +7,7 @@
 
 #include "scheduler.hpp"
 
-/// The function of libc that this program's function of the same name hides.
+/// Returns libc's own version of a function that the simulation has replaced.
 #define REDLEASE_REAL(name)                              \
   [] {                                                   \
     static void* const real = ::dlsym(RTLD_NEXT, #name); \
@@ -15,7 +16,7 @@
 
 namespace redlease::sim::kernel {
 
-/// Turns -errno into libc's way to fail.
+/// Reports a result as libc does. A negative result is an error number, so it sets errno and returns -1.
 template <class Number>
 Number with_errno(Number result) noexcept {
   if (result >= 0) return result;
@@ -23,7 +24,8 @@ Number with_errno(Number result) noexcept {
   return -1;
 }
 
-// The true time at which a timeout of the current host ends. Null: never.
+// These convert a relative or an absolute timeout on the current host's clock to the scale of sim::now(). They return
+// `never` for a null pointer.
 Duration deadline_after(const timespec* timeout) noexcept;
 Duration deadline_at(clockid_t, const timespec* time) noexcept;
 

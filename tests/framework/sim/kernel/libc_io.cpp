@@ -1,4 +1,4 @@
-// libc's sockets, eventfd and poll.
+// Replaces libc's functions for sockets, eventfd and poll with simulated ones.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -18,15 +18,16 @@
 namespace redlease::sim::kernel {
 namespace {
 
-constexpr int first_descriptor = 1 << 20;  // lower ones are real
-// The channel of all real descriptors. Pipes stay real, because sanitizers open them through libc and use them past it.
+constexpr int first_descriptor = 1 << 20;  // descriptors below this number are real, not simulated
+// Threads that poll any real descriptor wait on the address of this object. Pipes are not simulated, because the
+// sanitizers open them through libc but then use them with direct system calls.
 constexpr char real_descriptors{};
 
 struct File {
   Channel channel() const { return socket ? Channel(socket.get()) : this; }
   int poll_events() const { return socket ? socket->poll_events() : POLLOUT | (counter > 0 ? POLLIN : 0); }
 
-  std::shared_ptr<StreamSocket> socket;  // null: an eventfd
+  std::shared_ptr<StreamSocket> socket;  // null if the file is an eventfd
   bool nonblocking;
   std::uint64_t counter{0};
 };
@@ -38,7 +39,8 @@ std::vector<std::shared_ptr<File>>& files() {
 
 std::shared_ptr<File>& file_of(int fd) { return files().at(static_cast<std::size_t>(fd - first_descriptor)); }
 
-// Takes the lowest free number, so that the use of a closed descriptor does the harm that it really would.
+// Creates a descriptor with the lowest free number, as Linux does. So a bug that uses a closed descriptor hits another
+// file, as it would in reality.
 int add_file(std::shared_ptr<StreamSocket> socket, bool nonblocking) {
   auto slot = std::find(files().begin(), files().end(), nullptr);
   if (slot == files().end()) slot = files().emplace(slot);
@@ -46,7 +48,8 @@ int add_file(std::shared_ptr<StreamSocket> socket, bool nonblocking) {
   return first_descriptor + static_cast<int>(slot - files().begin());
 }
 
-// Repeats `attempt` while it returns -EAGAIN, if the file is blocking.
+// Calls `attempt` with the descriptor's file, and reports the result as libc does. If the file is in blocking mode and
+// the result is -EAGAIN, it waits and tries again.
 template <class Attempt>
 auto on_file(int fd, int flags, Attempt attempt) {
   using Number = std::invoke_result_t<Attempt, File&>;
@@ -60,7 +63,7 @@ auto on_file(int fd, int flags, Attempt attempt) {
   }
 }
 
-// There are no real sockets.
+// Like on_file(), but for calls that need a socket. All sockets are simulated, so a real descriptor gets ENOTSOCK.
 template <class Attempt>
 auto on_socket(int fd, Attempt attempt, int flags = 0) {
   if (fd < first_descriptor) return with_errno<std::invoke_result_t<Attempt, StreamSocket&>>(-ENOTSOCK);
@@ -91,7 +94,7 @@ int copy_address(const Address& address, sockaddr* out, socklen_t* size) {
   return copy(sa_family_t{AF_UNIX});
 }
 
-// Sets `revents`, and returns the channel on which they change.
+// Sets `entry.revents`, and returns the channel that is woken when those events may have changed.
 Channel poll_one(pollfd& entry) {
   if (entry.fd < first_descriptor) {
     entry.revents = 0;
@@ -235,7 +238,8 @@ ssize_t read(int fd, void* buffer, std::size_t size) {
 }
 
 int ppoll(pollfd* entries, nfds_t count, const timespec* timeout, const sigset_t* signals) {
-  constexpr std::chrono::microseconds min_timeout{10};  // so that a loop of empty polls has few rounds
+  // If nothing is ready, even a poll with a zero timeout waits this long, so that a busy loop needs fewer iterations.
+  constexpr std::chrono::microseconds min_timeout{10};
   if (scheduler == nullptr) return REDLEASE_REAL(ppoll)(entries, count, timeout, signals);
   scheduler->step();
   const Duration deadline = std::max(deadline_after(timeout), now() + min_timeout);
@@ -256,7 +260,7 @@ int poll(pollfd* entries, nfds_t count, int millis) {
   return ::ppoll(entries, count, millis < 0 ? nullptr : &timeout, nullptr);
 }
 
-// What _FORTIFY_SOURCE makes of these calls.
+// Code that is compiled with _FORTIFY_SOURCE calls these variants instead of read, recv, poll and ppoll.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 ssize_t __read_chk(int fd, void* buffer, std::size_t size, std::size_t) { return ::read(fd, buffer, size); }
 ssize_t __recv_chk(int fd, void* buffer, std::size_t size, std::size_t, int flags) {

@@ -1,4 +1,4 @@
-// libc's clocks, sleeps, random numbers and names.
+// Replaces libc's functions for clocks, sleeping, random numbers, process ids and host names with simulated ones.
 #include <netdb.h>
 #include <sched.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@ namespace redlease::sim::kernel {
 namespace {
 
 constexpr long nanos_per_second = 1'000'000'000;
-constexpr time_t max_seconds = 4'000'000'000;  // more could overflow
+constexpr time_t max_seconds = 4'000'000'000;  // a longer time could overflow, so it counts as never
 
 bool in_leak_check = false;
 
@@ -42,7 +42,8 @@ Duration deadline_at(clockid_t clock, const timespec* time) noexcept {
 extern "C" {
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
-  // The library reads this clock before main(). The real uptime would get into the history.
+  // The library reads this clock before main(), when the simulation has not yet started. Returning the machine's real
+  // uptime would make two runs with the same seed differ.
   if (scheduler == nullptr && clock == CLOCK_BOOTTIME) {
     *time = {};
     return 0;
@@ -65,7 +66,8 @@ int usleep(useconds_t micros) {
   return 0;
 }
 
-// LeakSanitizer asks this before its check at exit, in which it yields while the allocator is locked.
+// LeakSanitizer calls this hook just before its check at exit. During the check it calls sched_yield() with the
+// allocator locked, so from now on sched_yield() must not switch threads.
 [[gnu::weak]] int __lsan_is_turned_off() {  // NOLINT(bugprone-reserved-identifier,readability-identifier-naming)
   in_leak_check = true;
   return 0;
@@ -111,7 +113,7 @@ int getaddrinfo(const char* name, const char* service, const addrinfo* hints, ad
 }  // extern "C"
 }  // namespace redlease::sim::kernel
 
-// libstdc++ would ask the processor.
+// libstdc++'s own version gets its random numbers from the processor, so the seed would not determine them.
 std::random_device::result_type std::random_device::_M_getval() {
   result_type value = 0;
   (void)!::getentropy(&value, sizeof value);

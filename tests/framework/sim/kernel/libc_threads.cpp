@@ -1,4 +1,5 @@
-// libc's threads and what they wait with. Before start() there is one thread, which needs no locks.
+// Replaces libc's threads, mutexes, condition variables, semaphores and futexes with simulated ones. Before start()
+// there is only one thread, so locking does nothing.
 #include <cxxabi.h>
 #include <linux/futex.h>
 #include <pthread.h>
@@ -39,7 +40,9 @@ void unlock(pthread_mutex_t* mutex) {
 }
 
 int wait_for_condition(pthread_cond_t* condition, pthread_mutex_t* mutex, Duration deadline) {
-  scheduler->step();  // a notification without the mutex can get lost here
+  // Another thread may run here. If it notifies without locking the mutex, the notification is lost, as it can be with
+  // real threads.
+  scheduler->step();
   unlock(mutex);
   const bool in_time = scheduler->wait("pthread_cond_wait", condition, deadline);
   ::pthread_mutex_lock(mutex);
@@ -65,8 +68,8 @@ int futex(const int* word, int operation, int expected, const timespec* time) {
   return scheduler->wait("futex", word, deadline) ? 0 : -ETIMEDOUT;
 }
 
-// For initialisation that happens once. The first byte of the guard says that it is done, the second that it is
-// running.
+// Begins a one-time initialisation, and returns whether the caller must perform it. The guard's first byte is set when
+// the initialisation is done, and its second byte while a thread is performing it.
 bool begin_once(void* guard) {
   char* const flags = static_cast<char*>(guard);
   while (flags[1] != 0) scheduler->wait("the initialisation of a static", guard);
@@ -105,7 +108,9 @@ pthread_t pthread_self() noexcept { return scheduler == nullptr ? 1 : static_cas
 int pthread_setname_np(pthread_t id, const char* name) noexcept {
   Thread& thread = scheduler->thread(id);
   thread.name = name;
-  if (thread.name == "redlease-dns") {  // all hosts wait for its lookup, so it must not stop with one of them
+  // A thread with this name moves to the first host. Other hosts may wait for its DNS lookup, so it must keep running
+  // when the host that started it is paused or killed.
+  if (thread.name == "redlease-dns") {
     thread.host = hosts().front();
     thread.pid = thread.host->pid();
   }
@@ -177,7 +182,8 @@ int sem_timedwait(sem_t* semaphore, const timespec* time) {
   return wait_for_semaphore(semaphore, deadline_at(CLOCK_REALTIME, time));
 }
 
-// libstdc++ calls it for futures, latches and atomic waits. As libc's, it reads six arguments, however many there are.
+// libstdc++ makes futex calls through syscall() for futures, latches and atomic waits. Like libc's version, this one
+// always reads six arguments, even if the caller has passed fewer.
 [[gnu::no_sanitize_address]] long syscall(long number, ...) noexcept {
   void* words[6];
   std::va_list arguments;

@@ -1,4 +1,4 @@
-// Addresses and routes, and how a connection begins and ends.
+// Implements the addresses and partitions of the simulated network, and the opening and closing of connections.
 #include "network.hpp"
 
 #include <fmt/core.h>
@@ -15,7 +15,7 @@ namespace redlease::sim {
 namespace {
 
 struct Network {
-  std::map<std::uint64_t, std::shared_ptr<kernel::StreamSocket>> sockets;  // until they are closed
+  std::map<std::uint64_t, std::shared_ptr<kernel::StreamSocket>> sockets;  // all open sockets, by id
   std::uint64_t last_id{0};
   std::set<std::string> socket_files;
   std::map<std::pair<const Host*, const Host*>, int> blocks;
@@ -175,7 +175,8 @@ void StreamSocket::close() {
     waiting->reset_on_close = true;
     waiting->close();
   }
-  // Later, since one of the callbacks may be running. They may own this socket.
+  // The callbacks may hold pointers to this socket, so they must be cleared for it to be freed. That is deferred,
+  // because one of them may be running now.
   after({}, [self = shared_from_this()] {
     self->on_bytes = nullptr;
     self->on_close = self->on_readable = nullptr;
@@ -185,7 +186,8 @@ void StreamSocket::close() {
 
 void StreamSocket::close_all(const Host& host, Host::Peers peers) {
   const auto sockets = network().sockets;
-  // The newest first, so that a listener does not close its backlog aloud.
+  // The newest sockets are closed first. A listener resets the connections in its backlog when it closes, and after a
+  // power failure they must have been silenced by then.
   // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
   for (auto entry = sockets.rbegin(); entry != sockets.rend(); ++entry) {
     StreamSocket& socket = *entry->second;

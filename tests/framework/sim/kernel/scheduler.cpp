@@ -138,7 +138,8 @@ void Scheduler::report_stuck(const char* why) {
 }  // namespace kernel
 
 void start(KernelOptions options) {
-  __libc_single_threaded = 0;  // or libstdc++ would leave out wake-ups
+  // No real thread is ever started, so libstdc++ would consider the program single-threaded and skip wake-ups.
+  __libc_single_threaded = 0;
   kernel::scheduler = new kernel::Scheduler(std::move(options));
 }
 

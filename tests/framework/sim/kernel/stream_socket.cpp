@@ -1,4 +1,4 @@
-// How bytes travel over a connection.
+// Implements the transfer of bytes over a simulated connection, with its delays, retransmissions and cuts.
 #include "stream_socket.hpp"
 
 #include <poll.h>
@@ -87,7 +87,8 @@ void StreamSocket::shutdown(int how) {
   scheduler->wake_all(this);
 }
 
-// Without latency, a packet has arrived when this returns, as on a real loopback interface.
+// Sends a packet to the peer. If the latency is zero, the packet has arrived when this function returns, as on a real
+// loopback interface.
 void StreamSocket::transmit(Packet::Kind kind, std::string_view bytes) {
   in_flight_.push_back({kind, now() + latency(), std::string(bytes)});
   bytes_in_flight_ += bytes.size();

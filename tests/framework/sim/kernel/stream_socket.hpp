@@ -13,12 +13,14 @@ struct Address {
   std::string text() const;
   bool operator==(const Address&) const = default;
 
-  std::string name{};  ///< an IP address or a path. Empty: the IP address that its host has at the time
+  /// An IP address or the path of a unix socket. If it is empty, the host's current IP address is used.
+  std::string name{};
   std::uint16_t port{0};
   bool is_unix{false};
 };
 
-/// A TCP or unix socket, as Linux shows it. No call blocks: threads wait on its address. Errors are -errno.
+/// A TCP or unix socket that behaves as on Linux. No member function blocks. Instead, a thread waits in the scheduler,
+/// with the socket's pointer as the channel. Errors are returned as negative error numbers.
 class StreamSocket final : public Socket, public std::enable_shared_from_this<StreamSocket> {
  public:
   static std::shared_ptr<StreamSocket> open(Host&);
@@ -39,8 +41,8 @@ class StreamSocket final : public Socket, public std::enable_shared_from_this<St
   bool is_connected() const { return state_ == State::connected; }
   int bind(const Address&);
   void listen(int max_backlog, OnAccept = {});
-  std::shared_ptr<StreamSocket> accept();  ///< null if nobody waits
-  void connect(const Address&);            ///< the outcome is in poll_events() and take_error()
+  std::shared_ptr<StreamSocket> accept();  ///< returns null if no connection is pending
+  void connect(const Address&);            ///< poll_events() and take_error() report the outcome
   long write(std::string_view);
   long read(std::span<char>, bool peek);
   void shutdown(int how);

@@ -1,4 +1,5 @@
-// A simulation finds nothing if its servers are kinder than real ones: they must lose writes and give stale answers.
+// Tests that simulated servers lose writes, give outdated answers and slow down as real ones do. A simulation would
+// miss bugs if its servers behaved better than real ones.
 #include "framework/sim/server/deployment.hpp"
 
 #include <gtest/gtest.h>
@@ -48,7 +49,7 @@ TEST(SimulatedDeployment, MigrationMovesOneSlotAndKeepsTtl) {
   EXPECT_EQ(get_at(cluster.primary(1)), "MOVED 15495 " + source.address());
   EXPECT_EQ(get_at(source), "MOVED 15495 " + target.address());
   EXPECT_EQ(get_at(target), "value");
-  EXPECT_EQ(cluster.shard_of("x"), 2U);  // slot 16287
+  EXPECT_EQ(cluster.shard_of("x"), 2U);  // "x" is in slot 16287, which has not moved
 }
 
 TEST(SimulatedDeployment, BusyServerReadsOnly16KilobytesOfAConnectionInEachTurn) {
@@ -57,7 +58,7 @@ TEST(SimulatedDeployment, BusyServerReadsOnly16KilobytesOfAConnectionInEachTurn)
   RawClient client = client_of(single.primary());
   const Duration begin = now();
   client.set("key", std::string(4 * ServerLoop::max_read, 'x'));
-  EXPECT_EQ((now() - begin) / 10ms, 51);  // five turns and one command
+  EXPECT_EQ((now() - begin) / 10ms, 51);  // five turns of 100 ms, and one command of 10 ms
 }
 
 }  // namespace

@@ -1,3 +1,4 @@
+// Tests the simulated operating system: its scheduler, its hosts and their clocks, and its network.
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +22,8 @@ using namespace std::chrono_literals;
 using sim::Host;
 using std::this_thread::sleep_for;
 
-// Run by the next test, in new processes: there the addresses of objects differ too.
+// SeedDeterminesHistory runs this test in new processes and compares their output. Memory addresses differ between
+// processes, so that also shows that addresses do not affect a run.
 TEST(SimKernel, DISABLED_PrintsHistory) {
   const RedisServer server;
   const FaultProxy proxy(server.url());
@@ -151,7 +153,7 @@ TEST(SimKernel, KilledHostDoesNotKeepMutexOfOtherHosts) {
   const std::scoped_lock lock(mutex);
 }
 
-// An echo server, 5 ms away.
+// Provides an echo server on a host with a latency of 5 ms in each direction.
 class SimNetwork : public ::testing::Test {
  protected:
   SimNetwork() {

@@ -1,4 +1,5 @@
-// The simulated Redis and a real one get the same bytes at the same times. Replies, messages and data must agree.
+// Sends the same random requests to the simulated Redis and to a real one, whose clocks show the same time. Their
+// replies, published messages and stored data must agree.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -21,7 +22,8 @@ namespace {
 using namespace detail;
 using namespace testing_support;
 
-// The wording of errors differs between versions, so only their meaning to the library is compared.
+// Returns a reply as text for the comparison. The wording of errors differs between Redis versions, so an error is
+// described only by how the library classifies it.
 std::string describe(const Reply& reply) {
   switch (reply.kind) {
     case Reply::Kind::nil: return "nil";
@@ -38,7 +40,7 @@ std::string describe(const Reply& reply) {
   std::vector<std::string> elements;
   for (const Reply& element : elements_of(reply)) elements.push_back(describe(element));
   const bool lists_shares = !elements.empty() && elements.front().starts_with("['share'");
-  if (lists_shares) std::ranges::sort(elements);  // they come in no order
+  if (lists_shares) std::ranges::sort(elements);  // a server may list the shares in any order
   return fmt::format("[{}]", fmt::join(elements, ", "));
 }
 
@@ -126,12 +128,14 @@ class RedisModel {
   std::string forward(FrozenClockServer& server) {
     server.forward(frame_);
     const std::string request = std::exchange(frame_, {});
-    const std::size_t cut = seed_ % request.size();  // a command may arrive in pieces
+    // The request is sent in two parts, to test that the simulated server handles incomplete commands.
+    const std::size_t cut = seed_ % request.size();
     simulated_.request(caller, request.substr(0, cut));
     return parse(simulated_.request(caller, request.substr(cut)));
   }
 
-  // Often to the moment when something ends, or nearly. Now and then backwards.
+  // Moves the simulated clock. Some steps equal a ttl or another lifetime, or miss it narrowly, to test what happens
+  // around an expiry. Occasionally the clock goes backwards.
   void pass_time(Dice& dice) {
     int micros = dice.chance(70) ? static_cast<int>(dice.one_of(5'000)) : pick(dice, {0, 50'000, 100'000, 200'000});
     if (dice.chance(50)) micros += pick(dice, {-1'000, -1, 1, 999, 1'000, 1'001});
@@ -178,7 +182,7 @@ class RedisModel {
       case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
       case 3:
         return seed_ % 4 == 2 ? encode_break(out_, retention, key, BreakMode::leases_only, fence)
-                              : encode_inspect(out_, key);  // shares have no order
+                              : encode_inspect(out_, key);  // not for shares, whose order varies
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
         if (flag) return encode_fenced_set(out_, resource, token, fence);
@@ -195,7 +199,8 @@ class RedisModel {
     }
   }
 
-  // On the lease's own keys, so that the scripts also meet foreign values and wrong types.
+  // Encodes a random plain command. It uses the lease's own keys, so that later scripts also find foreign values and
+  // wrong types there.
   void encode_command(Dice& dice) {
     const std::string_view name = pick(dice, {key, names_.queue(), names_.seen()});
     const std::string_view word = pick(dice, {"0", "1", "2"}), number = pick(dice, {"-1", "0", "1", "50", "x"});
@@ -214,7 +219,9 @@ class RedisModel {
     }
   }
 
-  const std::uint64_t seed_;  // modulo 4: with plain commands, a quorum's, with shares, exclusive
+  // The seed modulo 4 selects the kind of requests. The value 0 mixes scripts with plain commands, 1 uses a quorum's
+  // scripts, 2 includes shares, and 3 uses only exclusive leases.
+  const std::uint64_t seed_;
   const HelperNames names_{key};
   Standalone simulated_;
   std::string frame_;

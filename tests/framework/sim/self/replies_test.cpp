@@ -1,4 +1,5 @@
-// What the simulated Redis replies in the states that random requests do not reach, compared with real servers.
+// Compares the replies of the simulated Redis with those of real servers, in states that random_requests_test.cpp does
+// not reach, such as loading, replication, a cluster and a sentinel.
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
@@ -141,7 +142,8 @@ TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
   view.down = false;
   expect_same_routing();
   RawReply slots = source.real("CLUSTER SLOTS");
-  for (RawReply& range : slots.elements) range.elements.at(2).elements.resize(3);  // without the optional metadata
+  // The simulated server leaves out a node's optional metadata, so remove it from the real reply.
+  for (RawReply& range : slots.elements) range.elements.at(2).elements.resize(3);
   EXPECT_EQ(to_string(source.simulated("CLUSTER SLOTS")), to_string(slots));
   source.expect_same({"EVAL return 2 a b", "SET {a}1 x", "SET {a}2 x"});
 
@@ -151,7 +153,8 @@ TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
   ASSERT_EQ(source.real(set_slot + " MIGRATING " + to.id).text, "OK");
   expect_same_routing();
   for (const std::string key : {"{a}1", "{a}2"}) {
-    // The source refuses the key as soon as the script has deleted it. The target accepts it after ASKING.
+    // The script deletes the key and then sets it again. The source of the migration refuses the SET, because the key
+    // is no longer there. The target accepts it after ASKING.
     const std::string recreate = "EVAL redis.call('DEL',KEYS[1])return{redis.pcall('SET',KEYS[1],'x').err} 1 " + key;
     source.expect_same({recreate.c_str(), ("GET " + key).c_str()});
     target.expect_same({"ASKING", recreate.c_str(), "ASKING", ("GET " + key).c_str()});
@@ -176,7 +179,7 @@ TEST(SimulatedReplies, SentinelReportsPrimaryAndFailover) {
                     "SENTINEL GET-MASTER-ADDR-BY-NAME other", "SENTINEL MASTER other", "TIME", "PING",
                     "CLIENT SETNAME a", writing_script, "SUBSCRIBE +switch-master"});
 
-  // This is how another sentinel announces the primary of a later epoch.
+  // Imitate a failover by publishing the message with which another sentinel announces a new primary in a later epoch.
   const std::string hello = "127.0.0.1,1," + std::string(40, 'a') + ",1,mymaster,127.0.0.1,2,1";
   RawClient(pair.server.url()).command({"PUBLISH", "__sentinel__:hello", hello});
   view.primary.port = 2;

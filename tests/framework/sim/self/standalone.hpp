@@ -1,5 +1,5 @@
 #pragma once
-// For the tests that compare Redis with a real server.
+// A helper for the tests that compare the simulated Redis with a real server.
 #include <map>
 #include <string>
 #include <utility>
@@ -8,9 +8,10 @@
 
 namespace redlease::sim {
 
-/// A Redis outside of any simulation. The test sets its clock.
+/// A simulated Redis that runs without the simulated kernel and network. The test sets its clock through `now`.
 struct Standalone final : Redis::Environment {
-  /// Returns all that the client has received since its last request. Its first request connects it.
+  /// Sends `bytes` as this client, and returns everything that the client has received since its previous request. A
+  /// client is connected by its first request.
   std::string request(ClientId client, std::string_view bytes) {
     if (received.try_emplace(client).second) redis.on_connect(client, "test");
     redis.on_bytes(client, bytes);

@@ -1,4 +1,4 @@
-# The state machine alone, which also links beside real sockets.
+# The simulated Redis without any I/O. It does not need the simulated kernel, so tests with real sockets can link it too.
 add_library(redlease_sim_redis STATIC
   connection_commands.cpp data_commands.cpp dispatch.cpp redis.cpp script_commands.cpp server_commands.cpp)
 target_compile_options(redlease_sim_redis PRIVATE -O1)

@@ -1,4 +1,4 @@
-// Logins, pub/sub and CLIENT.
+// Implements the simulated server's commands for logins, ACLs, pub/sub and connections, such as CLIENT and PING.
 #include <algorithm>
 
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -102,7 +102,8 @@ std::string auth(ServerState& server, Session& session, Words words) {
   return resp::ok;
 }
 
-// Every user has `~* +@all`, less single commands.
+// Applies one rule of ACL SETUSER. Key patterns and command categories are not simulated, so every user has `~* +@all`,
+// except for the commands that are denied by name.
 void apply_rule(User& user, std::string_view rule) {
   const std::string operand(rule.substr(rule.empty() ? 0 : 1));
   const bool names_command = operand.find_first_of("@|") == operand.npos;

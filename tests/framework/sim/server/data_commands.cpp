@@ -1,4 +1,4 @@
-// The key space: strings, hashes and sorted sets.
+// Implements the simulated server's commands for keys, strings, hashes and sorted sets.
 #include <algorithm>
 #include <array>
 
@@ -29,7 +29,7 @@ namespace {
 
 using Type = Entry::Type;
 
-// A missing key reads as an empty one.
+// read_key() returns this empty entry for a key that does not exist.
 const Entry no_entry;
 
 const Entry& read_key(ServerState& server, std::string_view key, Type type) {
@@ -156,7 +156,7 @@ std::string hmget(ServerState& server, Session& session, Words words) {
   return reply;
 }
 
-// A real server has no order, and no script relies on one.
+// The fields are returned in sorted order. A real server promises no order, and no script relies on one.
 std::string hgetall(ServerState& server, Session&, Words words) {
   std::vector<std::string> all;
   for (const auto& [field, value] : read_key(server, words[1], Type::hash).fields)

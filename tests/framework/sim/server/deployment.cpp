@@ -136,7 +136,8 @@ bool Deployment::migrate_key(std::uint64_t choice) {
   std::erase_if(keys, [&](const auto& each) { return detail::slot_of(each.first) != slot; });
   if (keys.empty()) return false;
   auto& [key, entry] = *std::next(keys.begin(), static_cast<std::ptrdiff_t>(choice % keys.size()));
-  // MIGRATE sends the remaining time, whereas replication sends the end.
+  // MIGRATE transfers a key's remaining ttl, not its expiry time as replication does. So the expiry time must be
+  // converted to the target's clock.
   const Duration skew = target.host().wall_time() - source.host().wall_time();
   if (entry->expires_at != 0) entry->expires_at += std::chrono::ceil<std::chrono::milliseconds>(skew).count();
   target.redis().apply({.keys = {{key, entry}}});

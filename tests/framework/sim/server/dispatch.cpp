@@ -1,4 +1,4 @@
-// From bytes to commands, and the checks before a command runs.
+// Parses a client's bytes into commands, checks whether each command may run, and runs it.
 #include <fnmatch.h>
 
 #include <algorithm>
@@ -65,7 +65,7 @@ const char* parse_inline_command(const char* at, const char* end, std::vector<st
   return newline + 1;
 }
 
-// Reads the command at `at`. Returns its end, or null if it is incomplete.
+// Parses the command at `at` into `words`. Returns a pointer past its end, or null if the command is incomplete.
 const char* parse_command(const char* at, const char* end, bool logged_in, std::vector<std::string_view>& words) {
   const auto read_length = [&](char type) -> long {
     const auto* const newline = static_cast<const char*>(std::memchr(at, '\n', static_cast<std::size_t>(end - at)));
@@ -123,7 +123,8 @@ std::string acl_refusal(const Session& session, std::string_view name, bool in_s
                    : "NOPERM this user has no permissions to access one of the channels used as arguments";
 }
 
-// In the order of a real server. Empty: it may run.
+// Returns the error with which the server refuses a command, or an empty string if the command may run. The checks are
+// made in the same order as in a real server.
 std::string refusal(ServerState& server, Session& session, const Command* command, Words words, bool in_script) {
   const auto has = [&](Command::Flags flag) { return (command->flags & flag) != 0; };
   if (command == nullptr || (server.sentinel ? !has(Command::at_sentinel) : command->name == "sentinel")) {
@@ -134,15 +135,16 @@ std::string refusal(ServerState& server, Session& session, const Command* comman
   if (command->arity > 0 ? std::ssize(words) != command->arity : std::ssize(words) < -command->arity) {
     return fmt::format("ERR wrong number of arguments for '{}' command", command->name);
   }
-  if (session.id == 0) return {};  // Redis::command
+  // Session 0 is the administrator of Redis::command(), which skips the remaining checks.
+  if (session.id == 0) return {};
   std::string error = acl_refusal(session, command->name, in_script);
   if (error.empty() && server.cluster) {
     error = server.redirection(session, keys_of(*command, words), has(Command::sharded));
-    // In a migrating slot, this happens to a key that the script itself has just deleted.
+    // While a slot migrates, a script gets this error if it accesses a key that it has just deleted.
     if (in_script && !error.empty()) error = "ERR Script attempted to access a non local key in a cluster node";
   }
   if (!error.empty()) return error;
-  // A script that has written may go on, so that it stays atomic.
+  // A script that has already written is not refused for lack of memory, because it would be left half done.
   if (server.out_of_memory && has(Command::grows) && !server.has_written) {
     return "OOM command not allowed when used memory > 'maxmemory'.";
   }
@@ -257,7 +259,8 @@ void ServerState::disconnect(Session& session) {
   unflushed.push_back(session.id);
 }
 
-// A real server, too, writes first to the client that got output last.
+// The clients are served in reverse order, because a real server also writes first to the client that got its output
+// last.
 void ServerState::flush() {
   while (!unflushed.empty()) {
     const auto found = sessions.find(unflushed.back());

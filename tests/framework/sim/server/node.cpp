@@ -9,7 +9,8 @@ namespace {
 
 constexpr std::chrono::milliseconds stalled_link_retry{20};
 
-// For REPLICAOF. Never destroyed, since nodes may be static.
+// Lists all nodes, so that REPLICAOF can find one by its address. The list is never destroyed, because a node may be a
+// static object.
 std::vector<Node*>& all_nodes() {
   static auto& nodes = *new std::vector<Node*>;
   return nodes;
@@ -18,8 +19,8 @@ std::vector<Node*>& all_nodes() {
 }  // namespace
 
 struct Node::Link {
-  bool streaming{false};                             // the snapshot has been sent
-  std::deque<std::pair<Duration, Changes>> backlog;  // with the time of arrival
+  bool streaming{false};                             // whether the initial snapshot has been sent
+  std::deque<std::pair<Duration, Changes>> backlog;  // changes in flight, each with its time of arrival
   std::optional<std::uint64_t> acknowledged;
 };
 
@@ -106,7 +107,8 @@ void Node::set_timer(std::chrono::milliseconds delay, std::function<void()> acti
 void Node::follow(Node* primary) {
   if (redis_ && primary == nullptr) redis_->command({"REPLICAOF", "NO", "ONE"});
   if (redis_ && primary != nullptr) redis_->command({"REPLICAOF", primary->host_.ip, std::to_string(primary->port_)});
-  reset_link(primary);  // this one, even if another node has its address
+  // REPLICAOF has looked the primary up by its address, which another node may share. So link to the exact node.
+  reset_link(primary);
 }
 
 void Node::on_replicaof(const std::optional<Peer>& primary) {
@@ -118,7 +120,8 @@ void Node::on_replicaof(const std::optional<Peer>& primary) {
 
 bool Node::is_synced() const { return link_ && link_->streaming && link_->backlog.empty(); }
 
-// What was on its way is lost.
+// Replaces the replication link with a new one to `primary`, which may be null. Changes that were in flight on the old
+// link are lost.
 void Node::reset_link(Node* primary) {
   link_.reset();
   for (Node* const node : {this, primary_}) {

@@ -4,13 +4,13 @@
 
 namespace redlease::sim {
 
-/// A Redis as the only program of a simulated host, through all its restarts. Pauses, clocks and partitions are the
-/// host's.
+/// Runs a simulated Redis as the only program of a simulated host, and connects it to the network and to its replicas.
+/// A Node lasts across restarts of its server. To pause the server, change its clock or partition it, use host().
 class Node final : Redis::Environment {
  public:
   enum class Data : bool { lost, kept };
 
-  /// Starts it with these lines of redis.conf.
+  /// Starts the server. `lines` are its lines of redis.conf.
   explicit Node(Host&, std::uint16_t port = 6379, std::vector<std::string> lines = {}, std::string unix_path = {});
   ~Node() override;
 
@@ -19,26 +19,31 @@ class Node final : Redis::Environment {
   std::string address() const;  ///< ip:port
   bool is_up() const { return redis_.has_value(); }
   bool is_serving() const { return is_up() && !loading_ && !host_.is_paused(); }
-  Redis& redis() { return redis_.value(); }  ///< only while it is up
+  Redis& redis() { return redis_.value(); }  ///< call this only while the server is up
 
-  void kill(Host::Peers = Host::Peers::notified);  ///< nothing happens if it is down
-  /// Kills it, and starts it with a new run_id and no scripts. It keeps its role, and replies LOADING at first.
+  void kill(Host::Peers = Host::Peers::notified);  ///< does nothing if the server is already down
+  /// Kills the server, and starts it again with a new run_id and an empty script cache. A replica stays a replica. The
+  /// server replies LOADING for the time `loading`.
   void restart(Data, Duration loading = {});
 
-  /// Becomes a replica, with a full copy of the data; null: a primary. The link stalls during pauses and partitions.
+  /// Makes this node a replica, which starts with a full copy of the primary's data. Passing null makes it a primary.
+  /// Replication stalls while either server is paused, or while they are partitioned.
   void follow(Node* primary);
   Node* primary() const { return primary_; }
-  bool is_synced() const;  ///< it is a replica that has all that its primary has written
+  bool is_synced() const;  ///< whether this is a replica that has all of its primary's writes
 
-  std::vector<std::string> config;  ///< for the next start
+  std::vector<std::string> config;  ///< the lines of redis.conf for the next start
   Capacity capacity;
-  Usage usage;  ///< through all restarts
+  Usage usage;  ///< not reset by a restart
   Redis::Observer observer;
   Redis::Interference interference;
-  std::function<void(const Changes&)> on_changes;  ///< of its data, also by replication and migration
+  /// Called whenever the server's data changes, including changes by replication and migration.
+  std::function<void(const Changes&)> on_changes;
   std::function<void()> on_up_or_down;
-  Duration replication_lag{200'000};  ///< of what is sent to this node from now on
-  unsigned duplicate_percent{0};      ///< of its writes to clients are sent twice, as by a faulty proxy
+  /// The delay with which this node receives its primary's changes. A new value affects only later changes.
+  Duration replication_lag{200'000};
+  /// The percentage of the server's writes to clients that are sent twice, as a faulty proxy might do.
+  unsigned duplicate_percent{0};
 
  private:
   struct Link;
@@ -68,9 +73,9 @@ class Node final : Redis::Environment {
   std::map<ClientId, std::shared_ptr<Socket>> sockets_;
   Node* primary_{nullptr};
   std::vector<Node*> replicas_;
-  std::shared_ptr<Link> link_;  // from the primary, while both are up
+  std::shared_ptr<Link> link_;  // the replication link from the primary, or null while either server is down
 };
 
-std::string random_id();  ///< 40 hexadecimal digits
+std::string random_id();  ///< returns 40 hexadecimal digits, for a run_id or a node ID
 
 }  // namespace redlease::sim

@@ -18,26 +18,27 @@ struct ServerState;
 
 using ClientId = std::uint64_t;
 
-/// A server, as the others describe it.
+/// The address and identity of a server, as cluster nodes and sentinels report them.
 struct Peer {
   std::string ip{};
   std::uint16_t port{0};
-  std::string id{};  ///< the node ID in a cluster, else the run_id
+  std::string id{};  ///< the node ID in a cluster, and otherwise the run_id
 };
 
 /// What one node believes about its cluster.
 struct ClusterView {
   struct Migration {
     std::uint16_t slot;
-    std::size_t target;  ///< a shard
+    std::size_t target;  ///< the index of the shard that the slot moves to
   };
   std::size_t shard_of(std::uint16_t slot) const { return std::prev(ranges.upper_bound(slot))->second; }
 
   std::string my_id{};
-  std::vector<std::vector<Peer>> shards{};        ///< the primary, then its replicas
-  std::map<std::uint16_t, std::size_t> ranges{};  ///< first slot and shard. A range ends where the next begins
+  std::vector<std::vector<Peer>> shards{};  ///< for each shard, the primary and then its replicas
+  /// Maps the first slot of each range to its shard. A range ends where the next one begins.
+  std::map<std::uint16_t, std::size_t> ranges{};
   std::optional<Migration> migration{};
-  bool down{false};  ///< CLUSTERDOWN
+  bool down{false};  ///< whether the node replies CLUSTERDOWN
 };
 
 /// What one sentinel believes about its primary.
@@ -49,11 +50,12 @@ struct SentinelView {
   std::string flags{"master"};
 };
 
-/// One run of a Redis 7.0 server, as a state machine without I/O. It has one database, and the commands that the
-/// library and its tests send. Anything else gets an error reply.
+/// A simulated Redis 7.0 server from its start to its end, as a state machine without I/O. It has one database, and
+/// supports only the commands that the library and its tests send. Any other command gets an error reply.
 class Redis {
  public:
-  /// The world around it. These functions may call only the const members of the server.
+  /// Provides the server with a clock, timers, its connections and replication. The implementations of these functions
+  /// may call only const members of the server.
   class Environment {
    public:
     virtual ~Environment() = default;
@@ -62,57 +64,64 @@ class Redis {
     virtual void close(ClientId) = 0;
     /// The timer must not fire after the server is destroyed.
     virtual void set_timer(std::chrono::milliseconds, std::function<void()>) = 0;
-    /// For the replicas.
+    /// Passes on the changes of a command, so that they can be sent to the replicas.
     virtual void propagate(Changes) = 0;
-    /// REPLICAOF. Empty: NO ONE.
+    /// Called for REPLICAOF with the new primary, or with nullopt for REPLICAOF NO ONE.
     virtual void on_replicaof(const std::optional<Peer>&) = 0;
   };
 
-  /// `config`: lines of redis.conf. Throws std::invalid_argument for a setting that is not simulated.
+  /// `config` contains lines of redis.conf. Throws std::invalid_argument for a setting that is not simulated.
   Redis(Environment&, std::string run_id, const std::vector<std::string>& config = {});
   ~Redis();
 
-  void on_connect(ClientId, std::string address);  ///< the id is not 0
+  void on_connect(ClientId, std::string address);  ///< the id must not be 0
   void on_bytes(ClientId, std::string_view);
   void on_disconnect(ClientId);
 
-  /// Runs a command as an administrator, even while loading, and returns its reply in RESP.
+  /// Runs a command directly, and returns its reply in RESP. The command is exempt from the checks that a client's
+  /// command must pass, so it needs no login and works even while the server is loading.
   std::string command(const std::vector<std::string>& words);
-  /// Is told of each client command and its reply in RESP, for traces and checks.
+  /// Called after each client command, with the command's words and its reply in RESP. Traces and checks use it.
   using Observer = std::function<void(std::string_view client, std::span<const std::string_view>, std::string_view)>;
   void observe(Observer);
-  /// An error that a command gets in place of its reply.
+  /// An error that the client receives instead of a command's real reply.
   struct InjectedError {
     std::string text;
-    bool command_runs;  ///< as when a proxy has passed the command on, and then lost the server's reply
+    /// If set, the command is still executed, as when a proxy has forwarded it and then lost the server's reply.
+    bool command_runs;
   };
-  /// Is asked before each client command that has keys, and is given its name in lower case.
+  /// Called before each client command that has keys, with the command's name in lower case. It may return an error to
+  /// inject.
   using Interference = std::function<std::optional<InjectedError>(std::string_view command)>;
   void set_interference(Interference);
-  /// The words of the client's command whose changes Environment::propagate is being given. Empty for other changes.
+  /// During Environment::propagate, returns the words of the client command that made the changes. The result is empty
+  /// if the changes did not come from a client.
   std::span<const std::string_view> running_command() const;
 
   const std::string& run_id() const;
   std::string setting(const std::string& name) const;
   std::size_t connections() const;
-  std::vector<std::string> channels() const;  ///< that have subscribers
-  const Entry* find(std::string_view key);    ///< null if it is missing or has expired
+  std::vector<std::string> channels() const;  ///< the channels that have subscribers
+  const Entry* find(std::string_view key);    ///< null if the key is missing or has expired
   Changes snapshot();                         ///< all keys that have not expired
-  /// Loads a snapshot, what the primary has sent, or a migrated key.
+  /// Applies changes from outside, which may be a snapshot, replicated writes or a migrated key.
   void apply(const Changes&);
 
   void set_loading(bool);
-  void set_link_up(bool);  ///< of a replica to its primary
-  /// How far each connected replica has acknowledged, for WAIT.
+  void set_link_up(bool);  ///< sets whether a replica reports the link to its primary as up
+  /// Sets the replication offset that each connected replica has acknowledged. WAIT uses these offsets.
   void set_replica_offsets(std::vector<std::uint64_t>);
-  void set_view(ClusterView);   ///< makes it a cluster node
-  void set_view(SentinelView);  ///< makes it a sentinel. Publishes +switch-master if the address has changed
+  /// Makes the server a cluster node with this view.
+  void set_view(ClusterView);
+  /// Makes the server a sentinel with this view. It publishes +switch-master if the primary's address has changed.
+  void set_view(SentinelView);
 
  private:
   const std::unique_ptr<ServerState> state_;
 };
 
-/// Compiles the library's scripts for all servers of this process. Optional: it saves each forked run that work.
+/// Compiles the library's Lua scripts for all servers of this process. This is optional. A program that forks for each
+/// run calls it first, so that the runs need not compile the scripts again.
 void precompile_scripts();
 
 }  // namespace redlease::sim

@@ -1,5 +1,9 @@
-// EVAL. All servers of a process share one interpreter: a script never blocks, and may not set globals.
-#define OPENSSL_SUPPRESS_DEPRECATED  // the newer functions take locks and read files, which a simulation would notice
+// Implements EVAL, EVALSHA and SCRIPT. All servers of a process can share one Lua interpreter, because a script never
+// blocks and may not set global variables.
+
+// This file uses OpenSSL's deprecated SHA-1 functions. The newer ones take locks and read files, which would affect the
+// course of a simulation.
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 
 #include <cstdlib>
@@ -96,12 +100,13 @@ class Interpreter {
     lua_setglobal(lua_, name);
   }
 
-  // redis.pcall
+  // Implements redis.pcall. It runs the command whose words are on Lua's stack, and pushes the reply.
   int call_command() {
     const int count = lua_gettop(lua_);
     words_.clear();
     for (int i = 1; i <= count && lua_isstring(lua_, i) != 0; ++i) {
-      if (lua_type(lua_, i) == LUA_TNUMBER) {  // Lua's own conversion keeps only 14 digits
+      // Numbers are converted here, because Lua's own conversion to a string keeps only 14 digits.
+      if (lua_type(lua_, i) == LUA_TNUMBER) {
         lua_pushstring(lua_, to_text(lua_tonumber(lua_, i)).c_str());
         lua_replace(lua_, i);
       }
@@ -114,7 +119,7 @@ class Interpreter {
     return 1;
   }
 
-  // Returns the end of the reply.
+  // Converts a RESP reply to a Lua value, and pushes that on the stack. Returns a pointer past the end of the reply.
   const char* push_reply(const char* reply) {
     const char* next = std::strchr(reply, '\n') + 1;
     const long long number = std::strtoll(reply + 1, nullptr, 10);
@@ -139,7 +144,7 @@ class Interpreter {
     return next;
   }
 
-  // Converts the value on top of the stack. It may leave more values above it.
+  // Converts the value on top of Lua's stack to a RESP reply. This may leave further values on the stack.
   std::string to_reply() {
     const int value = lua_gettop(lua_);
     switch (lua_type(lua_, value)) {
@@ -163,7 +168,7 @@ class Interpreter {
   }
 
   lua_State* const lua_{luaL_newstate()};
-  std::map<std::string, Compiled, KeyOrder> compiled_;  // by source
+  std::map<std::string, Compiled, KeyOrder> compiled_;  // the compiled scripts, by their source text
   ServerState* server_{nullptr};
   Session* session_{nullptr};
   std::vector<std::string_view> words_;

@@ -1,4 +1,5 @@
-// Settings, replication, and what cluster nodes and sentinels say.
+// Implements the simulated server's commands for configuration, status and replication, and those of cluster nodes and
+// sentinels.
 #include <algorithm>
 
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -68,7 +69,7 @@ std::string replicaof(ServerState& server, Session&, Words words) {
   return resp::ok;
 }
 
-// Only the first element: the library reads no other.
+// Returns only the first element of a real ROLE reply, because the library reads no other.
 std::string role(ServerState& server, Session&, Words) {
   return resp::bulks({server.sentinel ? "sentinel" : server.primary ? "slave" : "master"});
 }
@@ -99,7 +100,7 @@ std::string info(ServerState& server, Session&, Words words) {
     if (words.size() == 1) continue;
     text += fmt::format("cmdstat_{}:calls={},failed_calls={}\r\n", command->name, counts.calls, counts.failed);
   }
-  add("total_commands_processed", total - 1);  // without this one
+  add("total_commands_processed", total - 1);  // not counting this INFO command
   return resp::bulk(text);
 }
 
@@ -118,7 +119,8 @@ std::string configure(ServerState& server, Session&, Words words) {
   if (!is_word(words[1], "set") || words.size() != 4) not_simulated(words);
   const std::string name(words[2]), value(words[3]);
   if (!server.settings.contains(name)) not_simulated(words);
-  if (name == "maxmemory") server.out_of_memory = to_integer(value) != 0;  // any limit counts as exceeded
+  // Memory use is not simulated, so any limit counts as exceeded.
+  if (name == "maxmemory") server.out_of_memory = to_integer(value) != 0;
   if (name == "min-replicas-to-write") server.min_replicas = static_cast<std::size_t>(to_integer(value));
   if (name == "requirepass") {
     server.users["default"].passwords = {value};

@@ -20,7 +20,8 @@ void ServerLoop::send(const std::shared_ptr<Socket>& socket, std::string_view by
   output_.emplace_back(socket, bytes);
 }
 
-// The last replies, such as the reason for closing, do not wait for the end of the turn.
+// Sends the connection's pending replies before closing it, without waiting for the end of the turn. They may tell the
+// client why it is being disconnected.
 void ServerLoop::close(const std::shared_ptr<Socket>& socket) {
   for (const auto& [to, bytes] : output_) {
     if (to == socket) socket->send(bytes);

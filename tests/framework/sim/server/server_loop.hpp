@@ -10,23 +10,25 @@ struct Capacity {
   bool operator==(const Capacity&) const = default;
 
   Duration per_command{0}, per_byte{0};
-  Duration neighbour{0};  ///< the slow command that another client runs in each turn
+  /// The duration of a slow command that some other client runs in every turn of the server's event loop.
+  Duration neighbour{0};
 };
 
-/// What clients have sent to a server.
+/// Counts what clients have sent to a server.
 struct Usage {
   std::uint64_t connections{0}, commands{0}, bytes{0};
-  std::uint64_t script_texts{0};  ///< EVAL, as opposed to EVALSHA
+  std::uint64_t script_texts{0};  ///< the number of EVAL commands, not counting EVALSHA
 };
 
-/// The event loop of a Redis. In each turn it reads once from each connection that was readable when the turn began,
-/// and it writes all replies at the end. So a slow command delays everybody, and limits how much each connection can
-/// send per second.
+/// Models the timing of a Redis server's event loop. In each turn, it reads once from each connection that was readable
+/// when the turn began, and it writes all replies at the end of the turn. So a slow command delays all clients, and
+/// limits how much each connection can send per second.
 class ServerLoop {
  public:
   static constexpr std::size_t max_read = std::size_t{16} * 1024;
 
-  /// The sockets' callbacks must count their work in `usage`. Kill the host before the loop is destroyed.
+  /// The sockets' callbacks must count their commands and bytes in `usage`, from which the loop computes how long the
+  /// work takes. Kill the host before destroying the loop, so that the loop's timers are dropped.
   ServerLoop(Host& host, const Capacity& capacity, const Usage& usage)
       : host_(host), capacity_(capacity), usage_(usage) {}
 

@@ -1,5 +1,5 @@
 #pragma once
-// The inside of Redis.
+// The internal state of the simulated Redis, which is shared by the files that implement its commands.
 #include <fmt/core.h>
 #include <strings.h>
 
@@ -21,7 +21,7 @@ std::string bulks(const std::vector<std::string>&);
 std::string error(std::string_view);
 }  // namespace resp
 
-/// A command throws it to reply with an error.
+/// A command's implementation throws this to reply with an error.
 struct CommandError {
   std::string text;
 };
@@ -41,49 +41,50 @@ struct User {
 struct Session {
   struct Wait {
     std::int64_t replicas;
-    std::uint64_t serial;  // so that the timer of an earlier WAIT does not end this one
+    std::uint64_t serial;  // identifies this WAIT, so that the timer of an earlier one does not end it
   };
   ClientId id{0};
   std::string address{}, name{}, input{}, output{};
-  const User* user{nullptr};  // null: not logged in
+  const User* user{nullptr};  // null until the client has logged in
   std::set<std::string, std::less<>> channels{};
   std::string_view last_command{"NULL"};
-  std::uint64_t offset{0};  // of the replication, after its last command
+  std::uint64_t offset{0};  // the replication offset after this client's last command
   std::optional<Wait> wait{};
   bool asking{false}, closed{false};
 };
 
 struct Command {
   enum Flags : std::uint16_t {
-    keyed = 1,  // its first argument is a key
+    keyed = 1,  // the command's first argument is a key
     writes = 2,
-    grows = 4,  // refused beyond maxmemory
+    grows = 4,  // the command is refused when maxmemory is exceeded
     script = 8,
     while_loading = 16,
     while_subscribed = 32,
     at_sentinel = 64,
-    admin = 128,    // hidden from MONITOR
-    sharded = 256,  // its first argument is a shard channel
+    admin = 128,    // MONITOR does not show the command
+    sharded = 256,  // the command's first argument is a shard channel
     anywhere = while_loading | at_sentinel,
   };
   std::string_view name;
-  int arity;  // the number of words; negative: at least so many
+  int arity;  // the number of words, including the name; -n means at least n
   int flags;
   std::string (*run)(ServerState&, Session&, Words);
 };
 extern const std::span<const Command> data_commands, script_commands, connection_commands, server_commands;
 
 struct ServerState {
-  /// Reads the clock, which then stands still during the commands.
+  /// Reads the clock into now_us and now_ms. Commands use those values, so time stands still while they run.
   void read_clock();
   /// Runs the complete commands in the session's input.
   void process(Session&);
   std::string execute(Session&, Words, bool in_script = false);
-  /// Ends a command: sends its effects to the replicas.
+  /// Finishes a command by sending its changes to the replicas.
   void commit();
   void write(Session&, std::string_view bytes);
   void disconnect(Session&);
-  /// Ends an event: sends the output, and closes what was disconnected.
+  /// Sends the clients' pending output, and closes the sessions that were disconnected. This is called at the end of
+  /// each event, such as input or a timer.
   void flush();
   void after(std::chrono::milliseconds, std::function<void()>);
 
@@ -96,16 +97,18 @@ struct ServerState {
   void end_moved_subscriptions();
   std::int64_t acknowledged(const Session&) const;
   void end_wait(Session&, std::string_view reply);
-  /// The error with which a cluster node refuses these keys or shard channels; empty if it serves them.
+  /// Returns the error with which a cluster node refuses these keys or shard channels, such as MOVED. Returns an empty
+  /// string if the node serves them.
   std::string redirection(const Session&, Words names, bool are_channels);
 
   Redis::Environment& environment;
   const std::string run_id;
   std::int64_t now_us{0}, now_ms{0}, started_ms{0};
-  int pauses{0};  // CLIENT PAUSEs that have not ended
+  int pauses{0};  // the number of CLIENT PAUSE commands that are still in effect
   bool pauses_reads{false}, loading{false}, out_of_memory{false}, link_up{false};
   std::size_t min_replicas{0};
-  // Redis has no "wrongtype-prefix". It imitates Kvrocks, which puts other words before that error.
+  // Real Redis has no setting "wrongtype-prefix". Tests use it to imitate Kvrocks, whose WRONGTYPE errors begin with
+  // other words.
   std::map<std::string, std::string> settings{
       {"appendfsync", "everysec"}, {"appendonly", "no"},           {"maxclients", "10000"},
       {"maxmemory", "0"},          {"min-replicas-to-write", "0"}, {"repl-diskless-sync-delay", "0"},
@@ -116,19 +119,19 @@ struct ServerState {
   std::map<ClientId, Session> sessions{};
   std::vector<ClientId> unflushed{}, monitors{};
   std::map<std::string, std::set<ClientId>, std::less<>> subscribers{};
-  std::set<std::string, std::less<>> shard_channels{};  // among those
+  std::set<std::string, std::less<>> shard_channels{};  // the shard channels among the keys of `subscribers`
   Redis::Observer observer{};
   Redis::Interference interference{};
-  Words running_command{};  // only while its changes are committed
+  Words running_command{};  // set only while a client command's changes are being committed
   struct Statistics {
     std::uint64_t calls{0}, failed{0};
   };
   std::map<const Command*, Statistics> statistics{};
 
   Keyspace keys{};
-  std::map<std::string, int, KeyOrder> scripts{};  // by SHA-1: their functions in Lua's registry
-  Changes changes{};                               // of the running command
-  bool has_written{false};                         // the same
+  std::map<std::string, int, KeyOrder> scripts{};  // maps a script's SHA-1 to its function in Lua's registry
+  Changes changes{};                               // what the running command has changed so far
+  bool has_written{false};                         // whether the running command or script has written
   std::uint64_t offset{0};
   std::optional<Peer> primary{};
   std::vector<std::uint64_t> replica_offsets{};

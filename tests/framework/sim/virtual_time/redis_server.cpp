@@ -1,4 +1,4 @@
-// RedisServer in virtual time: a simulated server in place of a child process.
+// Implements RedisServer for tests in virtual time. It runs a simulated server instead of a child process.
 #include "redlease/testing/redis_server.hpp"
 
 #include <fmt/core.h>
@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds start_time{5};
 constexpr std::chrono::seconds loading_time{1};
 
-// A server keeps its port while it is down.
+// The ports of all existing servers. A server that is down does not listen, but no new server may take its port.
 std::set<std::uint16_t>& reserved_ports() {
   static auto* const ports = new std::set<std::uint16_t>;
   return *ports;
@@ -28,9 +28,10 @@ std::uint16_t unused_port() {
   return port;
 }
 
-// Ends the program: a test that ignores the error reply could pass for the wrong reason.
+// Ends the program if a client sends a command that the simulated server does not support. With only an error reply, a
+// test could pass for the wrong reason.
 void reject_if_not_simulated(std::string_view, std::span<const std::string_view> words, std::string_view reply) {
-  if (words[0] == "SENTINEL") return;  // unknown to a real Redis 7.0 too
+  if (words[0] == "SENTINEL") return;  // a real server that is no sentinel does not know this command either
   if (reply.starts_with("-ERR unknown command") || reply.starts_with("-ERR not simulated")) {
     throw std::logic_error(fmt::format("add it to the simulated server, or run the test in real time: {}", reply));
   }
@@ -47,7 +48,7 @@ class RedisServer::Process {
 
   void restart(sim::Duration loading) {
     std::this_thread::sleep_for(start_time);
-    node.follow(nullptr);  // a REPLICAOF command does not outlive the process
+    node.follow(nullptr);  // a real server forgets a REPLICAOF command when it restarts
     node.restart(sim::Node::Data::lost, loading);
     node.redis().apply(saved);
   }

@@ -9,12 +9,14 @@ if(NOT ASIO_INCLUDE_DIR OR NOT Boost_FOUND)
   return()
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  add_compile_options(-Wno-tsan -Wno-mismatched-new-delete)  # about Asio's fences and its coroutine frames
+  add_compile_options(-Wno-tsan -Wno-mismatched-new-delete)  # about Asio's memory fences and coroutine frames
 else()
-  add_compile_options(-fno-sanitize=function)  # with it, clang 14 cannot compile coroutine templates
+  # With this sanitizer check, clang 14 cannot compile coroutine templates.
+  add_compile_options(-fno-sanitize=function)
 endif()
 
-# The same tests run with Asio and with Boost.Asio. Each program is one test for CTest, since their tests have the same names.
+# The same tests run with Asio and with Boost.Asio. CTest runs each of the two programs as one test, since the tests in them have
+# the same names.
 redlease_test(ONE_PROCESS LEAVE_OUT refused_capture.cpp)
 target_include_directories(async_asio_test SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
 target_compile_definitions(async_asio_test PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)

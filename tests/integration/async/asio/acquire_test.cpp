@@ -1,4 +1,6 @@
-// AsioClient keeps Asio's rules. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
+// Tests that AsioClient's acquire and release follow Asio's rules for completion tokens, executors and cancellation.
+// With REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
+// tests/asan.cmake).
 #include <future>
 
 #include "asio_fixture.hpp"
@@ -87,7 +89,8 @@ TEST_F(AsioAcquire, TypeErasedHandlerKeepsItsExecutorAndCancellationSlot) {
   EXPECT_PRED1(is_cancellation, result.value().error().code);
 }
 
-// The erased executor would run the handler at once, on any thread that gives it one.
+// The type-erased system_executor runs a handler immediately on the calling thread if it is allowed to, so AsioClient
+// must not use it from inside the initiating call.
 TEST_F(AsioAcquire, TypeErasedHandlerIsNotCalledInsideTheCall) {
   using ErasedHandler = asio::any_completion_handler<void(ReleaseOutcome)>;
   AsyncGuard empty = AsyncCaller(*client).hold(key, no_wait);
@@ -177,7 +180,8 @@ TEST_F(AsioAcquire, DestructorMayReleaseWhileItsContextIsBeingDestroyed) {
   const auto handlers = std::make_shared<int>();
   const auto release = [&](void*) { leases.async_release(std::move(**result), [handlers](ReleaseOutcome) {}); };
   asio::post(*io, [session = std::shared_ptr<void>(nullptr, release)] {});
-  server.pause();  // so that the reply comes when the context is gone
+  // Pause the server, so that the reply to the release arrives only after the context has been destroyed.
+  server.pause();
   io.reset();
   server.resume();
   EXPECT_EQ(handlers.use_count(), 1);

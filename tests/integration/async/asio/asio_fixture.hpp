@@ -1,4 +1,6 @@
 #pragma once
+// Provides the fixture of the AsioClient tests. It uses Boost.Asio if REDLEASE_TEST_BOOST is defined, and standalone
+// Asio otherwise.
 #include <utility>
 #ifdef REDLEASE_TEST_BOOST
 #include <boost/asio/any_completion_handler.hpp>

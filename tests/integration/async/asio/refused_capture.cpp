@@ -1,4 +1,5 @@
-// g++ 12 would free `order` twice, so it must refuse to compile this.
+// This file must fail to compile with g++ 12, which would free the captured `order` twice. A test in CMakeLists.txt
+// checks that the static assertion in async_run rejects it.
 #include <string>
 
 #include "redlease/asio.hpp"

@@ -1,4 +1,6 @@
-// AsioClient::async_run. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
+// Tests AsioClient::async_run, which acquires a lease, runs a coroutine (the work) and releases the lease. With
+// REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
+// tests/asan.cmake).
 #include <atomic>
 #include <thread>
 #include <vector>
@@ -15,7 +17,7 @@ struct AsioRun : AsioTest {
   void start(const Work& work, const AsyncOptions& options = long_wait) {
     leases.async_run(key, options, work, cancellable(into(completion)));
   }
-  // Throws what the handler got.
+  // Runs the io_context until it is out of work, and rethrows any exception that async_run passed to its handler.
   void finish() {
     run();
     if (completion.value()) std::rethrow_exception(*completion);
@@ -31,7 +33,8 @@ struct AsioRun : AsioTest {
       ++cancellations;
     }
   }
-  // Calls async_run, and notes in `destroyed` when the frames of the work and of this coroutine end.
+  // Calls async_run, and records in `destroyed` the order in which the coroutine frames of the work and of this caller
+  // are destroyed.
   asio::awaitable<void> traced_caller(const Work& work) {
     const auto outer = trace("caller");
     const Work traced_work = [&]() -> asio::awaitable<void> {
@@ -146,7 +149,8 @@ TEST_F(AsioRun, CancellationEndsTheWait) {
   EXPECT_TRUE(queue_becomes(0));
 }
 
-// The caller cancels when the grant has been posted, and in each further round one handler later.
+// In the first iteration, the caller cancels as soon as the grant has been posted to the io_context. Each further
+// iteration runs one more handler before it cancels, until the work has begun.
 TEST_F(AsioRun, WorkDoesNotBeginAfterACancellationThatCrossesTheGrant) {
   bool has_begun = false;
   const Work work = [&] {
@@ -156,7 +160,8 @@ TEST_F(AsioRun, WorkDoesNotBeginAfterACancellationThatCrossesTheGrant) {
   for (int handlers = 0; !has_begun; ++handlers) {
     completion.reset();
     start(work, {.ttl = 1h, .op_timeout = 15min, .min_hold = 1h});
-    ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);  // is behind it
+    // This second acquire completes after the one that start() began, so the first grant has been posted by then.
+    ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);
     for (int i = 0; i < handlers; ++i) io->poll_one();
     const bool is_in_time = !has_begun;
     signal.emit(asio::cancellation_type::terminal);
@@ -174,7 +179,9 @@ TEST_F(AsioRun, WorkDoesNotBeginAfterACancellationThatCrossesTheGrant) {
 }
 
 TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {
-  asio::steady_timer(*io).cancel();  // services shut down in the reverse order of their first use
+  // Use a timer first. Asio shuts its services down in the reverse order of their first use, so the work's timer will
+  // be shut down after the caller's strand.
+  asio::steady_timer(*io).cancel();
   const Work work = [&] { return await_cancellation(); };
   asio::co_spawn(asio::make_strand(*io), traced_caller(work), asio::detached);
   run_until_sleeps(1);
@@ -183,7 +190,8 @@ TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {
   EXPECT_TRUE(becomes_free());
 }
 
-// The caller runs on another context than its AsioClient's. In each round, that context stops one handler later.
+// The caller runs on a different io_context than its AsioClient. Each iteration runs one more handler on the caller's
+// context before both contexts are destroyed.
 TEST_F(AsioRun, ContextsMayBeDestroyedInEitherOrderAtEachStep) {
   const Work work = [] { return sleep(0ms); };
   for (const bool clients_context_is_first : {false, true}) {
@@ -192,7 +200,8 @@ TEST_F(AsioRun, ContextsMayBeDestroyedInEitherOrderAtEachStep) {
       io = std::make_unique<asio::io_context>();
       leases = AsioClient(*client, *io);
       auto second = std::make_unique<asio::io_context>();
-      asio::steady_timer(*second).cancel();  // so that the work's timer shuts down after the caller's strand
+      // Use a timer first, so that Asio shuts down the work's timer after the caller's strand.
+      asio::steady_timer(*second).cancel();
       destroyed.clear();
       asio::co_spawn(asio::make_strand(*second), traced_caller(work),
                      [&](const std::exception_ptr&) { has_returned = true; });
@@ -206,7 +215,8 @@ TEST_F(AsioRun, ContextsMayBeDestroyedInEitherOrderAtEachStep) {
   }
 }
 
-// With this kind of strand, as with use_future, the work runs on the AsioClient's context, and the handler elsewhere.
+// If the handler is bound to an io_context::strand, the work runs on the AsioClient's context and only the handler runs
+// on the strand. The same is true of use_future.
 TEST_F(AsioRun, ContextOfTheWorkMayBeDestroyedWhileTheHandlerIsQueuedOnAnother) {
   asio::io_context second;
   const asio::io_context::strand strand(second);

@@ -1,1 +1,2 @@
-redlease_test(ONE_PROCESS)  # the tests share the servers of each topology
+# The tests run in one process, so that they can share the servers of each topology.
+redlease_test(ONE_PROCESS)

@@ -1,4 +1,4 @@
-// The blocking and the asynchronous front keep the same contract in every topology.
+// Tests that the blocking API and AsyncClient behave in the same way on every topology.
 #include <atomic>
 #include <future>
 #include <map>
@@ -24,7 +24,7 @@ class Contract : public BlockingAndAsyncTest {
     return topologies.try_emplace(topology(), topology()).first->second.url_;
   }
 
-  // A quorum's servers have no queue.
+  // Waits until the lease's queue has `count` waiters. A quorum has no queue, so there it returns true at once.
   bool queued(std::size_t count) { return topology() == "quorum" || queue_becomes(count); }
 
   static inline std::map<std::string, Topology> topologies;

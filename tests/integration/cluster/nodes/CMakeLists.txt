@@ -1,1 +1,2 @@
-redlease_test(ONE_PROCESS)  # a cluster needs two seconds before it takes writes
+# The tests run in one process and share their clusters, because a new cluster needs two seconds before it accepts writes.
+redlease_test(ONE_PROCESS)

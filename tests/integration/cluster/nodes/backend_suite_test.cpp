@@ -1,3 +1,5 @@
+// Runs the common backend test suite on a real cluster, both as the default user and as a user who has only the
+// documented ACL rules.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -32,7 +34,8 @@ Words words(const std::string& text) {
   return {std::istream_iterator<std::string>(in), {}};
 }
 
-// What the pages tell an operator to type, and the rules that a cluster needs besides.
+// Returns the two ACL SETUSER commands that the documentation prescribes: the one in docs/acl.md, and one with the
+// extra rules in docs/cluster.md. `channels` says whether the server supports ACL rules for channels.
 std::vector<Words> documented_commands(bool channels) {
   std::vector<Words> commands;
   std::ifstream acl(REDLEASE_SOURCE_DIR "/docs/acl.md"), cluster(REDLEASE_SOURCE_DIR "/docs/cluster.md");
@@ -54,16 +57,18 @@ std::vector<Words> documented_commands(bool channels) {
 void make_documented_user() {
   for (std::size_t i = 0; i < served().size(); ++i) {
     RawClient node(served().node(i).unix_url());
-    const bool channels = node.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK";  // not Redis 6.0
+    // Redis 6.0 has no ACL rules for channels, and refuses this command.
+    const bool channels = node.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK";
     for (const Words& command : documented_commands(channels)) {
       if (node.command(command).text != "OK") throw std::runtime_error("a node refuses a rule of the pages");
     }
-    node.command({"ACL", "SETUSER", "billing", "+spublish", "+ssubscribe", "+sunsubscribe"});  // refused before 7.0
+    // Servers before Redis 7.0 have no shard channels and refuse this rule, so the reply is ignored.
+    node.command({"ACL", "SETUSER", "billing", "+spublish", "+ssubscribe", "+sunsubscribe"});
     node.command({"ACL", "LOG", "RESET"});
   }
 }
 
-// As a user with exactly the rules of docs/acl.md and docs/cluster.md.
+// Runs the suite as a user who has exactly the ACL rules of docs/acl.md and docs/cluster.md.
 struct AsDocumentedUser : RealTimeEnv {
   AsDocumentedUser() : RealTimeEnv(url_with_login()) {}
   std::string key() { return "billing:" + RealTimeEnv::key(); }
@@ -83,7 +88,7 @@ INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, BackendSuite, AsDo
 
 namespace {
 
-// Behind the suite.
+// This test runs after the suite above, and checks that the nodes have logged no denied command during it.
 TEST(ClusterWithTheDocumentedRules, DocumentedAclDeniesNoCommand) {
   (void)AsDocumentedUser::url_with_login();
   for (std::size_t i = 0; i < served().size(); ++i) {

@@ -1,4 +1,5 @@
-// What only real nodes show: MIGRATE, permissions, and a node without a cluster.
+// Tests the cluster behaviour that needs real nodes instead of simulated ones, such as MIGRATE, ACL permissions, and a
+// seed node that has left its cluster.
 #include <array>
 #include <atomic>
 #include <future>
@@ -17,8 +18,9 @@ class ClusterNodes : public ::testing::Test {
     static TestCluster cluster;
     return cluster;
   }
+  // Returns whether the key `name` exists on any node.
   bool stands(const std::string& name) {
-    // ASKING, since the key may be there before its slot.
+    // During a migration, a node may have the key before it owns the slot. It then answers only after ASKING.
     for (std::size_t i = 0; i < cluster.size(); ++i) {
       RawClient node(cluster.node(i).unix_url());
       node.command({"ASKING"});
@@ -54,7 +56,8 @@ TEST_F(ClusterNodes, HandOverStaysInItsShardAndFollowsItsSlot) {
   cluster.move(key, 0);
 }
 
-// Each holder stores its fence and compares it with the last one. All leases are in one slot, which moves all the time.
+// Nine workers contend for three leases, which are all in one slot that keeps migrating. Each holder checks that it is
+// alone, and that its fence is higher than that of the previous holder.
 TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
   struct Resource {
     std::string name;
@@ -109,7 +112,7 @@ TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
   for (const Resource& resource : resources) EXPECT_FALSE(stands(resource.name));
 }
 
-// Without permission for CLUSTER SLOTS, the nodes' redirections are enough.
+// A client that may not run CLUSTER SLOTS still finds the right node by following redirections.
 TEST_F(ClusterNodes, AUserWhoMayNotListTheSlotsIsRedirected) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     RawClient(cluster.node(i).unix_url())

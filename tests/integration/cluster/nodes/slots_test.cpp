@@ -1,4 +1,4 @@
-// What nodes say about slots, as bytes.
+// Tests how hash slots are computed, and how slot maps and redirections are parsed from the replies of cluster nodes.
 #include "redlease/detail/route/cluster/slots.hpp"
 
 #include <gtest/gtest.h>
@@ -30,7 +30,7 @@ TEST(Slots, HashTagIsParsedAsByServer) {
   EXPECT_EQ(hashed_part("a{}{b}"), "a{}{b}");
   EXPECT_EQ(hashed_part("a}b{c}"), "c");
   EXPECT_EQ(hashed_part("a{b"), "a{b");
-  EXPECT_EQ(slot_of("123456789"), 0x31C3);  // the test value of the CRC
+  EXPECT_EQ(slot_of("123456789"), 0x31C3);  // the standard check value of CRC16 (XMODEM)
 }
 
 TEST(Slots, SlotsOfNamesWithBracesMatchRealNode) {

@@ -1,4 +1,4 @@
-// Leases on a cluster that uses TLS, with and without the acknowledgement of replicas.
+// Tests leases on a cluster that uses TLS, with and without acknowledgements from replicas.
 #include <atomic>
 #include <thread>
 
@@ -12,13 +12,14 @@ namespace {
 
 using namespace testing_support;
 
-// All tests share one cluster, and leave it as they found it. The last one does not.
+// All tests share one cluster, and must leave it as they found it. The exception is the last test, which kills a node.
 class ClusterOverTls : public ::testing::Test {
  protected:
   struct Served {
     const TempDir dir;
     const Identity identity{dir.path() + "/node", {.name = "localhost", .san = "IP:127.0.0.1"}};
-    TestCluster cluster{3, true, &identity, {"cluster-replica-no-failover yes"}};  // a stall must not cause one
+    // Automatic failover is turned off, so that a slow test machine cannot trigger one.
+    TestCluster cluster{3, true, &identity, {"cluster-replica-no-failover yes"}};
   };
   static Served& served() {
     static Served served;
@@ -34,7 +35,7 @@ class ClusterOverTls : public ::testing::Test {
   bool replica_has(const Lease& lease, std::size_t primary) {
     RawClient replica(cluster.node(primary + 3).unix_url());
     replica.command({"READONLY"});
-    // After a slot has moved, the replica answers MOVED until the other nodes have told it of that.
+    // After a slot has moved, the replica answers MOVED until it has heard of the move from the other nodes.
     RawReply reply;
     const auto serves_the_slot = [&] {
       reply = replica.command({"GET", lease.key().str()});
@@ -49,7 +50,8 @@ class ClusterOverTls : public ::testing::Test {
 };
 
 TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
-  Client client(cluster.url(2), trusting());  // the other nodes are found through one
+  // The URL names only one node, so the client has to discover the others.
+  Client client(cluster.url(2), trusting());
   for (std::size_t i = 0; i < 3; ++i)
     EXPECT_EQ(acquire_lease(client, cluster.key_at(i), with_op_timeout(10s)).release(), ReleaseOutcome::released);
   LeaseGuard guard(client, key, with_op_timeout(3s, 9s));

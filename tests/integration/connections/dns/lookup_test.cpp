@@ -1,4 +1,5 @@
-// Name servers that are slow, fail, rotate their replies or change them.
+// Tests how a Client finds its servers if the name server is slow, fails, rotates the addresses or changes them. This
+// program replaces getaddrinfo() in order to play the name server.
 #include <dlfcn.h>
 #include <netdb.h>
 
@@ -15,7 +16,7 @@
 
 namespace {
 
-// What every name that begins with "dns-test" resolves to.
+// The fake name server's answer for every host name that begins with "dns-test".
 struct Record {
   std::vector<std::string> addresses{"127.0.0.1"};
   int error{0};
@@ -36,11 +37,11 @@ struct NameServer {
   std::mutex mutex;
   Record record;
 };
-NameServer& name_server = *new NameServer;  // lookups may outlive main()
+NameServer& name_server = *new NameServer;  // never destroyed, because a lookup may outlive main()
 
 }  // namespace
 
-// Found before the C library's.
+// Replaces the C library's getaddrinfo(). It answers for the test's names, and passes all other lookups on.
 extern "C" int getaddrinfo(const char* __restrict node, const char* __restrict service,
                            const addrinfo* __restrict hints, addrinfo** __restrict found) {
   static const auto real = reinterpret_cast<decltype(&::getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
@@ -62,7 +63,7 @@ namespace redlease::testing_support::dns {
 class Dns : public ::testing::Test {
  protected:
   Dns() { name_server.set({}); }
-  // Configuration of a server at another address of the name.
+  // Returns the configuration for a server that listens at `address`, on the same port as the server `same_port`.
   static std::string at(const std::string& address, const RedisServer& same_port) {
     return fmt::format("bind {}\nport {}", address, same_port.port());
   }
@@ -71,7 +72,8 @@ class Dns : public ::testing::Test {
   }
 
   static inline int names = 0;
-  const std::string name = fmt::format("dns-test{}.test", ++names);  // the process remembers addresses
+  // Each test gets a host name of its own, because the library remembers a name's addresses for the whole process.
+  const std::string name = fmt::format("dns-test{}.test", ++names);
   RedisServer server;
   Client client{fmt::format("redis://{}:{}", name, server.port())};
 };
@@ -120,7 +122,8 @@ TEST_F(Dns, AddressOfADeletedNameIsForgotten) {
   }
 }
 
-// A name for a primary and its replicas, like a headless service in Kubernetes. The primary's address comes last.
+// One host name resolves to a primary and three replicas, like a headless service in Kubernetes. The primary's address
+// comes last.
 class ReplicasFirst : public Dns {
  protected:
   ReplicasFirst() {
@@ -130,7 +133,8 @@ class ReplicasFirst : public Dns {
     RawClient(former.unix_url()).command({"REPLICAOF", "127.0.0.1", "1"});
   }
 
-  // They replicate nothing, so a request that stayed with one of them would not even find its lease.
+  // The replicas' own primary does not exist. So they have no data, and a request that stayed with one of them would
+  // not even find its lease.
   const std::string no_primary = "replicaof 127.0.0.1 1";
   const RedisServer first{{at("127.0.0.2", server), no_primary}};
   const RedisServer second{{at("127.0.0.3", server), no_primary}};
@@ -152,7 +156,8 @@ TEST_F(ReplicasFirst, RenewalsGoStraightToThePrimary) {
 }
 
 TEST_F(ReplicasFirst, WaiterSubscribesAtThePrimary) {
-  // A replica that has the key says "busy" without a write, so the waiter subscribes there before it is refused.
+  // A replica that has the key can reply "busy", since that needs no write. So the waiter first subscribes at the
+  // replica, and is refused only when it tries to join the queue there.
   RawClient replica(first.unix_url());
   replica.command({"REPLICAOF", "NO", "ONE"});
   replica.set("job", "another's");
@@ -199,7 +204,7 @@ TEST_F(Dns, SentinelsFollowTheAddressesOfTheirName) {
   second.kill();
   EXPECT_TRUE(eventually([&] { return acquires_at(follower, promoted); }));
   const LoneSentinel of_another_group(foreign, 9, at("127.0.0.2", first));
-  std::this_thread::sleep_for(1'200ms);  // longer than the backoff
+  std::this_thread::sleep_for(1'200ms);  // longer than the Client's backoff between attempts to connect
   EXPECT_TRUE(acquires_at(follower, promoted));
 }
 
@@ -218,7 +223,7 @@ TEST_F(Dns, NameWithAFinalDotMatchesItsCertificate) {
   Client misnamed(fmt::format("rediss://dns-test.test.:{}", port), options);
   EXPECT_EQ(error_of(misnamed.try_acquire<Lease>("job", with_op_timeout(10s))).code, Errc::tls_failed);
 
-  // A sentinel is reached by its address, but checked by its name.
+  // The Client connects to a sentinel by its IP address, but must check the certificate against its host name.
   const std::uint16_t sentinel_port = free_port();
   const LoneSentinel sentinel(server, 0, tls_at(sentinel_port));
   Client indirect(fmt::format("redis+sentinel://{}.:{}/mymaster?sentinel_tls=yes", name, sentinel_port), options);

@@ -1,4 +1,5 @@
-// The callers of a Client share a few connections and threads, and do not harm each other.
+// Tests that the callers of a Client share a few connections and threads, and that the timeout or stop of one caller
+// does not harm the others.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -31,7 +32,7 @@ const LeaseOptions renewed_lease{.ttl = 9s, .wait = timeout, .op_timeout = 3s};
 
 std::string job(std::size_t index) { return fmt::format("job:{}", index); }
 
-// Returns when all threads run.
+// Starts `count` threads that each call `work` with their index. Returns when all of them are running.
 std::vector<std::jthread> start_threads(std::size_t count, const std::function<void(std::size_t)>& work) {
   std::atomic<std::size_t> started{0};
   std::vector<std::jthread> threads;
@@ -56,7 +57,8 @@ bool await_renewal(const LeaseGuard& guard) {
   return eventually([&] { return !guard.held() || guard.deadline() > before; }, timeout) && guard.held();
 }
 
-// The library's connections that have `field` in CLIENT LIST, each as "port id". The test's own use unix sockets.
+// Returns the library's connections whose line in CLIENT LIST contains `field`, each as the server's port and the
+// connection's ID. Only TCP connections count, because the test's own connections use Unix sockets.
 std::set<std::string> connections(const std::vector<RedisServer*>& servers, const std::string& field = "") {
   std::set<std::string> found;
   for (const RedisServer* server : servers) {
@@ -69,7 +71,8 @@ std::set<std::string> connections(const std::vector<RedisServer*>& servers, cons
   return found;
 }
 
-// Without those that run callbacks, lookups and the credentials provider.
+// Returns the names of the library's threads, except for those that run callbacks, host name lookups and the
+// credentials provider.
 std::vector<std::string> library_threads() {
   const std::set<std::string> exempt{"redlease-notify", "redlease-helper"};
   std::vector<std::string> names;
@@ -97,7 +100,8 @@ class Multiplexing : public TopologyTest {
     return eventually([&] { return !connections(servers_, " flags=P").empty(); }, timeout);
   }
 
-  // Runs `abandon_call` while the servers are paused, between other callers' requests.
+  // Pauses the servers and runs `abandon_call`, which must start a call and give it up. Other callers send requests
+  // before and after it. Expects that they all succeed, and that no shared connection is closed.
   void expect_no_harm_from(const std::function<void()>& abandon_call) {
     constexpr std::size_t callers = 8;
     const auto cycle = [&](std::size_t i) { expect_grant_and_release(client_.try_acquire<Lease>(job(i), long_lease)); };
@@ -111,7 +115,7 @@ class Multiplexing : public TopologyTest {
       const auto later = start_threads(callers, [&](std::size_t i) { cycle(callers + i); });
       for (RedisServer* server : servers_) server->resume();
     }
-    // Retries would hide that from the callers.
+    // Ask the servers whether a connection was closed, because retries would hide that from the callers.
     EXPECT_TRUE(std::ranges::includes(connections(servers_), before)) << "a shared connection was closed";
   }
 
@@ -137,7 +141,7 @@ TEST_P(Multiplexing, ThousandCallersShareFourConnectionsAndThreeThreads) {
 TEST_P(Multiplexing, ThousandWaitersShareFourConnectionsAndThreeThreads) {
   constexpr std::size_t names = many_threads / 10;
   std::vector<OwnerToken> tokens;
-  {  // It ends here, so that its connections and threads are not counted.
+  {  // This Client is destroyed with the block, so that its connections and threads are not counted below.
     Client holder(url_, {.quarantine = 0ms});
     for (std::size_t i = 0; i < names; ++i) {
       Lease lease = holder.try_acquire<Lease>(job(i), long_lease).lease().value();
@@ -176,7 +180,8 @@ TEST_P(Multiplexing, StopOfOneCallerHarmsNoOther) {
   });
 }
 
-// With four grants per waiter, a lottery would leave about one waiter in fifty without any.
+// The test makes four grants per waiter. If the next holder were chosen at random, about one waiter in fifty would get
+// none.
 TEST_P(Multiplexing, AllWaitersOfSeveralClientsAreServed) {
   constexpr std::size_t count = sanitized ? 100 : 200;
   std::deque<Client> clients;

@@ -1,3 +1,4 @@
+// Replaces the allocation functions of the test program, so that tests can count allocations and make one fail.
 #include "allocation_hook.hpp"
 
 #include <cerrno>
@@ -11,10 +12,10 @@ namespace redlease::testing_support {
 namespace {
 
 thread_local std::uint64_t allocated = 0;
-thread_local std::uint64_t failing = 0;  // the number of the allocation that fails; 0: none
+thread_local std::uint64_t failing = 0;  // the sequence number of the allocation that is to fail, or 0 for none
 thread_local bool failed = false;
 
-// Called for each allocation. Allocates nothing.
+// Counts an allocation, and returns whether it is to fail. This runs inside malloc, so it must not allocate.
 bool fails() noexcept {
   if (++allocated != failing) return false;
   failed = true;
@@ -51,7 +52,7 @@ void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
 
 #else
 
-// What operator new, hiredis and the C library itself come to in the end.
+// We replace malloc and its relatives, because operator new, hiredis and the C library all allocate through them.
 extern "C" {
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): glibc's own names
 void* __libc_malloc(std::size_t) noexcept;

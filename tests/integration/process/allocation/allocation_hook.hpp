@@ -1,14 +1,15 @@
 #pragma once
-// Every allocation of a test program that has allocation_hook.cpp goes through it: it is counted, and fails if a test
-// wants that. Under a sanitizer, which brings a malloc of its own, only those of operator new are seen.
+// Lets a test count memory allocations and make one of them fail. The test program must include allocation_hook.cpp.
+// Sanitizers bring their own malloc, so with a sanitizer only the allocations of operator new are seen.
 #include <cstdint>
 
 namespace redlease::testing_support {
 
-// Of this thread so far.
+// Returns how many allocations the calling thread has made so far.
 std::uint64_t allocations() noexcept;
 
-// Lets one allocation of this thread fail: the `which`-th, counted from here.
+// Makes one allocation of the calling thread fail. If `which` is 1, it is the first allocation after this object's
+// construction, if it is 2 the second, and so on.
 class FailingAllocation {
  public:
   explicit FailingAllocation(int which) noexcept;
@@ -17,7 +18,7 @@ class FailingAllocation {
   ~FailingAllocation() { end(); }
 
   void end() noexcept;
-  // Whether there were enough allocations for one to fail.
+  // Returns whether the chosen allocation was reached, and so has failed.
   bool has_failed() const noexcept;
 };
 

@@ -1,4 +1,4 @@
-// Renewing and releasing a healthy lease allocate nothing, by whichever way memory is asked for.
+// Tests that renewing and releasing a healthy lease allocate no memory, whether with operator new or with malloc.
 #include <gtest/gtest.h>
 #include <openssl/crypto.h>
 
@@ -21,8 +21,8 @@ void* __libc_realloc(void*, std::size_t) noexcept;
 // NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
 }
 
-// OpenSSL allocates for each record that it writes, which is not ours to change, and so is not counted. Its allocator
-// must be replaced before the library is initialized, as docs/limits.md says.
+// OpenSSL allocates for each TLS record that it writes. We cannot change that, so we give OpenSSL an allocator that
+// bypasses the count. It must be installed before redlease is initialized, as docs/limits.md says.
 static int openssl_is_not_counted = 0;
 static void replace_allocator_of_openssl() {
   openssl_is_not_counted = ::CRYPTO_set_mem_functions(
@@ -44,7 +44,7 @@ std::uint64_t allocations_of(Call call) {
 
 const LeaseOptions healthy_lease{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
 
-// The longest of names and tokens' worth, so that no buffer is merely large enough for short ones.
+// We use the longest allowed name, so that the tests would notice a buffer that is large enough only for short names.
 const LeaseKey key(std::string(LeaseKey::max_size, 'k'));
 
 void expect_none(Client& client, const std::string& when, const LeaseOptions& options = healthy_lease) {
@@ -63,7 +63,8 @@ void expect_none(Client& client, const std::string& when, const LeaseOptions& op
   EXPECT_EQ(released, ReleaseOutcome::released) << lease->last_error().detail;
 }
 
-// The first cycle loads the scripts and fills the pool of coroutine frames.
+// Acquires, renews and releases a lease once. This first cycle may allocate, because it loads the scripts and fills the
+// pool of coroutine frames.
 void warm_up(Client& client, const LeaseOptions& options = healthy_lease) {
   auto lease = client.try_acquire<Lease>("first", options).lease();
   ASSERT_TRUE(lease);

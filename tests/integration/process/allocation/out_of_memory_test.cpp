@@ -1,5 +1,6 @@
-// If an allocation fails inside a loop or on a thread of the library, the process ends, which is safe for its leases.
-// Anywhere else the call throws std::bad_alloc.
+// Tests what happens if memory runs out during an acquire. If an allocation fails inside an event loop or on one of the
+// library's threads, the process terminates, which is safe for its leases. Anywhere else, the call throws
+// std::bad_alloc.
 #include <unistd.h>
 
 #include <exception>
@@ -22,7 +23,8 @@ class OutOfMemoryCalls : public OnItsOwnServer {
  protected:
   enum Exit : int { coped = 0, threw = 10, terminated, had_enough };
 
-  // Each allocation of the call fails in turn, in a process of its own.
+  // Runs `call` once for each allocation that it makes, each time in a new child process in which that allocation
+  // fails. Unless the process terminates, the call must leave no lease behind, and the Client must still work.
   void expect_nothing_kept(const std::function<void(const Client&)>& call) {
     int exceptions = 0;
     for (int first = 1, status = coped; status != had_enough; ++first) {

@@ -6,7 +6,8 @@ foreach(plugin test_plugin test_plugin_too)
   add_library(${plugin} MODULE)
   target_link_libraries(${plugin} PRIVATE test_plugin_objects)
 endforeach()
-# Exports nothing but its own, so that dlclose really unloads it: what std instantiates would keep it.
+# This plug-in exports only its own functions, so that dlclose() really unloads it. Exported instantiations of the standard
+# library's templates would keep it loaded.
 target_link_options(test_plugin PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 redlease_test(LEAVE_OUT plugin.cpp)
 add_dependencies(process_plugin_test test_plugin test_plugin_too)

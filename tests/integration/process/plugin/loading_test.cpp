@@ -1,4 +1,5 @@
-// The library inside a shared object that comes and goes, in a host that has it as well.
+// Tests redlease inside plug-ins that are loaded with dlopen() and unloaded again, by a host program that also uses
+// redlease itself.
 #include <dlfcn.h>
 #include <gtest/gtest.h>
 
@@ -18,7 +19,8 @@
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 
-// What the library keeps until the process ends has no owner any more once the plug-in is unloaded: some 200 bytes.
+// The library keeps about 200 bytes until the process ends. Once a plug-in is unloaded, nothing points to them any
+// more, so we turn off AddressSanitizer's check for leaks.
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): AddressSanitizer calls it by this name
 extern "C" const char* __asan_default_options() { return "detect_leaks=0"; }
 
@@ -73,8 +75,8 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
     EXPECT_EQ(first.run(server.unix_url(), "hosts"), -1) << "the plug-in does not respect the host's lease";
     EXPECT_TRUE(raw.exists("plugins:{plugins}lease:meta"));
     EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-    // dlclose() cannot unload the second plug-in. Its Client would stay, with a number of descriptors that depends on
-    // whether its renewal thread has run yet.
+    // dlclose() cannot unload the second plug-in, so we destroy its Client explicitly. Otherwise the Client would keep
+    // descriptors open, and their number would depend on whether its renewal thread has run yet.
     second.destroy_client();
   };
   run_all();
@@ -83,7 +85,7 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
   for (int i = 0; i < 3; ++i) {
     run_all();
     EXPECT_FALSE(Plugin::is_loaded(REDLEASE_TEST_PLUGIN)) << "the test does not see what it is about";
-    // What it did at load must not be called after it has gone.
+    // The fork handlers that the plug-in has registered must not be called after it has been unloaded.
     EXPECT_EQ(run_children(1, [](int) {}), std::vector<int>{0}) << "fork() after dlclose()";
   }
   EXPECT_EQ(count_entries("/proc/self/fd"), files);

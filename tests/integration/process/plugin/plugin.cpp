@@ -1,4 +1,4 @@
-// A plug-in that brings redlease with it.
+// A plug-in that links redlease. loading_test.cpp loads it, calls these functions, and unloads it.
 #include <chrono>
 #include <exception>
 #include <memory>
@@ -10,7 +10,7 @@ namespace {
 
 const redlease::LeaseOptions lasting{.ttl = std::chrono::minutes(10), .op_timeout = std::chrono::seconds(20)};
 
-// Idle when the plug-in is unloaded.
+// This Client is kept between calls, so it normally still exists when the plug-in is unloaded.
 std::unique_ptr<redlease::Client> client;
 std::string client_url;
 
@@ -32,7 +32,8 @@ extern "C" [[gnu::visibility("default")]] void plugin_destroys_its_client() noex
   client_url.clear();
 }
 
-// Queues one release now, and leaves another to the unloading of the plug-in.
+// Queues two releases in the background. That of the local guard is queued when this function returns, and that of the
+// static guard when the plug-in is unloaded.
 extern "C" [[gnu::visibility("default")]] void plugin_queues_releases(const char* url) {
   redlease::LeaseOptions queued = lasting;
   queued.await_release = false;

@@ -1,5 +1,5 @@
-// The ACL rule in docs/quorum.md: a user with it can do everything that leases of a quorum need, and no part is too
-// many.
+// Tests the ACL rule that docs/quorum.md recommends. It must allow everything that leases at a quorum need, and each
+// command that it allows must really be needed.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -36,7 +36,8 @@ class QuorumAcl : public ::testing::Test {
 
   RawClient raw(std::size_t server) { return RawClient(servers[server].unix_url()); }
   void make_user(std::vector<std::string> rule) {
-    const bool knows_channels = raw(0).command({"ACL", "SETUSER", "channels", "&*"}).text == "OK";  // not Redis 6.0
+    // Redis 6.0 has no ACL rules for channels, so for that version we remove them from the rule.
+    const bool knows_channels = raw(0).command({"ACL", "SETUSER", "channels", "&*"}).text == "OK";
     if (!knows_channels) {
       std::erase_if(rule, [](const std::string& word) { return word == "resetchannels" || word.starts_with('&'); });
     }
@@ -65,7 +66,7 @@ class QuorumAcl : public ::testing::Test {
     return all;
   }
 
-  // False: something did not work.
+  // Uses each feature of a quorum as the restricted user. Returns false if any of the calls fails.
   bool use_everything() {
     std::string url = "quorum:";
     for (std::size_t i = 0; i < servers.size(); ++i) {
@@ -87,7 +88,7 @@ class QuorumAcl : public ::testing::Test {
     succeeded = adopted.renew() == RenewOutcome::renewed && succeeded;
     adopted.abandon();
     succeeded = client.break_lease("a").has_value() && succeeded;
-    // Released long before its min_hold is over, and after it.
+    // We release one lease long before its min_hold is over, and one after its min_hold.
     for (const Millis min_hold : {500ms, 10ms}) {
       auto brief = client.try_acquire<Lease>("b", {.wait = 10s, .op_timeout = 10s, .min_hold = min_hold}).lease();
       if (!brief) return false;

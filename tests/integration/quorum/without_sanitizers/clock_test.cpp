@@ -1,4 +1,5 @@
-// What a quorum knows of its servers' clocks may be wrong or old.
+// Tests that a lease reaches all servers of a quorum even if the Client's estimate of a server's clock is wrong or out
+// of date.
 #include <gtest/gtest.h>
 
 #include <atomic>

@@ -1,3 +1,4 @@
+// Runs the common backend test suite on a primary that is found through real sentinels.
 #include <gtest/gtest.h>
 
 #include "framework/backend_suite/backend_suite.hpp"

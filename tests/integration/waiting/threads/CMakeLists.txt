@@ -1,2 +1,3 @@
-# These tests measure the memory of the process, so they stay out of the programs that asan.cmake selects.
+# These tests measure the memory of the process, so they have a program of their own, which tests/asan.cmake does not link with
+# AddressSanitizer.
 redlease_test()

@@ -1,4 +1,4 @@
-// Waiters in real threads and processes, at a real server.
+// Tests waiters that compete in real threads and processes, in real time and at a real server.
 #include "framework/process/children.hpp"
 #include "framework/process/resources.hpp"
 #include "framework/process/sanitized.hpp"
@@ -41,7 +41,7 @@ TEST_F(QueueThreads, MutualExclusionSurvivesCutsStopsForeignLocksAndQueueLoss) {
   EXPECT_TRUE(has_seen_all(history()));
 }
 
-// If they had to poll, each of the turns would take seconds.
+// If the waiters were not notified, each turn would have to wait for a heartbeat, which takes seconds.
 TEST_F(QueueThreads, WaitersTakeTurnsByNotificationOverTls) {
   const TlsRedisServer tls;
   Client secure(tls.url(), tls.options());
@@ -87,7 +87,7 @@ TEST_F(QueueThreads, ManyNamesLeakNoChannelMemoryOrDescriptor) {
   EXPECT_EQ(eternal, 0) << "without an expiry";
 }
 
-#ifndef REDLEASE_THREAD_SANITIZED  // it allows no threads after a fork from among several
+#ifndef REDLEASE_THREAD_SANITIZED  // ThreadSanitizer allows no new threads after a multithreaded process forks.
 TEST_F(QueueThreads, ForkDuringWaitKeepsParentWaitingAndResetsChild) {
   Lease lease = hold();
   auto waiter = enqueue(client, patient);

@@ -1,4 +1,5 @@
-// The file that `chaos --history` writes, judged by what it says alone.
+// Tests the history file that `chaos --history` writes. The file must be well-formed, and must be enough by itself to
+// verify mutual exclusion and growing fences.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -21,11 +22,11 @@ struct Event {
   std::string type, call;
   bool lost{};
   std::string key;
-  std::uint64_t fence{};  // 0: nil
+  std::uint64_t fence{};  // 0 if the file says nil
   std::int64_t time{};
 };
 
-// Fails for a line that does not have the format in docs/internals/verification.md.
+// Parses a history file. Fails the test if a line does not have the format described in docs/internals/verification.md.
 std::vector<Event> read(const std::string& file) {
   const std::regex form(
       R"re(\{:process (\d+), :type :(invoke|ok|fail|info), :f :(acquire|release)(, :lost true)?, :key "([^" ]+)", )re"
@@ -44,7 +45,8 @@ std::vector<Event> read(const std::string& file) {
   return events;
 }
 
-// Each invocation has one completion, behind it. After `info` the process does nothing more.
+// Checks that each invocation is followed by exactly one completion. As in Jepsen, a process must have no further
+// events after a completion of type `info`, which means that the outcome is unknown.
 void expect_complete(const std::vector<Event>& events) {
   std::map<int, Event> open;
   std::map<int, bool> ended;
@@ -67,7 +69,8 @@ void expect_complete(const std::vector<Event>& events) {
   EXPECT_TRUE(open.empty()) << open.size() << " invocations without a completion";
 }
 
-// Nobody is granted a lease before the last holder has begun to release or lose it, and each has a higher fence.
+// Counts the grants that came before the previous holder had begun to release the lease or had lost it, and the grants
+// whose fence did not grow. Keys of the lossy round are skipped, since two holders are expected there.
 std::size_t violations(const std::vector<Event>& events) {
   std::map<std::string, Event> holders;
   std::map<std::string, std::uint64_t> fences;

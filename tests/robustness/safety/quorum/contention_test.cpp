@@ -1,4 +1,5 @@
-// Processes that contend for a lease of five servers, which stop, die and come back meanwhile.
+// Tests that a lease on a quorum of five servers never has two holders, while processes contend for it and the servers
+// hang or restart.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -19,8 +20,10 @@ constexpr int contenders = 8;
 constexpr Millis interval{300};
 constexpr Millis duration{20'000};
 
-// What is a violation at a single server only. A token whose request may still arrive is marked as released before it
-// has come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
+// Returns whether a finding of check_history() is harmless on a server of a quorum, although it would be a violation on
+// a single server. There are two such cases. A release marks a token as released even if the token's acquire request
+// has not arrived yet. And a renewal restores a missing lease with its original fence, which that server may already
+// have issued to a failed attempt.
 bool is_usual_in_a_quorum(const std::string& violation) {
   static const std::regex same_fence("fence (\\d+) does not grow: \\1 was before it");
   return violation.ends_with("which did not hold it") || std::regex_search(violation, same_fence);
@@ -59,7 +62,7 @@ class QuorumContention : public ::testing::Test {
     EXPECT_GE(written.writes, static_cast<std::size_t>(total) / 2);
   }
 
-  // Harms one or two servers at a time, until the time is over.
+  // Repeatedly applies `harm` to one or two random servers, and shortly afterwards `fix`, until `duration` has passed.
   void storm(const Contest& contest, const std::function<void(RedisServer&)>& harm,
              const std::function<void(RedisServer&)>& fix) {
     std::minstd_rand random(11);
@@ -110,7 +113,8 @@ TEST_F(QuorumContention, MutualExclusionSurvivesRollingRestarts) {
   expect_exclusion(contest);
 }
 
-// What they forget is protected by the quarantine, as long as no majority is in it.
+// A server that restarts without its data grants nothing during its quarantine, so the leases that it has forgotten are
+// safe. The restarts are spaced out, because no lease can be granted while a majority is in quarantine.
 TEST_F(QuorumContention, MutualExclusionSurvivesRollingEmptyRestarts) {
   config.quarantine = Millis(1'000);
   std::this_thread::sleep_for(config.quarantine);

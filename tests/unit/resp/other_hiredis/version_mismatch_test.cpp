@@ -1,5 +1,5 @@
-// A program that is linked with another hiredis than the headers say. The function below takes the place of hiredis'
-// own.
+// Tests that a Client detects when the program is linked with a different version of hiredis than the headers that it
+// was compiled with. The function below replaces the one in hiredis to simulate that.
 #include <gtest/gtest.h>
 #include <hiredis/hiredis.h>
 
@@ -9,7 +9,8 @@
 
 #include "redlease/client.hpp"
 
-// Another version keeps the functions elsewhere: where the headers look for them, there is nothing.
+// In another version of hiredis, redisReader has a different layout. This imitation returns a zeroed reader, so the
+// pointer to the reply functions is not where the headers expect it.
 extern "C" redisReader* redisReaderCreateWithFunctions(redisReplyObjectFunctions*) {
   return static_cast<redisReader*>(std::calloc(1, sizeof(redisReader)));
 }
