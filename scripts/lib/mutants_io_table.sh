@@ -474,9 +474,9 @@ mutant 'a request that expired in the backlog is not sent' resp/link.ipp 's/loop
 mutant 'the backoff between connection attempts grows' resp/reconnect_backoff.hpp 's/delay_ \* 3 \/ 2/delay_/' \
   resp_test LinkTest.RequestsShareTheBackoffFromARefusingServer
 mutant 'an attempt to connect outlasts its request' resp/link_connect.ipp '/begun + min_connect_timeout/d' \
-  protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
+  resp_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
 mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* may_need/may_need/' \
-  topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
+  connections_virtual_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
 mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (late_replies < max_late_acquires /d' \
@@ -599,21 +599,21 @@ mutant 'an address that refuses keeps its place' resp/connect.ipp 's/if (!error)
 mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/stop_requested()) note_failed_address/d' \
   resp_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
-  topology_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
+  server_faults_virtual_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
-  topology_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+  server_faults_virtual_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
 mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
-  protocol_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
+  resp_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
 mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \
-  topology_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
+  server_faults_virtual_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
 mutant 'an address that works again gets its place back' resp/link_connect.ipp '/^  forget_failed_address/d' \
-  topology_test NewConnections.AddressOfAServerThatHasHungGetsItsPlaceBack
+  server_faults_virtual_test NewConnections.AddressOfAServerThatHasHungGetsItsPlaceBack
 mutant 'a connection that works again is reported' resp/link_connect.ipp '/std::exchange(has_reported_failure_/d' \
-  guards_test FailingCalls.OldConnectionThatWorksAgainEndsTheStreakOfItsServer
+  observers_virtual_test FailingCalls.OldConnectionThatWorksAgainEndsTheStreakOfItsServer
 mutant 'a job that waits for its server reports its attempts' lease/once_run.ipp 's/^      if (guard_ == nullptr)$/      if (false)/' \
-  guards_test FailingCalls.JobThatWaitsForTheServerWithoutALimitShowsItsAttempts
+  observers_virtual_test FailingCalls.JobThatWaitsForTheServerWithoutALimitShowsItsAttempts
 mutant 'the grant of an earlier name ends no streak of failures' base/metrics.ipp '/event.needs_more_names/d' \
-  guards_test FailingWaits.GrantOfAnEarlierNameEndsNoStreak/memory
+  observers_virtual_test FailingWaits.GrantOfAnEarlierNameEndsNoStreak/memory
 mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queue.ipp 's/(pause, max_pause_after_failure)/(pause, pause)/' \
   server_faults_virtual_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \
@@ -625,9 +625,9 @@ mutant 'an observer that blocks during a wait counts as a hang' lease/wait.ipp '
 mutant 'a report between two withheld renewals counts' background/renewer_requests.ipp 's/has_expired(report_needed_at)/has_expired(now)/' \
   renewal_virtual_test ProgressAtServer.NoReportIsOverlookedHoweverShortTheTimeout
 mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_request(entry, now);/d' \
-  guards_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
+  observers_virtual_test StopRequest.EachTermOfALeaderThatHangsGivesAWarning
 mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp 's/cause == LossCause::max_hold || //' \
-  guards_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
+  observers_virtual_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
 
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
@@ -841,81 +841,81 @@ mutant 'a renewal that the deadline cut short does not replace the reason of the
 
 # --- Rules that the library's comments state ---
 mutant 'a thread of the program does not run the Renewer' background/renewer.ipp '/< wake_at_)/s/post()/set()/' \
-  renewer_test RenewalThread.ThreadThatCreatesAGuardSendsNoRenewal
+  renewal_test RenewalThread.ThreadThatCreatesAGuardSendsNoRenewal
 mutant 'near the deadline, a reply is not judged by the cached time' background/renewer_requests.ipp \
   's/ && before - loop_.cached_now() >= near_the_end//' \
-  renewer_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
+  renewal_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
-  renewer_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
+  renewal_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
 mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/work_done_ < max_work_per_step && !due_/!due_/' \
-  renewer_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
+  renewal_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
 mutant 'the key of a lost lease remains for the drift margin' background/renewer_requests.ipp \
   's/lost_at, entry.plan.margin()/lost_at, Millis(0)/' \
-  renewer_test LostLease.KeyOfALostLeaseIsNotRemovedBeforeItWouldHaveExpired
+  renewal_virtual_test LostLease.KeyOfALostLeaseIsNotRemovedBeforeItWouldHaveExpired
 mutant 'a renewal does not extend a key that remains for its min_hold' background/renewer_requests.ipp \
   's/adopt = entry.has_min_hold()/adopt = false/' \
-  queue_client_test MinHoldFaults.GuardLosesLeaseReleasedElsewhereWithItsToken
+  leases_virtual_test MinHoldFaults.GuardLosesLeaseReleasedElsewhereWithItsToken
 mutant 'a delayed report of progress does not undo a later one' background/progress_timer.hpp \
   's/while (known < later /while (known != Deadline::max() /' \
-  guards_test ProgressFromTwoThreads.DelayedReportDoesNotUndoALaterOne
+  renewal_virtual_test ProgressFromTwoThreads.DelayedReportDoesNotUndoALaterOne
 mutant 'an acquire does not start again after on_lost' lease/guard_builder.ipp '/if (on_lost_was_called)/d' \
-  guards_test SeveralNamesFaults.NoGuardIsHeldAfterItsOnLostWasCalled
+  guards_virtual_test SeveralNamesFaults.NoGuardIsHeldAfterItsOnLostWasCalled
 mutant "a stop does not drop a job's result" lease/once_run.ipp 's/only_reads ? retries.stop : std::stop_token()/retries.stop/' \
-  guards_test Jobs.StopDoesNotKeepTheResultFromBeingSent/server
+  jobs_virtual_test Jobs.StopDoesNotKeepTheResultFromBeingSent/server
 mutant 'a wait does not use a released token again' lease/wait.ipp '/^  token_ = std::move(next);/d' \
-  lease_test LateLeaseReply.LateReleaseOfAnExpiredGrantDoesNotEndTheNextLease
+  leases_virtual_test LateLeaseReply.LateReleaseOfAnExpiredGrantDoesNotEndTheNextLease
 mutant 'an acquire does not overtake a queued release' lease/wait.ipp '/dispatcher.await_release(/d' \
-  guards_test QueuedRelease.NextTryOfTheSameClientGoesBehindIt/server
+  guards_virtual_test QueuedRelease.NextTryOfTheSameClientGoesBehindIt/server
 mutant 'a hung server costs the end of a Client no second timeout' lease/async_release.ipp '/share_timeout_with_shutdown();/d' \
-  topology_test ExitTime.HungServerCostsOneTimeoutWithALocalClient
+  process_virtual_test ExitTime.HungServerCostsOneTimeoutWithALocalClient
 mutant 'a channel is not reused while a request to join the queue is in doubt' backend/redis/redis_queue.ipp 's/ && !may_still_join//' \
-  faults_test NodeWaiterRules.SubscriptionIsNotReusedWhileARequestToJoinMayStillArrive
+  leases_virtual_test NodeWaiterRules.SubscriptionIsNotReusedWhileARequestToJoinMayStillArrive
 mutant 'a subscription that cannot be ended is closed with its connection' backend/redis/subscriber.ipp '/^    disconnect();/d' \
-  queue_client_test QueueChannels.UncleanExitClosesConnectionIfUnsubscribeIsDenied
+  waiting_virtual_test QueueChannels.UncleanExitClosesConnectionIfUnsubscribeIsDenied
 mutant 'a lease that is handed over needs its acks' backend/redis/redis_queue.ipp 's/acks > 0 || //' \
-  replica_acks_test Acks.LeaseThatIsHandedOverCountsOnlyOnceAReplicaHasIt
+  failover_virtual_test Acks.LeaseThatIsHandedOverCountsOnlyOnceAReplicaHasIt
 mutant "a release on another connection does not settle a quorum's failed attempt" backend/quorum/quorum_acquire.ipp \
   's/ || result->connection != round.requests.connection(result->index)//' \
-  quorum_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
+  quorum_virtual_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
 mutant 'each request of a waiter at a quorum has a new token' backend/quorum/quorum_acquire.ipp '/if (waiter.has_requested) waiter.token = /d' \
-  quorum_test QuorumLimits.WaiterUsesFreshTokenForEachRequest
+  quorum_virtual_test QuorumLimits.WaiterUsesFreshTokenForEachRequest
 mutant "a quorum's lease is not used before a server's clock has reached its fence" backend/quorum/quorum_acquire.ipp \
   '/sleep_until(attempt.fence_reached_at()/d' \
-  recovery_test QuorumFence.FenceGrowsAfterDataLossDespiteSlowConnect
+  quorum_virtual_test QuorumFence.FenceGrowsAfterDataLossDespiteSlowConnect
 mutant "a server's uptime is never overestimated" backend/quorum/quorum_nodes.ipp 's/who.uptime - Millis(1.000)/who.uptime/' \
-  quorum_test QuorumUptime.ServerThatReportsOneSecondGetsTheWholeQuarantine
+  quorum_virtual_test QuorumUptime.ServerThatReportsOneSecondGetsTheWholeQuarantine
 mutant 'a running quarantine is never shortened' backend/quorum/quorum_nodes.ipp 's/own.quarantined_until.load()/Deadline::min()/' \
-  quorum_test QuorumUptime.ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine
+  quorum_virtual_test QuorumUptime.ReplyOfAnEarlierProcessDoesNotShortenTheQuarantine
 mutant 'the time at which a server was last seen never moves back' backend/quorum/quorum_nodes.ipp 's/while (known < at)/while (known != at)/' \
-  quorum_test QuorumUptime.OlderReplyDoesNotMakeARestartedServerSeemOlder
+  quorum_virtual_test QuorumUptime.OlderReplyDoesNotMakeARestartedServerSeemOlder
 mutant 'quarantined servers do not decide a release on their own' backend/quorum/quorum_release.ipp \
   's/const bool minority = .*/const bool minority = true;/' \
-  quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterMajorityRestarts
+  quorum_virtual_test QuorumBareMajorityLease.LeaseIsReleasedAfterMajorityRestarts
 mutant 'a release that times out at one server of a quorum is repeated there' backend/quorum/quorum_release.ipp '/^  queue_retries(/d' \
-  quorum_test QuorumReleaseRetry.ReleaseThatTimesOutAtOneServerIsRepeatedThere
+  quorum_virtual_test QuorumReleaseRetry.ReleaseThatTimesOutAtOneServerIsRepeatedThere
 mutant 'a server at which a renewal has restored the key does not confirm the lease' backend/quorum/quorum_renew.ipp \
   's/return quarantined ? Ballot::Vote::yes : Ballot::Vote::no/return Ballot::Vote::yes/' \
-  quorum_test QuorumGuard.LeaseForgottenByMajorityIsLostAndNotRestored
+  quorum_virtual_test QuorumGuard.LeaseForgottenByMajorityIsLostAndNotRestored
 mutant 'a renewal that was stopped restores no key' backend/quorum/quorum_renew.ipp '/if (cancellation.stop.stop_requested()) return;/d' \
-  quorum_test QuorumBatch.StoppedRenewalRestoresNoKey
+  quorum_virtual_test QuorumBatch.StoppedRenewalRestoresNoKey
 mutant 'a name server that hangs does not hide a failover' route/sentinel/sentinels.ipp 's/watcher.address ? dns_refresh_timeout : //' \
-  topology_test SentinelFailover.NameServerThatHangsDelaysAFailoverOnlyBriefly
+  failover_virtual_test SentinelFailover.NameServerThatHangsDelaysAFailoverOnlyBriefly
 mutant 'an error does not quote a parameter that may be part of a password' base/endpoint.ipp 's/if (may_be_password(url, parameter))/if (false)/' \
-  deployment_test HostedUrl.UnknownParameterIsNamedUnlessItMayBePartOfAPassword
+  compatibility_test HostedUrl.UnknownParameterIsNamedUnlessItMayBePartOfAPassword
 mutant 'a URL is refused if a password has slipped into a part that is shown' base/endpoint.ipp 's/if (!may_hold_password(text)) return;/return;/' \
-  wire_test Endpoint.PasswordInAPartThatIsShownIsRefused
+  resp_test Endpoint.PasswordInAPartThatIsShownIsRefused
 mutant 'no socket takes the place of a closed standard stream' os/fork.ipp '/fd = above_standard_streams(fd)/d' \
   process_test ClosedStandardStreams.NoDescriptorTakesTheirPlace
 script "a full server records a job's result" common/record "/redis.pcall('PEXPIRE'/d" \
-  guards_test JobFaults.WaitersAtAFullServerLearnOfTheSuccess
+  jobs_virtual_test JobFaults.WaitersAtAFullServerLearnOfTheSuccess
 script 'a waiter keeps its position at a full server' lib/join '/^  if knows_arrival then/d' \
-  queue_test QueueRequestFaults.PollingWaiterStaysAliveWhenServerIsOutOfMemory
+  waiting_test QueueRequestFaults.PollingWaiterStaysAliveWhenServerIsOutOfMemory
 script 'a released token does not join the queue' queue/acquire "/reason == 'revoked'/d" \
-  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  waiting_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'shares: a released token does not join the queue' shares/acquire "/^  return {'busy', {'free'}/d" \
-  script_rules_test ShareRules.ReleasedTokenDoesNotJoinTheQueue
+  semaphores_test ShareRules.ReleasedTokenDoesNotJoinTheQueue
 script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.call('PEXPIRE'/  redis.pcall('PEXPIRE'/" \
-  script_rules_test ShareRules.NoShareIsWrittenIfTheKeyCannotBeGivenAnExpiry
+  semaphores_test ShareRules.NoShareIsWrittenIfTheKeyCannotBeGivenAnExpiry
 
 # --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
