@@ -46,11 +46,9 @@ class Backdater : public Observer {
   const std::shared_ptr<Observer> target_;
 };
 
-// Two scheduled tasks make two calls each, an hour apart, and then never call again. One cannot reach its server, and
-// the other waits in vain. Call this before there are guards, since they would be lost in that hour.
+// Two scheduled tasks make two calls each, an hour apart. "import" cannot reach its server, and "export" waits in vain.
+// Call this before there are guards, since they would be lost in that hour.
 void call_hourly(const std::string& url, const std::shared_ptr<Metrics>& metrics) {
-  const Client elsewhere(url);
-  const auto holder = elsewhere.acquire<Lease>("export:1", {.ttl = 2h, .op_timeout = 1min});
   for (int call = 0; call < 2; ++call) {
     skipped_seconds += 3600;
     (void)Client(no_server, {.observer = metrics}).try_acquire<Lease>("import:1");
@@ -161,6 +159,8 @@ int main() {
   // This server may evict, and it denies the channels by which waiters are woken.
   const RedisServer server(
       {"maxmemory 100mb", "maxmemory-policy volatile-lru", "user default on nopass ~* +@all -@pubsub"});
+  const Client elsewhere(server.url());
+  const auto export_holder = elsewhere.acquire<Lease>("export:1", {.ttl = 3h, .op_timeout = 1min});
   call_hourly(server.url(), metrics);
   FaultProxy proxy(server.url());
   const Client client(server.url(), {.observer = metrics});
@@ -182,7 +182,10 @@ int main() {
   const std::jthread leader = start_replica(client, "scheduler:1", {.ttl = 3s, .progress_timeout = 100ms}, hang);
   HealthyGroup healthy(backdated);
 
-  for (std::string line; std::getline(std::cin, line);) {
+  std::string line;
+  for (int round = 1; std::getline(std::cin, line); ++round) {
+    // The rule for waits only considers processes that Prometheus has seen wait. It first scrapes after round 1.
+    if (round == 2) (void)client.try_acquire("export:1", briefly);
     (void)client.try_acquire("cart:1", briefly);
     (void)client.try_acquire("sweep:1", patient);  // skips its work, since the lease is busy
     healthy.run_round();

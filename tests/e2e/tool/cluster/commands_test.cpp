@@ -63,7 +63,8 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
     return all;
   };
   const Words before = keys();
-  const DoctorReport report = run_doctor(cluster().url(), {"--op-timeout", "10s"});
+  // The default ttl of 30 s is slightly too short for a failover of this cluster.
+  const DoctorReport report = run_doctor(cluster().url(), {"--op-timeout", "10s", "--ttl", "40s"});
   for (const Json& check : report.json.at("checks")) {
     EXPECT_EQ(check.at("status"), check.at("id") == "cluster.hosts" ? "warn" : "ok") << check;
   }
