@@ -1,6 +1,7 @@
 #include "scheduler.hpp"
 
 #include <fmt/core.h>
+#include <pthread.h>
 #include <sys/single_threaded.h>
 
 #include <cerrno>
@@ -94,6 +95,12 @@ void Scheduler::wake(Thread& thread) {
   ready_.push_back(&thread);
 }
 
+void Scheduler::kill_other_threads() noexcept {
+  for (Thread& thread : threads_) {
+    if (&thread != current_) thread.pid = 0;
+  }
+}
+
 void Scheduler::dispatch(bool exiting) noexcept {
   const int own_errno = errno;
   Fiber& own = *current_->fiber;
@@ -140,6 +147,8 @@ void Scheduler::report_stuck(const char* why) {
 void start(KernelOptions options) {
   __libc_single_threaded = 0;  // or libstdc++ would leave out wake-ups
   kernel::scheduler = new kernel::Scheduler(std::move(options));
+  // A forked child gets a copy of all simulated threads, but a real child has only the thread that called fork().
+  ::pthread_atfork(nullptr, nullptr, [] { kernel::scheduler->kill_other_threads(); });
 }
 
 Duration now() noexcept { return kernel::scheduler->now; }

@@ -58,6 +58,8 @@ class Scheduler {
   bool wake_one(Channel);
   void wake_all(Channel);
   void wake(Thread&);
+  /// Stops all threads for good, except for the current one.
+  void kill_other_threads() noexcept;
 
   Duration now{0};
   Duration cpu_time{0};  ///< of all steps
