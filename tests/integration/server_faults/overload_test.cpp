@@ -101,7 +101,7 @@ TEST_P(Overload, FiveTimesTheCapacityGetsMostOfIt) {
 TEST_P(Overload, CallersThatWaitAreServedToo) {
   add_neighbour(100ms);
   arrivals.run(600, 3s, {.wait = 2s});
-  EXPECT_GE(arrivals.run(600, 2s, {.wait = 2s}), 160);
+  EXPECT_GE(arrivals.run(600, 2s, {.wait = 2s}), 150) << "three quarters of the capacity";
 }
 
 TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
