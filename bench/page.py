@@ -2,6 +2,8 @@
 import html
 import math
 import re
+import shutil
+import subprocess
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parent.parent / "docs"
@@ -23,8 +25,21 @@ def table(header, rows):
     return "\n".join(f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows])
 
 
+def measured_commit():
+    """Returns a sentence that names the commit which is checked out, and says if the measured code differs from it."""
+    def git(*arguments):
+        return subprocess.run(["git", "-C", DOCS.parent, *arguments], capture_output=True, text=True).stdout.strip()
+
+    commit = git("rev-parse", "--short=8", "HEAD") if shutil.which("git") else ""
+    if not commit:
+        return "These figures were measured outside of a Git checkout."
+    changes = ", with local changes" if git("status", "--porcelain", "include", "src", "bench") else ""
+    return f"These figures are from commit {commit}{changes}."
+
+
 def replace_section(page, name, text):
-    """Replaces what stands between the comments `name: ...` and `end of name`, and prints it."""
+    """Replaces the text between the comments `name: ...` and `end of name`, adds the commit, and prints the result."""
+    text += "\n\n" + measured_commit()
     print(text, end="\n\n")
     path = DOCS / page
     pattern = re.compile(f"(<!-- {name}: .*?-->).*(<!-- end of {name} -->)", re.DOTALL)
