@@ -54,7 +54,7 @@ pid_t parent_of(pid_t process) {
 }  // namespace
 
 Contenders::Contenders(std::vector<Contender> who, unsigned seed, Millis ttl) : ttl_(ttl), random_(seed) {
-  std::ofstream(file("roll")).flush();
+  std::ofstream(file("holder_log")).flush();
   for (Contender& each : who) runners_.push_back({std::move(each)});
   for (std::size_t i = 0; i < runners_.size(); ++i) start(i);
 }
@@ -62,7 +62,7 @@ Contenders::Contenders(std::vector<Contender> who, unsigned seed, Millis ttl) : 
 void Contenders::start(std::size_t which) {
   Runner& runner = runners_[which];
   const std::string input = file("input" + std::to_string(which));
-  std::ofstream(input) << "contend " << random_() % 1'000'000 << ' ' << file("roll") << '\n';
+  std::ofstream(input) << "contend " << random_() % 1'000'000 << ' ' << file("holder_log") << '\n';
   std::vector<std::string> words = runner.who.command;
   words.insert(words.end(), {std::to_string(server_.port()), "mutex:contest", std::to_string(ttl_.count())});
   runner.process =
@@ -73,7 +73,8 @@ void Contenders::start(std::size_t which) {
 bool Contenders::pause_or_kill_holder() {
   pid_t inside = 0;
   constexpr std::streamoff several_lines = 400;
-  if (!eventually([&] { return (inside = last_inside(content(file("roll"), several_lines))) != 0; })) return false;
+  if (!eventually([&] { return (inside = last_holder(content(file("holder_log"), several_lines))) != 0; }))
+    return false;
   const auto runner =
       std::find_if(runners_.begin(), runners_.end(), [&](const Runner& s) { return s.process->pid(0) == inside; });
   if (runner == runners_.end()) {
@@ -97,12 +98,12 @@ bool Contenders::pause_or_kill_holder() {
 }
 
 std::string Contenders::output() const {
-  std::string text = content(file("roll"));
+  std::string text = content(file("holder_log"));
   text.resize(text.rfind('\n') + 1);
   return text;
 }
 
-std::map<std::string, int> Contenders::sections(const std::map<pid_t, int>& by_process) const {
+std::map<std::string, int> Contenders::hold_counts(const std::map<pid_t, int>& by_process) const {
   std::map<std::string, int> result;
   for (const Runner& runner : runners_) result[runner.who.name] = 0;
   for (const auto& [process, count] : by_process) {

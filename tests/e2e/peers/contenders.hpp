@@ -30,7 +30,7 @@ class Contenders {
   /// Returns the complete lines of the log that all contenders append to.
   std::string output() const;
   /// Returns how often each library held the lock, by adding up the counts of its processes.
-  std::map<std::string, int> sections(const std::map<pid_t, int>& by_process) const;
+  std::map<std::string, int> hold_counts(const std::map<pid_t, int>& by_process) const;
   /// Returns the name and the output of each contender that has exited by itself, or nothing if all still run.
   std::string unexpected_exits() const;
   int pauses() const { return pauses_; }

@@ -51,7 +51,7 @@ std::vector<std::string> overlaps(std::vector<Hold> holds) {
 }  // namespace
 
 HolderLog check_holder_log(const std::string& lines) {
-  HolderLog roll;
+  HolderLog holder_log;
   std::vector<Hold> holds;
   std::map<pid_t, std::size_t> open;  // for each process that has not released, the index of its hold
   std::vector<std::string> lost_early;
@@ -61,7 +61,7 @@ HolderLog check_holder_log(const std::string& lines) {
     const auto before = open.find(hold.who);
     if (what == "in") {
       if (before == open.end()) {
-        ++roll.sections[hold.who];
+        ++holder_log.hold_counts[hold.who];
       } else {
         leave(holds[before->second], hold.from);  // the lock was extended, so a new hold starts here
       }
@@ -75,12 +75,12 @@ HolderLog check_holder_log(const std::string& lines) {
                            std::to_string(hold.from));
     }
   }
-  roll.violations = overlaps(std::move(holds));
-  roll.violations.insert(roll.violations.end(), lost_early.begin(), lost_early.end());
-  return roll;
+  holder_log.violations = overlaps(std::move(holds));
+  holder_log.violations.insert(holder_log.violations.end(), lost_early.begin(), lost_early.end());
+  return holder_log;
 }
 
-pid_t last_inside(const std::string& lines) {
+pid_t last_holder(const std::string& lines) {
   const auto end = lines.rfind('\n');
   if (end == lines.npos || end == 0) return 0;
   const auto before = lines.rfind('\n', end - 1);

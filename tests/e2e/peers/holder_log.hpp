@@ -11,7 +11,7 @@
 namespace redlease::inline v0 {
 
 struct HolderLog {
-  std::map<pid_t, int> sections;        ///< how often each process held the lock
+  std::map<pid_t, int> hold_counts;     ///< how often each process held the lock
   std::vector<std::string> violations;  ///< two holders at once, or a lock that was deleted while valid
 };
 
@@ -22,6 +22,6 @@ HolderLog check_holder_log(const std::string& lines);
 
 /// Returns the process that wrote the last complete line, if that line says that it holds the lock. Otherwise returns
 /// 0.
-pid_t last_inside(const std::string& lines);
+pid_t last_holder(const std::string& lines);
 
 }  // namespace redlease::inline v0

@@ -56,14 +56,14 @@ std::string first(const std::vector<std::string>& violations) {
 HolderLog contest(Contenders& contenders, Millis length) {
   const Deadline minimum = deadline_in(length), maximum = deadline_in(length + Millis(30'000));
   for (;;) {
-    const HolderLog roll = check_holder_log(contenders.output());
-    const auto sections = contenders.sections(roll.sections);
+    const HolderLog holder_log = check_holder_log(contenders.output());
+    const auto counts = contenders.hold_counts(holder_log.hold_counts);
     const bool enough =
-        std::all_of(sections.begin(), sections.end(), [&](const auto& each) { return each.second >= wanted; });
+        std::all_of(counts.begin(), counts.end(), [&](const auto& each) { return each.second >= wanted; });
     const bool harmed = contenders.pauses() > 5 && contenders.kills() > 2;
     if ((enough && harmed && LeaseClock::now() >= minimum) || LeaseClock::now() >= maximum ||
         !contenders.unexpected_exits().empty())
-      return roll;
+      return holder_log;
     for (int i = 0; i < 10; ++i) {
       contenders.pause_or_kill_holder();
       std::this_thread::sleep_for(Millis(20));
@@ -76,18 +76,20 @@ TEST(SafetyAmongLanguages, PeerLocksAndLeasesExcludeEachOtherDespitePausesAndKil
   std::vector<Contender> all = ours();
   for (Contender& other : others()) all.push_back(std::move(other));
   Contenders contenders(std::move(all), seed, ttl);
-  const HolderLog roll = contest(contenders, std::chrono::seconds(number("REDLEASE_PEERS_SECONDS", 4)));
+  const HolderLog holder_log = contest(contenders, std::chrono::seconds(number("REDLEASE_PEERS_SECONDS", 4)));
   EXPECT_TRUE(contenders.unexpected_exits().empty()) << contenders.unexpected_exits();
-  EXPECT_TRUE(roll.violations.empty()) << "seed " << seed << ", " << roll.violations.size() << " violations:\n"
-                                       << first(roll.violations);
-  for (const auto& [name, sections] : contenders.sections(roll.sections)) {
-    EXPECT_GE(sections, wanted) << name;
-    RecordProperty(name, sections);
+  EXPECT_TRUE(holder_log.violations.empty())
+      << "seed " << seed << ", " << holder_log.violations.size() << " violations:\n"
+      << first(holder_log.violations);
+  for (const auto& [name, count] : contenders.hold_counts(holder_log.hold_counts)) {
+    EXPECT_GE(count, wanted) << name;
+    RecordProperty(name, count);
   }
   EXPECT_GT(contenders.pauses(), 5);
   EXPECT_GT(contenders.kills(), 2);
-  std::cout << contenders.pauses() << " pauses, " << contenders.kills() << " kills; sections:";
-  for (const auto& [name, sections] : contenders.sections(roll.sections)) std::cout << ' ' << name << ' ' << sections;
+  std::cout << contenders.pauses() << " pauses, " << contenders.kills() << " kills; holds:";
+  for (const auto& [name, count] : contenders.hold_counts(holder_log.hold_counts))
+    std::cout << ' ' << name << ' ' << count;
   std::cout << std::endl;
 }
 
@@ -95,16 +97,16 @@ TEST(SafetyAmongLanguages, ALockThatDeletesWithoutComparingIsFound) {
   std::vector<Contender> all = ours();
   all.push_back({"careless", {REDLEASE_SOURCE_DIR "/tests/e2e/peers/careless.py"}});
   Contenders contenders(std::move(all), 1, ttl);
-  HolderLog roll;
+  HolderLog holder_log;
   eventually(
       [&] {
         contenders.pause_or_kill_holder();
-        roll = check_holder_log(contenders.output());
-        return !roll.violations.empty();
+        holder_log = check_holder_log(contenders.output());
+        return !holder_log.violations.empty();
       },
       std::chrono::seconds(30));
   EXPECT_TRUE(contenders.unexpected_exits().empty()) << contenders.unexpected_exits();
-  EXPECT_FALSE(roll.violations.empty());
+  EXPECT_FALSE(holder_log.violations.empty());
 }
 
 TEST(SafetyAmongLanguages, CheckerTracksHoldersAndTheirDeadlines) {
@@ -116,9 +118,9 @@ TEST(SafetyAmongLanguages, CheckerTracksHoldersAndTheirDeadlines) {
   EXPECT_EQ(violations("in 1 10 50\nin 1 20 80\nout 1 30\nin 2 31 90\n"), 0U) << "he left after he had extended it";
   EXPECT_EQ(violations("in 2 60 50\nin 1 10 100\n"), 0U) << "he came too late, and saw it";
   EXPECT_EQ(violations("in 1 10 50\nlost_lease 1 20\n"), 1U);
-  EXPECT_EQ(last_inside("in 1 10 50\n"), 1);
-  EXPECT_EQ(last_inside("in 1 10 50\nout 1 20\n"), 0);
-  EXPECT_EQ(last_inside(""), 0);
+  EXPECT_EQ(last_holder("in 1 10 50\n"), 1);
+  EXPECT_EQ(last_holder("in 1 10 50\nout 1 20\n"), 0);
+  EXPECT_EQ(last_holder(""), 0);
 }
 
 }  // namespace

@@ -19,9 +19,9 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-class Judge {
+class HistoryChecker {
  public:
-  Judge(const std::string& key, const std::string& resource)
+  HistoryChecker(const std::string& key, const std::string& resource)
       : key_(key), meta_(helper_name(key, meta_suffix)), queue_(helper_name(key, queue_suffix)), resource_(resource) {}
 
   void see(const AofCommand& command) {
@@ -193,9 +193,9 @@ std::vector<AofCommand> read_history(const std::string& server_dir) {
 }
 
 History check_history(const std::vector<AofCommand>& commands, const std::string& key, const std::string& resource) {
-  Judge judge(key, resource);
-  for (const AofCommand& command : commands) judge.see(command);
-  return std::move(judge).result();
+  HistoryChecker checker(key, resource);
+  for (const AofCommand& command : commands) checker.see(command);
+  return std::move(checker).result();
 }
 
 }  // namespace redlease::inline v0

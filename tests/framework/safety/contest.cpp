@@ -26,16 +26,16 @@ unsigned seed_of(int id) { return static_cast<unsigned>(id * 1'000'003 + ::getpi
 
 class Contender {
  public:
-  Contender(const std::string& url, const ContestConfig& config, Board& board, int id)
+  Contender(const std::string& url, const ContestConfig& config, ContestState& state, int id)
       : config_(config),
-        board_(board),
+        state_(state),
         id_(id),
         dice_(seed_of(id)),
         client_(url, {.quarantine = config.quarantine, .acks = config.acks}),
-        witness_(config.witness.empty() ? url : config.witness, {.quarantine = config.quarantine}) {}
+        resource_client_(config.resource_url.empty() ? url : config.resource_url, {.quarantine = config.quarantine}) {}
 
   void run() {
-    while (board_.count(Board::stop_requested) == 0) try_once();
+    while (state_.count(ContestState::stop_requested) == 0) try_once();
   }
 
  private:
@@ -45,33 +45,33 @@ class Contender {
     options.wait = wait;
     const Deadline limit = deadline_in(wait + config_.op_timeout);
     auto result = client_.try_acquire<Lease>(config_.key, options);
-    board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
+    state_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
     std::move(result).match([this](Lease lease) { hold(lease); },
                             [this](const Busy&) {
-                              board_.add(Board::busy);
+                              state_.add(ContestState::busy);
                               std::this_thread::sleep_for(dice_.up_to(longest_rest));
                             },
-                            [this](const Unknown&) { board_.add(Board::unknown); },
-                            [this](const Unavailable&) { board_.add(Board::unavailable); });
+                            [this](const Unknown&) { state_.add(ContestState::unknown); },
+                            [this](const Unavailable&) { state_.add(ContestState::unavailable); });
   }
 
   void hold(Lease& lease) {
-    board_.enter(id_, lease.deadline());
+    state_.enter(id_, lease.deadline());
     const bool was_held = lease.held();
     if (was_held) {
-      board_.page().enter();
+      state_.page().enter();
       work(lease);
       if (dice_.one_in(4)) renew(lease);
       write(lease);
       work(lease);
-      board_.page().leave();
+      state_.page().leave();
     }
-    board_.leave(id_);
+    state_.leave(id_);
     const Deadline until = lease.deadline();
     const bool ours = lease.held();
     const ReleaseOutcome outcome = lease.release();
-    if (ours && outcome == ReleaseOutcome::not_held && LeaseClock::now() < until) board_.add(Board::lost_early);
-    if (was_held) board_.add_done(id_);
+    if (ours && outcome == ReleaseOutcome::not_held && LeaseClock::now() < until) state_.add(ContestState::lost_early);
+    if (was_held) state_.add_done(id_);
   }
 
   void work(const Lease& lease) {
@@ -83,23 +83,23 @@ class Contender {
   void renew(Lease& lease) {
     const Deadline until = lease.deadline();
     const RenewOutcome outcome = lease.renew();
-    if (outcome == RenewOutcome::renewed) board_.still_inside(id_, lease.deadline());
-    if (outcome == RenewOutcome::lost && LeaseClock::now() < until) board_.add(Board::lost_early);
+    if (outcome == RenewOutcome::renewed) state_.still_inside(id_, lease.deadline());
+    if (outcome == RenewOutcome::lost && LeaseClock::now() < until) state_.add(ContestState::lost_early);
   }
 
   void write(const Lease& lease) {
     if (config_.resource.empty()) return;
     const Deadline until = lease.deadline();
-    const auto reply = fenced_set(witness_, config_.resource, lease.token().str(), *lease.fencing_token());
+    const auto reply = fenced_set(resource_client_, config_.resource, lease.token().str(), *lease.fencing_token());
     if (!reply.has_value() || reply.value().accepted) return;
-    board_.add(lease.held() && LeaseClock::now() < until ? Board::refused_in_time : Board::refused_late);
+    state_.add(lease.held() && LeaseClock::now() < until ? ContestState::refused_in_time : ContestState::refused_late);
   }
 
   const ContestConfig& config_;
-  Board& board_;
+  ContestState& state_;
   const int id_;
   Dice dice_;
-  Client client_, witness_;
+  Client client_, resource_client_;
 };
 
 class PlainRedis {
@@ -126,8 +126,8 @@ class PlainRedis {
 
 }  // namespace
 
-Journal journal_of(const ContestConfig& config, Board& board, int id) {
-  return {config.journal, config.key + '/' + std::to_string(id), board.until(id)};
+Journal journal_of(const ContestConfig& config, ContestState& state, int id) {
+  return {config.journal, config.key + '/' + std::to_string(id), state.until(id)};
 }
 
 bool is_alive(pid_t process) {
@@ -138,24 +138,24 @@ bool is_alive(pid_t process) {
   return state != 'Z' && state != 'X';
 }
 
-std::int64_t Board::min_done(int contenders) {
+std::int64_t ContestState::min_done(int contenders) {
   std::int64_t minimum = std::numeric_limits<std::int64_t>::max();
   for (int id = 0; id < contenders; ++id) minimum = std::min(minimum, done(id));
   return minimum;
 }
 
-void Board::enter(int id, Deadline until) {
+void ContestState::enter(int id, Deadline until) {
   still_inside(id, until);
   if (overlaps_another(id)) add(overlaps);
 }
 
-bool Board::inside(int id) {
+bool ContestState::inside(int id) {
   if (until(id) <= LeaseClock::now()) return false;
   const auto process = static_cast<pid_t>(life_of(id));
   return process == 0 || is_alive(process);
 }
 
-bool Board::overlaps_another(int id) {
+bool ContestState::overlaps_another(int id) {
   for (int other = 0; other < max_contenders; ++other) {
     if (other == id || life_of(other) != 0) continue;
     // The order matters. If we checked this contender first, its lease could expire and pass to the other one between
@@ -165,46 +165,46 @@ bool Board::overlaps_another(int id) {
   return false;
 }
 
-void Board::leave(int id) { time_of(id) = 0; }
+void ContestState::leave(int id) { time_of(id) = 0; }
 
-void contend(const std::string& url, const ContestConfig& config, Board& board, int id) {
-  Contender(url, config, board, id).run();
+void contend(const std::string& url, const ContestConfig& config, ContestState& state, int id) {
+  Contender(url, config, state, id).run();
 }
 
-void contend_in_plain_redis(const std::string& server, const ContestConfig& config, Board& board, int id) {
+void contend_in_plain_redis(const std::string& server, const ContestConfig& config, ContestState& state, int id) {
   PlainRedis redis(server);
-  Journal journal = journal_of(config, board, id);
+  Journal journal = journal_of(config, state, id);
   Dice dice(seed_of(id));
   const long long ttl = config.ttl.count();
-  for (int i = 0; board.count(Board::stop_requested) == 0; ++i) {
+  for (int i = 0; state.count(ContestState::stop_requested) == 0; ++i) {
     const std::string token = "plain-" + std::to_string(::getpid()) + "-" + std::to_string(i);
     journal.ask(config.key);
     const Deadline until = deadline_in(config.ttl - Millis(2) - config.ttl / 100);
     if (!redis.says_yes("SET %s %s NX PX %lld", config.key.c_str(), token.c_str(), ttl)) {
       journal.note(Journal::refused);
-      board.add(Board::busy);
+      state.add(ContestState::busy);
       std::this_thread::sleep_for(dice.up_to(longest_rest));
       continue;
     }
-    board.enter(id, until);
+    state.enter(id, until);
     journal.note(Journal::granted, until);
     const bool was_held = LeaseClock::now() < until;
     if (was_held) {
-      board.page().enter();
+      state.page().enter();
       const Deadline end = std::min(until, deadline_in(dice.up_to(longest_work)));
       while (LeaseClock::now() < end) {
       }
-      board.page().leave();
+      state.page().leave();
     }
     const bool in_time = LeaseClock::now() < until;
     journal.note(in_time ? Journal::releases : Journal::lost, until);
-    board.leave(id);
+    state.leave(id);
     const bool deleted = redis.says_yes(
         "EVAL %s 1 %s %s", "if redis.call('GET',KEYS[1])==ARGV[1] then return redis.call('DEL',KEYS[1]) end return 0",
         config.key.c_str(), token.c_str());
     if (in_time) journal.note(deleted ? Journal::released : Journal::unclear);
-    if (!deleted && LeaseClock::now() < until) board.add(Board::lost_early);
-    if (was_held) board.add_done(id);
+    if (!deleted && LeaseClock::now() < until) state.add(ContestState::lost_early);
+    if (was_held) state.add_done(id);
   }
 }
 
@@ -218,13 +218,13 @@ void Contest::start(int which) {
       std::make_unique<Children>(1, [this, which](int) { contender_(which); });
 }
 
-int Contest::await_somebody_inside(Board& board) {
+int Contest::await_somebody_inside(ContestState& state) {
   int found = -1;
   const bool somebody = eventually([&] {
     const auto first = static_cast<int>(dice_.one_of(static_cast<unsigned>(processes_.size())));
     for (int i = 0; i < static_cast<int>(processes_.size()) && found < 0; ++i) {
       const int which = (first + i) % static_cast<int>(processes_.size());
-      if (board.inside(which)) found = which;
+      if (state.inside(which)) found = which;
     }
     return found >= 0;
   });
@@ -241,19 +241,19 @@ void Contest::stop(int which) {
 
 void Contest::resume(int which) { ::kill(processes_[static_cast<std::size_t>(which)]->pid(0), SIGCONT); }
 
-Millis Contest::pause_inside(Board& board, Millis longest) {
-  const int which = await_somebody_inside(board);
+Millis Contest::pause_inside(ContestState& state, Millis longest) {
+  const int which = await_somebody_inside(state);
   stop(which);
-  const bool inside = board.inside(which);
+  const bool inside = state.inside(which);
   const Millis length = dice_.up_to(longest);
   std::this_thread::sleep_for(length);
   resume(which);
   return inside ? length : Millis(0);
 }
 
-bool Contest::kill(int which, Board& board) {
+bool Contest::kill(int which, ContestState& state) {
   processes_[static_cast<std::size_t>(which)]->kill9(0);
-  const bool inside = board.inside(which);
+  const bool inside = state.inside(which);
   start(which);
   return inside;
 }
@@ -266,8 +266,8 @@ bool Contest::anyone_ended() const {
   });
 }
 
-std::string Contest::finish(Board& board) {
-  board.add(Board::stop_requested);
+std::string Contest::finish(ContestState& state) {
+  state.add(ContestState::stop_requested);
   std::string failures;
   for (std::size_t which = 0; which < processes_.size(); ++which) {
     const int status = processes_[which]->wait()[0];

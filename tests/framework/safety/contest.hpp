@@ -21,7 +21,7 @@ namespace redlease::inline v0 {
 /// then. It writes that time before it first calls held(), and clears it before it sends the release. So if a holder
 /// finds another contender inside, there are two holders. A holder that was paused or killed causes no false alarm,
 /// because its time runs out by itself.
-class Board {
+class ContestState {
  public:
   static constexpr int max_contenders = 16;
   enum Count : std::size_t {
@@ -75,10 +75,10 @@ class Board {
 
 struct ContestConfig {
   std::string key{"contest"};
-  std::string resource{};  ///< the key that holders write with fenced_set; if empty, they write nothing
-  std::string witness{};   ///< the URL of the server that stores `resource`; if empty, the lease's server
-  std::string journal{};   ///< the file for the contenders' Journal; if empty, no journal is kept
-  Millis quarantine{0};    ///< ClientOptions::quarantine; 0 because a test's servers have only just started
+  std::string resource{};      ///< the key that holders write with fenced_set; if empty, they write nothing
+  std::string resource_url{};  ///< the URL of the server that stores `resource`; if empty, the lease's server
+  std::string journal{};       ///< the file for the contenders' Journal; if empty, no journal is kept
+  Millis quarantine{0};        ///< ClientOptions::quarantine; 0 because a test's servers have only just started
   /// How much lower than the previous fence a new one may be. Servers that have lost their fences derive new ones from
   /// a time that the client sends, which may be wrong by a round trip.
   Millis fence_error{0};
@@ -88,17 +88,17 @@ struct ContestConfig {
 };
 
 /// Opens the journal of the contender `id`.
-Journal journal_of(const ContestConfig&, Board&, int id);
+Journal journal_of(const ContestConfig&, ContestState&, int id);
 
 /// Returns whether the process exists and is not a zombie.
 bool is_alive(pid_t);
 
-/// Acquires and releases the lease in a loop, until Board::stop_requested is set.
-void contend(const std::string& url, const ContestConfig&, Board&, int id);
+/// Acquires and releases the lease in a loop, until ContestState::stop_requested is set.
+void contend(const std::string& url, const ContestConfig&, ContestState&, int id);
 
 /// Like contend(), but locks as another library would, with SET NX PX and a compare-and-delete script sent through
 /// hiredis. It records its requests in a Journal.
-void contend_in_plain_redis(const std::string& server, const ContestConfig&, Board&, int id);
+void contend_in_plain_redis(const std::string& server, const ContestConfig&, ContestState&, int id);
 
 /// Runs one process for each contender, and lets the test pause and kill these processes.
 class Contest {
@@ -112,19 +112,19 @@ class Contest {
   void resume(int which);
   /// Pauses a process that holds the lease, for a random time up to `longest`. Returns that time, or 0 if the process
   /// no longer held the lease when it stopped.
-  Millis pause_inside(Board&, Millis longest);
+  Millis pause_inside(ContestState&, Millis longest);
   /// Kills this contender's process, whatever it is doing, and starts another with the same id. Returns whether the
   /// killed process held the lease.
-  bool kill(int which, Board&);
+  bool kill(int which, ContestState&);
   /// Like kill(), but chooses a process that held the lease a moment ago.
-  bool kill_inside(Board& board) { return kill(await_somebody_inside(board), board); }
+  bool kill_inside(ContestState& state) { return kill(await_somebody_inside(state), state); }
   /// Returns whether any process has ended, which should not happen before finish() is called.
   bool anyone_ended() const;
   /// Tells all contenders to exit, and waits for them. Returns a list of those that failed, or an empty string.
-  std::string finish(Board&);
+  std::string finish(ContestState&);
 
  private:
-  int await_somebody_inside(Board&);
+  int await_somebody_inside(ContestState&);
   void start(int which);
 
   std::function<void(int)> contender_;
@@ -133,7 +133,7 @@ class Contest {
 };
 
 /// How many critical sections each process must complete in the longest of the tests.
-inline constexpr int sections = 300;
+inline constexpr int required_sections = 300;
 /// The time limit for a test that runs a contest.
 inline constexpr Millis contest_timeout{300'000};
 

@@ -21,7 +21,7 @@ struct Moment {
   bool lost;
 };
 
-class Historian {
+class JepsenHistoryBuilder {
  public:
   void read(const std::filesystem::path& journal) {
     std::ifstream in(journal);
@@ -116,9 +116,9 @@ class Historian {
 }  // namespace
 
 void write_history(const std::string& folder, const std::string& file) {
-  Historian historian;
-  for (const auto& journal : std::filesystem::directory_iterator(folder)) historian.read(journal.path());
-  const std::vector<Moment> events = std::move(historian).events();
+  JepsenHistoryBuilder builder;
+  for (const auto& journal : std::filesystem::directory_iterator(folder)) builder.read(journal.path());
+  const std::vector<Moment> events = std::move(builder).events();
   std::ofstream out(file);
   for (std::size_t i = 0; i < events.size(); ++i) {
     const Moment& event = events[i];

@@ -7,9 +7,9 @@
 
 namespace redlease::inline v0 {
 
-class Identity {
+class TestCertificate {
  public:
-  struct Wanted {
+  struct Options {
     std::string name;  // the subject's common name
     std::string san;   // the subject alternative name, such as "DNS:localhost" or "IP:127.0.0.1"; may be empty
     long valid_days{1};
@@ -17,7 +17,7 @@ class Identity {
   };
 
   // Writes the files `stem`.crt and `stem`.key. The certificate is signed by `issuer`, or self-signed if that is null.
-  Identity(const std::string& stem, const Wanted& wanted, const Identity* issuer = nullptr);
+  TestCertificate(const std::string& stem, const Options& options, const TestCertificate* issuer = nullptr);
 
   void save_key_encrypted(const std::string& file, std::string password) const;
 
@@ -28,7 +28,7 @@ class Identity {
   using Key = std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)>;
 
   static Key make_key();
-  void add(const Identity& issuer, int nid, const std::string& value);
+  void add(const TestCertificate& issuer, int nid, const std::string& value);
 
   Key key_;
   std::unique_ptr<X509, void (*)(X509*)> cert_;

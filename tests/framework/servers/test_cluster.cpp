@@ -19,18 +19,18 @@ RawReply throw_if_error(RawReply reply) {
   return reply;
 }
 
-// Returns whether the CLUSTER SLOTS reply of `asked` lists the node with this port. `at` is the position to look at in
-// each slot range, where 2 is the primary and 3 is its first replica.
-bool lists(RedisServer& asked, std::uint16_t port, std::size_t at) {
-  const RawReply ranges = RawClient(asked.unix_url()).command({"CLUSTER", "SLOTS"});
+// Returns whether the CLUSTER SLOTS reply of `server` lists the node with this port. `position` is the index to look at
+// in each slot range, where 2 is the primary and 3 is its first replica.
+bool slot_map_has_node(RedisServer& server, std::uint16_t port, std::size_t position) {
+  const RawReply ranges = RawClient(server.unix_url()).command({"CLUSTER", "SLOTS"});
   return std::ranges::any_of(ranges.elements, [&](const RawReply& range) {
-    return range.elements.size() > at && range.elements[at].elements.at(1).integer == port;
+    return range.elements.size() > position && range.elements[position].elements.at(1).integer == port;
   });
 }
 
 }  // namespace
 
-TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* certificate,
+TestCluster::TestCluster(std::size_t primaries, bool replicas, const TestCertificate* certificate,
                          const std::vector<std::string>& lines, bool proxied)
     : primaries_(primaries), tls_(certificate != nullptr) {
   for (std::size_t i = 0; i < primaries * (replicas ? 2 : 1); ++i) {
@@ -82,7 +82,7 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
     throw_if_error(replica.command({"CLUSTER", "REPLICATE", id(i - primaries)}));
     RedisServer& primary = nodes_[i - primaries];
     const auto attached = [&] {
-      return replica.info("master_link_status") == "up" && lists(primary, plain_port(i), 3) &&
+      return replica.info("master_link_status") == "up" && slot_map_has_node(primary, plain_port(i), 3) &&
              RawClient(primary.unix_url()).info("slave0").find("state=online") != std::string::npos;
     };
     if (!eventually(attached, cluster_timeout))
@@ -135,11 +135,13 @@ void TestCluster::fail_over(std::size_t replica) {
   RedisServer& primary = nodes_[(replica + primaries_) % nodes_.size()];
   RawClient node(nodes_[replica].unix_url());
   // The primary ignores a failover request from a node that it does not yet know as its replica.
-  const auto ready = [&] { return node.info("master_link_status") == "up" && lists(primary, plain_port(replica), 3); };
+  const auto ready = [&] {
+    return node.info("master_link_status") == "up" && slot_map_has_node(primary, plain_port(replica), 3);
+  };
   if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the replica is not ready");
   throw_if_error(node.command({"CLUSTER", "FAILOVER"}));
   RedisServer& other = nodes_[(replica + 1) % nodes_.size()];
-  if (!eventually([&] { return lists(other, plain_port(replica), 2); }, cluster_timeout))
+  if (!eventually([&] { return slot_map_has_node(other, plain_port(replica), 2); }, cluster_timeout))
     throw std::runtime_error("the failover does not end");
 }
 

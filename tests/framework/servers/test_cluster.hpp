@@ -10,7 +10,7 @@
 
 namespace redlease::inline v0 {
 
-class Identity;
+class TestCertificate;
 
 /// Starts a cluster on 127.0.0.1 whose primaries share the slots evenly. The primaries are the first nodes, and node
 /// `primaries + i` is the replica of node `i`. A node is considered dead after one second without a reply, or after
@@ -21,7 +21,7 @@ class TestCluster {
   /// are added to each node's redis.conf. With `proxied`, which requires that there is no certificate, each node is
   /// behind a FaultProxy and announces the proxy's address. Clients and replicas then connect through the proxy, but
   /// the cluster bus does not.
-  explicit TestCluster(std::size_t primaries = 3, bool replicas = false, const Identity* certificate = nullptr,
+  explicit TestCluster(std::size_t primaries = 3, bool replicas = false, const TestCertificate* certificate = nullptr,
                        const std::vector<std::string>& lines = {}, bool proxied = false);
 
   /// Returns a cluster URL that lists the nodes from index `first` on.

@@ -15,7 +15,7 @@ class TlsRedisServer {
   // Returns options with which a client trusts this server's certificate.
   ClientOptions options() const {
     ClientOptions options;
-    options.tls.ca_file = identity_.cert_file;
+    options.tls.ca_file = certificate_.cert_file;
     return options;
   }
   static std::string url(std::uint16_t port) { return "rediss://127.0.0.1:" + std::to_string(port); }
@@ -26,9 +26,10 @@ class TlsRedisServer {
   const TempDir dir_;
   const std::uint16_t port_{free_port()};
   // Each server's certificate has a different subject name, so that a client can trust several of them at once.
-  const Identity identity_{dir_.path() + "/server", {.name = "port " + std::to_string(port_), .san = "IP:127.0.0.1"}};
-  const RedisServer server_{{"tls-port " + std::to_string(port_), "tls-cert-file " + identity_.cert_file,
-                             "tls-key-file " + identity_.key_file, "tls-ca-cert-file " + identity_.cert_file,
+  const TestCertificate certificate_{dir_.path() + "/server",
+                                     {.name = "port " + std::to_string(port_), .san = "IP:127.0.0.1"}};
+  const RedisServer server_{{"tls-port " + std::to_string(port_), "tls-cert-file " + certificate_.cert_file,
+                             "tls-key-file " + certificate_.key_file, "tls-ca-cert-file " + certificate_.cert_file,
                              "tls-auth-clients no"}};
 };
 

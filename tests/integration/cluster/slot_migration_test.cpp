@@ -20,7 +20,7 @@ using namespace testing_support;
 class ClusterSlotMigration : public ::testing::Test {
  protected:
   // Returns whether the key `name` exists on any primary.
-  bool stands(const std::string& name) {
+  bool key_exists(const std::string& name) {
     return std::ranges::any_of(cluster.nodes(), [&](sim::Node& node) {
       return node.primary() == nullptr && node.redis().find(name) != nullptr;
     });
@@ -110,13 +110,13 @@ TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held()) << "lost while its keys were at the first node";
   EXPECT_EQ(at_first.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(stands(names[1]));
+  EXPECT_FALSE(key_exists(names[1]));
   while (cluster.migrate_key()) continue;
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held()) << "lost while its keys were at the second node";
-  EXPECT_TRUE(stands(names[0]));
+  EXPECT_TRUE(key_exists(names[0]));
   EXPECT_EQ(at_second.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(stands(names[2]));
+  EXPECT_FALSE(key_exists(names[2]));
   cluster.finish_migration();
   EXPECT_TRUE(renewed_again(guard));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
@@ -173,7 +173,7 @@ TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
   EXPECT_EQ(turns, 4);
   EXPECT_TRUE(in_order);
   EXPECT_LE(watch.elapsed(), 500ms) << "they are not woken at the new node";
-  EXPECT_FALSE(stands(key));
+  EXPECT_FALSE(key_exists(key));
 }
 
 // The release comes right after the slot has moved, before the waiters have noticed the move.
@@ -206,7 +206,7 @@ TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
   waiter.join();
   EXPECT_EQ(client.inspect(key).value().waiters, 0U);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(stands(key));
+  EXPECT_FALSE(key_exists(key));
 }
 
 // A Client would send the withdrawal before the slot moves, so this test sends it by hand.
@@ -219,11 +219,11 @@ TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
   cluster.primary().host().pause();
   ASSERT_TRUE(std::holds_alternative<InDoubt>(backend.acquire(request, within(200ms), &in_doubt_requests)));
   cluster.primary().host().resume();
-  ASSERT_TRUE(eventually([&] { return stands(key); }));
+  ASSERT_TRUE(eventually([&] { return key_exists(key); }));
   move_slot(1);
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
   EXPECT_EQ(backend.withdraw(request, in_doubt_requests, within(2s)).outcome, ReleaseOutcome::released);
-  EXPECT_FALSE(stands(key));
+  EXPECT_FALSE(key_exists(key));
 }
 
 TEST_F(ClusterSlotMigration, NamesWithTwoSlotsAreRefused) {

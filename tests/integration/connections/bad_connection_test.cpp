@@ -9,7 +9,7 @@
 #include "framework/sim/kernel/network.hpp"
 #include "redlease/share_guard.hpp"
 
-namespace redlease::testing_support::sick_connection {
+namespace redlease::testing_support::bad_connection {
 
 using std::this_thread::sleep_for;
 
@@ -299,4 +299,4 @@ TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
   EXPECT_TRUE(eventually([&] { return !raw.exists("job"); }, 1'500ms));
 }
 
-}  // namespace redlease::testing_support::sick_connection
+}  // namespace redlease::testing_support::bad_connection

@@ -68,19 +68,19 @@ class CutConnection : public EachTransport {
     ASSERT_TRUE(reachable(cut_off));
   }
 
-  // Tries to acquire the lease `of` over a connection that is about to be cut. Then checks that the outcome agrees with
-  // the server's state, once the server has run all that it received.
-  void acquire_and_check(const Client& client, const std::string& of, const Cut& cut) {
-    auto result = client.try_acquire<Lease>(of, options);
+  // Tries to acquire the lease `lease_name` over a connection that is about to be cut. Then checks that the outcome
+  // agrees with the server's state, once the server has run all that it received.
+  void acquire_and_check(const Client& client, const std::string& lease_name, const Cut& cut) {
+    auto result = client.try_acquire<Lease>(lease_name, options);
     ASSERT_TRUE(proxy.settled());
-    const auto on_server = raw.get(of);
+    const auto on_server = raw.get(lease_name);
     const std::string where = describe(result) + text(cut);
     ++seen[static_cast<std::size_t>(result.outcome())];
     switch (result.outcome()) {
       case AcquireOutcome::acquired: {
         Lease lease = lease_of(std::move(result));
         EXPECT_EQ(on_server, lease.token().str()) << where;
-        const std::string remembered = raw.get(meta_key_of(of)).value_or("");
+        const std::string remembered = raw.get(meta_key_of(lease_name)).value_or("");
         EXPECT_TRUE(remembered.starts_with("v1 " + std::to_string(fence_of(lease)) + " " + lease.token().str()))
             << where;
         proxy.heal();  // if the acquire did not reach the cut, the release must not hit it
@@ -90,35 +90,35 @@ class CutConnection : public EachTransport {
       case AcquireOutcome::busy: ADD_FAILURE() << "a free key told busy: " << where; break;
       case AcquireOutcome::unavailable:
         EXPECT_EQ(on_server, std::nullopt) << where;
-        expect_helpful_error(result.unavailable()->error, of, "");
-        never.insert(of);
+        expect_helpful_error(result.unavailable()->error, lease_name, "");
+        reported_unavailable.insert(lease_name);
         break;
       case AcquireOutcome::unknown: {
-        expect_helpful_error(result.error(), of, "");
+        expect_helpful_error(result.error(), lease_name, "");
         proxy.heal();
-        expect_withdrawn(client, of, cut);
+        expect_withdrawn(client, lease_name, cut);
       }
     }
   }
 
   // Expects that the Client withdraws an acquire whose outcome was unknown. Waits until the withdrawal has ended, so
   // that the next cut cannot hit it.
-  void expect_withdrawn(const Client& client, const std::string& of, const Cut& cut) {
+  void expect_withdrawn(const Client& client, const std::string& lease_name, const Cut& cut) {
     // The helper key remains after a withdrawal, so it shows whether the server has executed the acquire.
-    raw.exists(meta_key_of(of)) ? ++executed : ++not_executed;
+    raw.exists(meta_key_of(lease_name)) ? ++executed : ++not_executed;
     // Sometimes the caller tries again, and a withdrawal must not end that lease.
     std::optional<Lease> next;
-    if (cut.bytes % 61 == 7) next = lease_of(client.try_acquire<Lease>(of, {.ttl = 50s, .wait = 5s}));
+    if (cut.bytes % 61 == 7) next = lease_of(client.try_acquire<Lease>(lease_name, {.ttl = 50s, .wait = 5s}));
     std::this_thread::sleep_for(not_after);
     EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn >= metrics->snapshot().unknown; }));
-    EXPECT_EQ(raw.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
+    EXPECT_EQ(raw.get(lease_name).value_or(""), next ? next->token().str() : "") << text(cut);
   }
 
   // Expects that no acquire which was reported as unavailable has taken effect, even after the time within which the
   // server would still have accepted it.
   void expect_never_executed() {
     std::this_thread::sleep_for(not_after);
-    for (const std::string& of : never) EXPECT_FALSE(raw.exists(of)) << of;
+    for (const std::string& lease_name : reported_unavailable) EXPECT_FALSE(raw.exists(lease_name)) << lease_name;
   }
 
   int count(AcquireOutcome outcome) const { return seen[static_cast<std::size_t>(outcome)]; }
@@ -131,7 +131,7 @@ class CutConnection : public EachTransport {
   int names{1000};
   std::array<int, 4> seen{};
   int executed{0}, not_executed{0};
-  std::set<std::string> never;
+  std::set<std::string> reported_unavailable;
 };
 INSTANTIATE_TEST_SUITE_P(Over, CutConnection, all_transports, transport_name);
 
@@ -144,9 +144,9 @@ TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
   ASSERT_GT(whole.up, 200U);
   for (const Cut& cut : cuts(whole)) {
     warm_up();
-    const std::string of = name();
+    const std::string lease_name = name();
     cut_newest_at(cut);
-    acquire_and_check(cut_off, of, cut);
+    acquire_and_check(cut_off, lease_name, cut);
   }
   EXPECT_GT(count(AcquireOutcome::acquired), 0);
   EXPECT_GT(count(AcquireOutcome::unknown), 0);
@@ -163,12 +163,12 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
   ASSERT_EQ(proxy.connections(), connected + 1);
   const auto whole = proxy.newest();
   for (const Cut& cut : cuts({whole.up, whole.down})) {
-    const std::string of = name();
+    const std::string lease_name = name();
     proxy.heal();
     // If a connection is closed during its handshake, the Client connects once more. So cut both connections.
     for (int connections = 0; connections < 2; ++connections) proxy.on_next(faults_of(cut));
     Client fresh(proxy.url(), {.observer = metrics});
-    acquire_and_check(fresh, of, cut);
+    acquire_and_check(fresh, lease_name, cut);
   }
   EXPECT_GT(count(AcquireOutcome::acquired), 0);
   EXPECT_GT(count(AcquireOutcome::unknown), 0);
@@ -187,9 +187,9 @@ TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
   for (const Cut& cut : cuts(whole, 23)) {
     warm_up();
     raw.command({"SCRIPT", "FLUSH"});
-    const std::string of = name();
+    const std::string lease_name = name();
     cut_newest_at(cut);
-    acquire_and_check(cut_off, of, cut);
+    acquire_and_check(cut_off, lease_name, cut);
   }
   EXPECT_GT(executed, 0);
   EXPECT_GT(not_executed, 0);
@@ -252,32 +252,32 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
 }
 
 TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
-  std::string of = name();
-  Lease lease = lease_of(cut_off.try_acquire<Lease>(of, options));
+  std::string lease_name = name();
+  Lease lease = lease_of(cut_off.try_acquire<Lease>(lease_name, options));
   lease.release();
-  of = name();
-  lease = lease_of(cut_off.try_acquire<Lease>(of, options));
+  lease_name = name();
+  lease = lease_of(cut_off.try_acquire<Lease>(lease_name, options));
   const Size whole = measure([&] { lease.release(); });
   std::array<int, 4> outcomes{};
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
-      of = name();
-      lease = lease_of(cut_off.try_acquire<Lease>(of, options));
+      lease_name = name();
+      lease = lease_of(cut_off.try_acquire<Lease>(lease_name, options));
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
       std::this_thread::sleep_for(2ms);  // after a pause, the Client notices a closed connection before it sends
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];
-      const bool there = raw.exists(of);
+      const bool there = raw.exists(lease_name);
       const auto where = std::string(to_string(outcome)) + text(cut) + ": " + lease.last_error().detail;
       EXPECT_FALSE(lease.held()) << where;
       ASSERT_NE(outcome, ReleaseOutcome::not_held) << where;
       if (outcome == ReleaseOutcome::released) {
         EXPECT_FALSE(there) << where;
       } else {
-        expect_helpful_error(lease.last_error(), of, "");
+        expect_helpful_error(lease.last_error(), lease_name, "");
       }
       if (outcome == ReleaseOutcome::unavailable) {
         EXPECT_TRUE(there) << where;
@@ -285,7 +285,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       if (comes_back) {
         EXPECT_FALSE(there) << "with a server to be reached it is released: " << where;
       }
-      raw.del(of);
+      raw.del(lease_name);
     }
   }
   EXPECT_GT(outcomes[static_cast<std::size_t>(ReleaseOutcome::released)], 0);

@@ -81,12 +81,12 @@ TEST_P(ClientConnections, ConnectionsCloseWithClient) {
 
 TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
   constexpr std::size_t bound = 9;  // the current connection, and Link::Options::max_draining
-  Client doubtful(proxy.url());
+  Client proxied(proxy.url());
   for (std::size_t i = 0; i <= bound; ++i) {
-    ASSERT_TRUE(reachable(doubtful));
+    ASSERT_TRUE(reachable(proxied));
     proxy.withhold_replies();
     const std::string of = key + std::to_string(i);
-    unknown_of(doubtful.try_acquire<Lease>(of, with_op_timeout(300ms)));
+    unknown_of(proxied.try_acquire<Lease>(of, with_op_timeout(300ms)));
     EXPECT_TRUE(eventually([&] { return !raw.exists(of); })) << "withdrawn behind it";
   }
   EXPECT_EQ(proxy.connections(), bound + 1);
@@ -94,7 +94,7 @@ TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
   EXPECT_TRUE(proxy.stats(1).open) << "closed while a reply was pending";
   proxy.heal();
   EXPECT_TRUE(eventually([&] {
-    if (!doubtful.ping().has_value()) return false;
+    if (!proxied.ping().has_value()) return false;
     for (std::size_t i = 0; i < bound; ++i) {
       if (proxy.stats(i).open) return false;
     }

@@ -22,7 +22,7 @@ class ReplicaAckRules : public ScriptedBackend {
  protected:
   Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
 
-  const std::string whole{script_result({"touched", 60'000})};
+  const std::string enough_time_left{script_result({"touched", 60'000})};
   const std::string one_replica{":1\r\n"}, time{script_result({"time", server_time})};
   ManualClock clock;
   BlockingBackend acked{proxy.url(), {.acks = 1, .clock = &clock}};
@@ -50,21 +50,21 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
 // The client releases a lease that the replicas have not confirmed. It must not acquire again with the same owner
 // token, because that release may still be in flight and would end the new lease.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
-  set_replies({granted, whole, closed, released});
+  set_replies({granted, enough_time_left, closed, released});
   EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", with_op_timeout(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
 // The error must be not_ready because that error is temporary, so that a waiting acquire keeps trying.
 TEST_F(ReplicaAckRules, AckedRenewalIsNotReadyIfNodeIsReplaced) {
-  set_replies({renewed, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
+  set_replies({renewed, enough_time_left, "-UNBLOCKED force unblock from blocking operation\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
   set_replies({renewed, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
 }
 
 TEST_F(ReplicaAckRules, RenewalIsUnknownIfAckConnectionBreaks) {
-  set_replies({renewed, whole, closed, renewed, whole, one_replica, time});
+  set_replies({renewed, enough_time_left, closed, renewed, enough_time_left, one_replica, time});
   EXPECT_EQ(renew().outcome, RenewOutcome::unknown);
   EXPECT_EQ(renew().outcome, RenewOutcome::renewed);
 }

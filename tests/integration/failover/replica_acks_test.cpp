@@ -21,7 +21,7 @@ class Acks : public OnItsOwnServer {
 
   // Configures the primary before the replica starts. By default, the primary would wait five seconds for more replicas
   // before it sends its data.
-  const bool at_once{(raw.config_set("repl-diskless-sync-delay", "0"), true)};
+  const bool sync_delay_disabled{(raw.config_set("repl-diskless-sync-delay", "0"), true)};
   RedisServer replica{{"replicaof 127.0.0.1 " + std::to_string(server.port())}};
   RawClient at_replica{replica.unix_url()};
 };

@@ -10,7 +10,7 @@ namespace {
 
 // Starts candidates and followers on threads. `history` gets "+a" when candidate "a" begins to lead, and "-a" when its
 // work ends. `seen` gets the label of each leader that a follower sees, or "?" if there is none.
-struct Replicas {
+struct Participants {
   std::jthread candidate(Client& client, const std::string& label) {
     const auto work = [this, label](const LeaseGuard& guard) {
       const FencingToken term = guard.fencing_token();
@@ -20,16 +20,16 @@ struct Replicas {
       sleep_for(100ms);
       history += "-" + label;
     };
-    return settle(std::jthread([&client, label, work](const std::stop_token& stop) {
+    return wait_until_started(std::jthread([&client, label, work](const std::stop_token& stop) {
       run_as_leader(client, "leader", {.ttl = 3s, .label = label}, stop, work);
     }));
   }
   std::jthread follower(Client& client) {
-    return settle(std::jthread([this, &client](const std::stop_token& stop) {
+    return wait_until_started(std::jthread([this, &client](const std::stop_token& stop) {
       watch_leader(client, "leader", stop, [this](const auto& leader) { seen += leader ? leader->label : "?"; });
     }));
   }
-  static std::jthread settle(std::jthread thread) {
+  static std::jthread wait_until_started(std::jthread thread) {
     sleep_for(510ms);
     return thread;
   }
@@ -38,7 +38,7 @@ struct Replicas {
   FencingToken last_term{};
 };
 
-struct Election : EachBackend, Replicas {};
+struct Election : EachBackend, Participants {};
 INSTANTIATE_TEST_SUITE_P(, Election, all_backends, backend_name);
 
 TEST_P(Election, NextLeadsAsSoonAsTheWorkHasEnded) {
@@ -71,7 +71,7 @@ TEST_P(Election, LeaderStandsAgainAfterALoss) {
   EXPECT_EQ(history, "+a-a+a");
 }
 
-struct ElectionAtServer : OneServer, Replicas {};
+struct ElectionAtServer : OneServer, Participants {};
 
 TEST_F(ElectionAtServer, OutageEndsTheTermButNotTheCandidacy) {
   const auto a = candidate(client, "a"), watcher = follower(other);

@@ -58,12 +58,12 @@ TEST_P(Destructors, DestructorsAreBoundedWhenServerIsDown) {
 }
 
 TEST_P(Destructors, LeaseOutlivesClientAndStillReleases) {
-  auto mortal = std::make_unique<Client>(url);
-  Lease released = acquire_lease(*mortal, key + "1");
-  std::optional<Lease> dropped = acquire_lease(*mortal, key + "2");
+  auto short_lived = std::make_unique<Client>(url);
+  Lease released = acquire_lease(*short_lived, key + "1");
+  std::optional<Lease> dropped = acquire_lease(*short_lived, key + "2");
   std::optional<LeaseGuard> guard;
-  guard.emplace(*mortal, key + "3");
-  mortal.reset();
+  guard.emplace(*short_lived, key + "3");
+  short_lived.reset();
   EXPECT_TRUE(released.held());
   EXPECT_EQ(released.renew(), RenewOutcome::renewed);
   EXPECT_EQ(released.release(), ReleaseOutcome::released);
@@ -74,11 +74,11 @@ TEST_P(Destructors, LeaseOutlivesClientAndStillReleases) {
 
 TEST_P(Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   FaultProxy proxy(url);
-  auto mortal = std::make_unique<Client>(proxy.url());
-  ASSERT_TRUE(reachable(*mortal));
+  auto short_lived = std::make_unique<Client>(proxy.url());
+  ASSERT_TRUE(reachable(*short_lived));
   proxy.withhold_replies();
-  (void)unknown_of(mortal->try_acquire<Lease>(key, with_op_timeout(op_timeout)));
-  expect_within_one_op_timeout("Client", [&] { mortal.reset(); });
+  (void)unknown_of(short_lived->try_acquire<Lease>(key, with_op_timeout(op_timeout)));
+  expect_within_one_op_timeout("Client", [&] { short_lived.reset(); });
   EXPECT_TRUE(raw.exists(meta_key_of(key))) << "it was never granted";
   EXPECT_FALSE(raw.exists(key));
 }

@@ -21,7 +21,7 @@ class LateLeaseReply : public ::testing::Test {
  protected:
   // Makes each request of the kind `what` ("acquire", "renew" or "release") seem to take `time`, by advancing the clock
   // when the backend has carried it out.
-  void take_for(std::string_view what, LeaseClock::duration time) {
+  void delay_reply(std::string_view what, LeaseClock::duration time) {
     spy.after = [=, this](std::string_view verb) {
       if (verb == what) clock.advance(time);
     };
@@ -35,7 +35,7 @@ class LateLeaseReply : public ::testing::Test {
 TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
   Lease lease = acquire_lease(client, "key", {.ttl = 10s});
   clock.advance(5s);
-  take_for("renew", 6s);
+  delay_reply("renew", 6s);
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_FALSE(lease.held());
   EXPECT_EQ(lease.loss(), LossCause::deadline);
@@ -48,7 +48,7 @@ TEST_F(LateLeaseReply, LateReleaseReplyReportsPassedDeadline) {
     Lease lease = acquire_lease(client, "key", {.ttl = 10s});
     clock.advance(5s);
     ASSERT_TRUE(client.break_lease("key").value());
-    take_for("release", late);
+    delay_reply("release", late);
     EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
     EXPECT_EQ(lease.loss(), cause);
   }
@@ -61,7 +61,7 @@ TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
     Lease lease = acquire_lease(counted, "key", {.ttl = 10s});
     clock.advance(5s);
     ASSERT_TRUE(client.break_lease("key").value());
-    take_for("release", late);
+    delay_reply("release", late);
     EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   }
   const MetricsSnapshot seen = metrics->snapshot();
@@ -102,7 +102,7 @@ TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
 TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
   Lease giver = acquire_lease(client, "key", {.ttl = 10s});
   giver.abandon();
-  take_for("renew", 11s);
+  delay_reply("renew", 11s);
   Lease lease = client.adopt("key", giver.token(), {.ttl = 10s});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_FALSE(lease.held());
@@ -113,7 +113,7 @@ TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
 TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
   Deadline asked{}, withdrawn{};
   spy.before = [&](std::string_view verb) { (verb == "acquire" ? asked : withdrawn) = spy.limit; };
-  take_for("acquire", 11s);
+  delay_reply("acquire", 11s);
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("key", {.ttl = 10s, .op_timeout = 3s})), AcquireOutcome::unavailable);
   EXPECT_NE(withdrawn, Deadline{});
   EXPECT_LE(withdrawn, asked);
@@ -129,7 +129,7 @@ TEST_F(LateLeaseReply, WaitGoesOnAfterItsGrantHasExpiredInAPause) {
   EXPECT_EQ(acquires, 3);
   EXPECT_EQ(client.inspect("key").value().fence, lease.fencing_token());
 
-  take_for("acquire", 11s);
+  delay_reply("acquire", 11s);
   EXPECT_EQ(error_of(client.try_acquire<Lease>("other", {.ttl = 10s, .wait = 30s})).code, Errc::timed_out);
 }
 

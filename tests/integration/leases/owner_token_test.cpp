@@ -34,8 +34,8 @@ class OwnerTokenUse : public EachTransport {
   // timed out, `meanwhile` is called on another thread with that request's owner token.
   BasicAcquireResult<Lease> acquire_unanswered(FaultProxy& proxy,
                                                const std::function<void(const std::string&)>& meanwhile) {
-    const Client doubtful(proxy.url());
-    EXPECT_TRUE(reachable(doubtful));
+    const Client proxied(proxy.url());
+    EXPECT_TRUE(reachable(proxied));
     proxy.withhold_replies();
     const std::jthread other([&] {
       ASSERT_TRUE(eventually([&] { return raw.exists(key); }));
@@ -43,7 +43,7 @@ class OwnerTokenUse : public EachTransport {
       std::this_thread::sleep_for(1'500ms);
       meanwhile(token);
     });
-    return doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 1s});
+    return proxied.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 1s});
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, OwnerTokenUse, all_transports, transport_name);
@@ -61,8 +61,8 @@ TEST_P(OwnerTokenUse, BusyReplyAlsoConsumesToken) {
 // the retry again, as if it had been delayed. The Client must withdraw that grant too.
 TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url());
+  ASSERT_TRUE(reachable(proxied));
   raw.command({"SCRIPT", "LOAD", std::string(detail::Scripts::queue_acquire.source())});  // for the second request
   proxy.withhold_replies();
   Monitor monitor(server.url());
@@ -81,7 +81,7 @@ TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
     stop.request_stop();
     proxy.cut_all();
   });
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
+  (void)unknown_of(proxied.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
   cutter.join();
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 1s));
   EXPECT_TRUE(eventually([&] { return raw.command(second), raw.exists(key); })) << "it is refused already";
@@ -131,15 +131,15 @@ TEST_P(OwnerTokenUse, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
 
 TEST_P(OwnerTokenUse, AWithdrawnTokenIsNeverSentAgain) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
+  Client proxied(proxy.url());
   Monitor monitor(server.url());
-  (void)acquire_without_reply(doubtful, proxy, key);
+  (void)acquire_without_reply(proxied, proxy, key);
   const std::string token = tokens_of(monitor.lines()).at(0);
   proxy.heal();
   std::this_thread::sleep_for(1s);
   EXPECT_FALSE(raw.exists(key));
   monitor.clear();
-  const Lease lease = acquire_lease(doubtful, key);
+  const Lease lease = acquire_lease(proxied, key);
   EXPECT_NE(lease.token().str(), token);
   for (const auto& line : monitor.lines()) EXPECT_FALSE(contains(line.line, token)) << line.line;
 }

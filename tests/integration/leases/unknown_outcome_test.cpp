@@ -35,11 +35,11 @@ TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndLeavesNoKey) {
 
 TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url());
+  ASSERT_TRUE(reachable(proxied));
   Monitor monitor(server.url());
   proxy.withhold_replies();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(1s)));
+  (void)unknown_of(proxied.try_acquire<Lease>(key, with_op_timeout(1s)));
   std::string token;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() && line.name() == "SET" && line.argv[1] == key) token = line.argv[2];
@@ -57,10 +57,10 @@ TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
 
 TEST_P(UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url());
+  ASSERT_TRUE(reachable(proxied));
   proxy.withhold_requests();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(150ms)));
+  (void)unknown_of(proxied.try_acquire<Lease>(key, with_op_timeout(150ms)));
   std::this_thread::sleep_for(300ms);
   Monitor monitor(server.url());
   const auto before = proxy.stats(0).down;
@@ -98,11 +98,11 @@ TEST_P(UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
 TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
   FaultProxy proxy(url);
   const auto metrics = std::make_shared<Metrics>();
-  Client doubtful(proxy.url(), {.observer = metrics});
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url(), {.observer = metrics});
+  ASSERT_TRUE(reachable(proxied));
   proxy.withhold_requests();
   const Deadline begun = LeaseClock::now();
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, with_op_timeout(300ms)));
+  (void)unknown_of(proxied.try_acquire<Lease>(key, with_op_timeout(300ms)));
   proxy.cut_all();  // the request is lost, but the Client cannot know that
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
@@ -111,8 +111,8 @@ TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRe
 
 TEST_P(UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  Lease lease = acquire_lease(doubtful, key, with_op_timeout(1s));
+  Client proxied(proxy.url());
+  Lease lease = acquire_lease(proxied, key, with_op_timeout(1s));
   const Deadline before = lease.deadline();
   proxy.withhold_replies();
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);

@@ -109,7 +109,7 @@ class WithdrawalsAtShutdown : public TokenLeftOnServer {
   // Creates a Client and calls `prepare`, which must leave it with a pending withdrawal. Returns how long it then takes
   // to destroy the Client.
   template <class Prepare>
-  Millis end_of_client(const std::string& url, Prepare prepare) {
+  Millis time_client_destruction(const std::string& url, Prepare prepare) {
     std::optional<Client> client(std::in_place, url);
     prepare(*client);
     const Stopwatch watch;
@@ -120,7 +120,7 @@ class WithdrawalsAtShutdown : public TokenLeftOnServer {
 
 TEST_F(WithdrawalsAtShutdown, ShutdownWithdrawsTokenIfServerReplies) {
   FaultProxy proxy(server.url());
-  const Millis took = end_of_client(proxy.url(), [&](Client& client) {
+  const Millis took = time_client_destruction(proxy.url(), [&](Client& client) {
     std::optional<Lease> lease = acquire_lease(client, key, with_op_timeout(1s));
     proxy.refuse();
     proxy.cut_all();
@@ -135,7 +135,7 @@ TEST_F(WithdrawalsAtShutdown, ShutdownWithdrawsTokenIfServerReplies) {
 TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   for (const Millis before : {0ms, 500ms}) {
     std::optional<ServerPause> stopped;
-    const Millis took = end_of_client(server.url(), [&](Client& client) {
+    const Millis took = time_client_destruction(server.url(), [&](Client& client) {
       ASSERT_TRUE(reachable(client));
       std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
       stopped.emplace(server);
@@ -148,7 +148,7 @@ TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
 
 TEST_F(WithdrawalsAtShutdown, ShutdownGivesWithdrawalOneOpTimeoutDespiteBackoff) {
   std::optional<ServerPause> stopped;
-  const Millis took = end_of_client(server.url(), [&](Client& client) {
+  const Millis took = time_client_destruction(server.url(), [&](Client& client) {
     std::optional<Lease> lease = acquire_lease(client, fresh_key(), with_op_timeout(op_timeout));
     raw.config_set("min-replicas-to-write", "1");
     lease.reset();
@@ -162,7 +162,7 @@ TEST_F(WithdrawalsAtShutdown, ShutdownGivesWithdrawalOneOpTimeoutDespiteBackoff)
 TEST_F(WithdrawalsAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
   FaultProxy proxy(server.url());
   for (const bool hangs : {false, true}) {
-    const Millis took = end_of_client(proxy.url(), [&](Client& client) {
+    const Millis took = time_client_destruction(proxy.url(), [&](Client& client) {
       proxy.refuse(false);
       proxy.on_new({});
       ASSERT_TRUE(reachable(client));

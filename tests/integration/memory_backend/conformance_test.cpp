@@ -47,17 +47,17 @@ class MemoryModel {
  public:
   explicit MemoryModel(std::uint64_t seed) : has_shares_(seed % 2 == 1) {
     Dice dice(~seed);
-    for (std::size_t i = 0; i < askers_.size(); ++i) {
-      Asker& asker = askers_[i];
-      asker.label = "asker" + std::to_string(i);
-      asker.name = seed % 2 == 0 ? i / 3 : 0;
-      asker.ttl = odd(dice, 30);
+    for (std::size_t i = 0; i < contenders_.size(); ++i) {
+      Contender& contender = contenders_[i];
+      contender.label = "contender" + std::to_string(i);
+      contender.name = seed % 2 == 0 ? i / 3 : 0;
+      contender.ttl = random_duration(dice, 30);
       if (has_shares_ && dice.chance(80)) {
-        asker.share = random_share(dice);
+        contender.share = random_share(dice);
       } else if (dice.chance(30)) {
-        asker.min_hold = odd(dice, 30);
+        contender.min_hold = random_duration(dice, 30);
       }
-      begin(asker);
+      begin(contender);
     }
   }
 
@@ -66,36 +66,36 @@ class MemoryModel {
   ComparedStep step(FrozenClockServer& server, Dice dice) {
     pass(Millis(10 + 10 * dice.one_of(dice.chance(20) ? 60 : 4)));
     server.move_clock(now_);
-    Asker* asker = &askers_[dice.one_of(askers_.size())];
+    Contender* contender = &contenders_[dice.one_of(contenders_.size())];
     std::uint64_t what = dice.one_of(100);
     // If the first waiter could have the lease now, it makes the next request, as a real waiter does when the lease
     // ends. Another call could give different results, because a server hands an expired lease over only when somebody
     // asks for it, while the memory backend also does so in other calls.
-    const Result<LeaseInfo> info = backend_.inspect(names[asker->name], generous_timeout());
+    const Result<LeaseInfo> info = backend_.inspect(names[contender->name], generous_timeout());
     if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
-      asker = &*std::ranges::find(askers_, first, &Asker::label);
+      contender = &*std::ranges::find(contenders_, first, &Contender::label);
       what = 30;
     }
-    ComparedStep compared = what < 25   ? acquire(server, *asker)
-                            : what < 55 ? ask(server, *asker, what < 50 ? QueueMode::queue : QueueMode::last)
-                            : what < 75 ? release(server, *asker)
-                            : what < 90 ? renew(server, *asker, dice.chance(50))
-                            : what < 95 || asker->name == 0 ? take(server, names[asker->name])
-                                                            : write(server, dice);
+    ComparedStep compared = what < 25   ? acquire(server, *contender)
+                            : what < 55 ? ask(server, *contender, what < 50 ? QueueMode::queue : QueueMode::last)
+                            : what < 75 ? release(server, *contender)
+                            : what < 90 ? renew(server, *contender, dice.chance(50))
+                            : what < 95 || contender->name == 0 ? break_lease(server, names[contender->name])
+                                                                : write(server, dice);
     compared.asked = std::to_string((now_ - simulated_start_us) / 1'000) + " ms: " + compared.asked;
-    if (asker->name == 1) compared = with_value(server, std::move(compared));
-    return with_state(server, asker->name, std::move(compared));
+    if (contender->name == 1) compared = with_value(server, std::move(compared));
+    return with_state(server, contender->name, std::move(compared));
   }
 
  private:
-  struct Asker {
+  struct Contender {
     std::string label, token, entry;
     std::size_t name{};
     Share share{};
     Millis ttl{}, min_hold{};
     std::int64_t arrival{};
-    // This is true once the asker's wait has ended, with or without the lease.
+    // This is true once the contender's wait has ended, with or without the lease.
     bool served{false};
     std::unique_ptr<BlockingWaiter> waits;
   };
@@ -105,7 +105,7 @@ class MemoryModel {
   // Returns a random duration of 5 ms, 15 ms, 25 ms and so on. All calls happen at multiples of 10 ms, so nothing
   // expires at the very moment of a call. That matters because a server keeps a key for up to 1 ms longer than the
   // memory backend does.
-  static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
+  static Millis random_duration(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
   static Share random_share(Dice& dice) {
     if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_limit};
     return {Share::Kind::semaphore, dice.chance(25) ? 2U : 1U, static_cast<std::uint32_t>(2 + dice.one_of(3))};
@@ -127,20 +127,20 @@ class MemoryModel {
     now_ += time.count() * 1'000;
   }
 
-  AcquireRequest request_of(const Asker& asker) const {
-    return {.key = names[asker.name],
-            .token = asker.token,
-            .ttl = std::max(asker.ttl, asker.min_hold),
+  AcquireRequest request_of(const Contender& contender) const {
+    return {.key = names[contender.name],
+            .token = contender.token,
+            .ttl = std::max(contender.ttl, contender.min_hold),
             .holder = "host:1",
-            .label = asker.label};
+            .label = contender.label};
   }
-  // Gives the asker a new waiter, with a new owner token.
-  void begin(Asker& asker) {
-    asker.waits = std::make_unique<BlockingWaiter>(backend_, request_of(asker), asker.share);
-    asker.token = asker.waits->token().str();
-    asker.arrival = 0;
-    asker.served = false;
-    asker.entry.clear();
+  // Gives the contender a new waiter, with a new owner token.
+  void begin(Contender& contender) {
+    contender.waits = std::make_unique<BlockingWaiter>(backend_, request_of(contender), contender.share);
+    contender.token = contender.waits->token().str();
+    contender.arrival = 0;
+    contender.served = false;
+    contender.entry.clear();
   }
 
   static std::string text_of(const Acquisition& reply) {
@@ -163,29 +163,29 @@ class MemoryModel {
   // The library may choose a script by the previous reply, but this test sends all requests before it reads any reply.
   // So it always uses the script that can handle every state that may occur in the sequence.
   ScriptKind script_kind() const { return has_shares_ ? ScriptKind::shares : ScriptKind::queue; }
-  void add_acquire(FrozenClockServer& server, const Asker& asker, const QueueRequest& queue) {
-    encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), FrozenClockServer::deadline,
-                   queue);
+  void add_acquire(FrozenClockServer& server, const Contender& contender, const QueueRequest& queue) {
+    encode_acquire(server.script(), script_kind(), default_retention, request_of(contender),
+                   FrozenClockServer::deadline, queue);
   }
 
-  ComparedStep acquire(FrozenClockServer& server, Asker& asker) {
-    add_acquire(server, asker, {});
-    return {asker.label + " tries", explained(backend_.acquire(request_of(asker), generous_timeout())),
-            [token = asker.token](FrozenClockServer& at) {
+  ComparedStep acquire(FrozenClockServer& server, Contender& contender) {
+    add_acquire(server, contender, {});
+    return {contender.label + " tries", explained(backend_.acquire(request_of(contender), generous_timeout())),
+            [token = contender.token](FrozenClockServer& at) {
               return explained(decode_acquire(at.response(), token).outcome);
             }};
   }
 
-  ComparedStep ask(FrozenClockServer& server, Asker& asker, QueueMode how) {
-    if (asker.served) begin(asker);
-    const WaitReply reply = asker.waits->request(how, lifetime, generous_timeout());
-    asker.entry = QueueEntry::make(asker.token, request_of(asker), lifetime, "all");
+  ComparedStep ask(FrozenClockServer& server, Contender& contender, QueueMode how) {
+    if (contender.served) begin(contender);
+    const WaitReply reply = contender.waits->request(how, lifetime, generous_timeout());
+    contender.entry = QueueEntry::make(contender.token, request_of(contender), lifetime, "all");
     const auto action = how == QueueMode::last ? QueueRequest::Action::leave : QueueRequest::Action::join;
-    add_acquire(server, asker, {action, asker.entry, asker.arrival, lifetime, "all"});
-    asker.served = !reply.position;
-    if (!asker.served && asker.arrival == 0) asker.arrival = now_;
-    return {asker.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"), text_of(reply),
-            [token = asker.token](FrozenClockServer& at) {
+    add_acquire(server, contender, {action, contender.entry, contender.arrival, lifetime, "all"});
+    contender.served = !reply.position;
+    if (!contender.served && contender.arrival == 0) contender.arrival = now_;
+    return {contender.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"),
+            text_of(reply), [token = contender.token](FrozenClockServer& at) {
               const AcquireReply real = decode_acquire(at.response(), token);
               return real.position ? text_of(*real.position) : text_of(real.outcome);
             }};
@@ -195,15 +195,15 @@ class MemoryModel {
     if (reply.outcome == ReleaseOutcome::released) return "released";
     return reply.cause == LossCause::gone ? "not held, gone" : "not held, taken";
   }
-  ComparedStep release(FrozenClockServer& server, Asker& asker) {
+  ComparedStep release(FrozenClockServer& server, Contender& contender) {
     std::optional<Millis> min_hold;
-    if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
-    const std::string token = asker.token, entry = asker.entry;
-    const std::string_view name = names[asker.name];
-    const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(generous_timeout())
-                           : min_hold ? backend_.release_after(name, asker.token, *min_hold, generous_timeout())
-                                      : backend_.release(name, asker.token, generous_timeout());
-    begin(asker);
+    if (contender.min_hold > Millis(0)) min_hold = contender.min_hold;
+    const std::string token = contender.token, entry = contender.entry;
+    const std::string_view name = names[contender.name];
+    const Released reply = contender.arrival != 0 && !min_hold ? contender.waits->leave(generous_timeout())
+                           : min_hold ? backend_.release_after(name, contender.token, *min_hold, generous_timeout())
+                                      : backend_.release(name, contender.token, generous_timeout());
+    begin(contender);
 
     // Only queue/release.lua supports min_hold, and it leaves shares to shares/release.lua. So if there may be shares,
     // we send both scripts. The second is left out if the key must remain for its min_hold.
@@ -220,7 +220,7 @@ class MemoryModel {
       return text_of(
           decode_release(next_release_script(ScriptKind::queue, first) ? second : first, ReleaseKind::release));
     };
-    return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
+    return {contender.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
             answered};
   }
 
@@ -231,18 +231,18 @@ class MemoryModel {
     if (is_vague) return "lost";
     return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
-  // Renews or adopts the asker's lease. A lease with a min_hold is always renewed by the adopt script, because its key
-  // remains after a release, and the ordinary renewal script cannot see that it was released.
-  ComparedStep renew(FrozenClockServer& server, Asker& asker, bool adopts) {
+  // Renews or adopts the contender's lease. A lease with a min_hold is always renewed by the adopt script, because its
+  // key remains after a release, and the ordinary renewal script cannot see that it was released.
+  ComparedStep renew(FrozenClockServer& server, Contender& contender, bool adopts) {
     // Shares have no adopt script. Adopting one only extends `meta` and then renews it, so we send a plain renewal.
-    adopts = (adopts || asker.min_hold > Millis(0)) && asker.share.kind == Share::Kind::exclusive;
-    const std::string_view name = names[asker.name];
-    const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
-    if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
-    if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl});
-    const Renewal reply = adopts ? backend_.adopt(name, asker.token, asker.ttl, generous_timeout())
-                                 : backend_.renew(name, asker.token, asker.ttl, generous_timeout());
-    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague),
+    adopts = (adopts || contender.min_hold > Millis(0)) && contender.share.kind == Share::Kind::exclusive;
+    const std::string_view name = names[contender.name];
+    const bool vague = has_shares_ && contender.share.kind == Share::Kind::exclusive;
+    if (adopts) encode_adopt(server.script(), default_retention, {name, contender.token, contender.ttl});
+    if (!adopts) encode_renew(server.script(), default_retention, {name, contender.token, contender.ttl});
+    const Renewal reply = adopts ? backend_.adopt(name, contender.token, contender.ttl, generous_timeout())
+                                 : backend_.renew(name, contender.token, contender.ttl, generous_timeout());
+    return {contender.label + (adopts ? " adopts" : " renews"), text_of(reply, vague),
             [adopts, vague](FrozenClockServer& at) {
               return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()), vague);
             }};
@@ -251,7 +251,7 @@ class MemoryModel {
   static std::string text_of(const Result<bool>& reply) {
     return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
   }
-  ComparedStep take(FrozenClockServer& server, std::string_view name) {
+  ComparedStep break_lease(FrozenClockServer& server, std::string_view name) {
     encode_break(server.script(), default_retention, name, BreakMode::force);
     return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, generous_timeout())),
             [](FrozenClockServer& at) { return text_of(decode_break(at.response())); }};
@@ -312,7 +312,7 @@ class MemoryModel {
   const bool has_shares_;
   std::unique_ptr<ManualClock> clock_{std::make_unique<ManualClock>()};
   BlockingBackend backend_{"memory:", {.clock = clock_.get()}};
-  std::array<Asker, 5> askers_;
+  std::array<Contender, 5> contenders_;
   std::array<Fences, names.size()> fences_;
   std::shared_ptr<std::array<Fences, names.size()>> at_server_{std::make_shared<std::array<Fences, names.size()>>()};
   std::int64_t now_{simulated_start_us};

@@ -121,7 +121,7 @@ class EndsTheClient final : public Observer {
   struct Report {
     std::atomic<Handles*> handles{nullptr};
     std::atomic<bool> ended{false}, gone{false};
-    std::atomic<int> misplaced{0}, behind{0};
+    std::atomic<int> misplaced{0}, events_after_client_end{0};
   };
   // Only events of the given `kind` match, or all events if `kind` is empty. They must be delivered on one of the
   // library's threads if `background` is true, and on the caller's thread otherwise.
@@ -133,7 +133,7 @@ class EndsTheClient final : public Observer {
   }
   void on_event(const Event& event) noexcept override {
     report_.misplaced += on_renewal_thread();
-    report_.behind += background_ && report_.ended && on_library_thread();
+    report_.events_after_client_end += background_ && report_.ended && on_library_thread();
     if (kind_.value_or(event.kind) != event.kind || on_library_thread() != background_) return;
     Handles* const handles = report_.handles.exchange(nullptr);
     if (handles == nullptr) return;
@@ -190,7 +190,7 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
     EXPECT_TRUE(eventually([&] { return report.gone.load(); })) << "something of the Client is left";
     EXPECT_EQ(report.misplaced, 0);
-    EXPECT_EQ(report.behind, 0) << "told behind its Client's end";
+    EXPECT_EQ(report.events_after_client_end, 0) << "told behind its Client's end";
     EXPECT_LE(calls, 50);
     if (HasFailure()) break;
   }

@@ -13,8 +13,8 @@ namespace {
 using namespace testing_support;
 
 struct Counts : Observer {
-  std::atomic<int> acquisitions{0}, refusals{0}, doubts{0}, absences{0}, waiters{0}, waits{0}, renewals{0},
-      failed_renewals{0}, losses{0}, releases{0}, failed_releases{0}, connections{0}, wrong{0};
+  std::atomic<int> acquisitions{0}, refusals{0}, unknown_events{0}, unavailable_events{0}, waiters{0}, waits{0},
+      renewals{0}, failed_renewals{0}, losses{0}, releases{0}, failed_releases{0}, connections{0}, wrong{0};
   std::string server{"127.0.0.1"};
 
   void check(const Event& event, bool has_key) {
@@ -28,8 +28,8 @@ struct Counts : Observer {
     switch (e.kind) {
       case acquired: ++acquisitions; break;
       case busy: ++refusals; break;
-      case unknown: doubts += e.error != nullptr; break;
-      case unavailable: absences += e.error != nullptr; break;
+      case unknown: unknown_events += e.error != nullptr; break;
+      case unavailable: unavailable_events += e.error != nullptr; break;
       case wait_started: ++waiters; break;
       case wait_ended:
         --waiters;
@@ -83,8 +83,8 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   EXPECT_EQ(seen->acquisitions, 6);
   EXPECT_GE(busy_before, 3);
   EXPECT_EQ(seen->refusals, busy_before);
-  EXPECT_EQ(seen->doubts, 1);
-  EXPECT_EQ(seen->absences, 1);
+  EXPECT_EQ(seen->unknown_events, 1);
+  EXPECT_EQ(seen->unavailable_events, 1);
   EXPECT_EQ(seen->renewals, 3);
   EXPECT_EQ(seen->failed_renewals, 1);
   EXPECT_EQ(seen->losses, 2) << "one was found by a renewal, and one by a release";

@@ -124,8 +124,8 @@ TEST_F(ForkedLease, LeaseSurvivesChildExitWithStaticDestructors) {
 TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
   if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
   FaultProxy proxy(server.url());
-  std::optional<Client> doubtful(proxy.url());
-  Lease lease = acquire(*doubtful, "doubtful");
+  std::optional<Client> proxied(proxy.url());
+  Lease lease = acquire(*proxied, "doubtful");
   proxy.stall();
   proxy.refuse();
   proxy.cut_all();
@@ -133,7 +133,7 @@ TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
   const Stopwatch watch;
   expect_success_in_child([&] {
     { const Lease gone = std::move(lease); }
-    doubtful.reset();
+    proxied.reset();
   });
   EXPECT_LT(watch.elapsed_ms(), *long_lease.op_timeout) << "the child waited for the parent's withdrawal";
   EXPECT_TRUE(raw.exists("doubtful"));

@@ -61,16 +61,18 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
   const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(20)};
   const auto before = open_file_count();
   {
-    Client mortal(server.url());
-    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value(); }));
+    Client short_lived(server.url());
+    ASSERT_TRUE(eventually([&] { return short_lived.ping().has_value(); }));
     server.pause();
-    for (int i = 0; i < 100; ++i) (void)mortal.try_acquire<Lease>("doubtful", brisk);
+    for (int i = 0; i < 100; ++i) (void)short_lived.try_acquire<Lease>("doubtful", brisk);
     server.resume();
     // The Client keeps a connection that it has replaced until the outstanding replies have arrived, so the number of
     // descriptors takes a moment to fall.
     constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe
-    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_file_count() <= before + 2L * per_loop; }))
-        << open_file_count() - before << " descriptors";
+    ASSERT_TRUE(eventually([&] {
+      return short_lived.ping().has_value() && open_file_count() <= before + 2L * per_loop;
+    })) << open_file_count() - before
+        << " descriptors";
   }
   EXPECT_EQ(open_file_count(), before);
 }

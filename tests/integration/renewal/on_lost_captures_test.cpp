@@ -79,20 +79,20 @@ TEST(OnLostCaptures, SlowCaptureDestructorDelaysNoRenewal) {
 }
 
 // A thread-local object that delays the exit of its thread. If it has been used, its destructor blocks until the test
-// sets `may_go`.
-struct SlowToGo {
-  static inline std::atomic<int> going{0}, gone{0};
-  static inline std::atomic<bool> may_go{false};
+// sets `may_finish`.
+struct BlockingThreadLocal {
+  static inline std::atomic<int> destructors_started{0}, destructors_finished{0};
+  static inline std::atomic<bool> may_finish{false};
   bool used{false};
-  ~SlowToGo() {
+  ~BlockingThreadLocal() {
     if (!used) return;
-    ++going;
-    while (!may_go) sleep_for(1ms);
+    ++destructors_started;
+    while (!may_finish) sleep_for(1ms);
     sleep_for(100ms);
-    ++gone;
+    ++destructors_finished;
   }
 };
-thread_local SlowToGo slow_to_go;
+thread_local BlockingThreadLocal blocking_thread_local;
 
 TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
   const auto before = thread_count();
@@ -101,19 +101,19 @@ TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
     Client client("memory:", {.clock = &clock});
     const LeaseGuard other(client, "other", long_lease);
     LeaseOptions options = without_renewal(10s);
-    options.on_lost = [](LossCause) { slow_to_go.used = true; };
+    options.on_lost = [](LossCause) { blocking_thread_local.used = true; };
     const LeaseGuard first(client, "first", options);
     clock.advance(10s);
-    EXPECT_TRUE(eventually([] { return SlowToGo::going == 1; }, 20s));
+    EXPECT_TRUE(eventually([] { return BlockingThreadLocal::destructors_started == 1; }, 20s));
     LossRecorder loss;
     options.on_lost = loss.recorder();
     const LeaseGuard second(client, "second", options);
     const Deadline deadline = other.deadline();
     clock.advance(long_lease_renewal_time);
     EXPECT_TRUE(eventually([&] { return loss.times == 1 && other.deadline() > deadline; }));
-    SlowToGo::may_go = true;
+    BlockingThreadLocal::may_finish = true;
   }
-  EXPECT_EQ(SlowToGo::gone, 1) << "it outlives its Client";
+  EXPECT_EQ(BlockingThreadLocal::destructors_finished, 1) << "it outlives its Client";
   EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
@@ -175,8 +175,8 @@ TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
 }
 
 // A set of leases that are all lost at the same moment, and whose on_lost callbacks run concurrently.
-struct Ring {
-  explicit Ring(int size, int clients_wanted) : loss(size), guards(static_cast<std::size_t>(size)) {
+struct SimultaneousLosses {
+  explicit SimultaneousLosses(int size, int clients_wanted) : loss(size), guards(static_cast<std::size_t>(size)) {
     for (int i = 0; i < clients_wanted; ++i)
       clients.emplace_back(std::in_place, "memory:", ClientOptions{.clock = &clock});
   }
@@ -203,43 +203,43 @@ struct Ring {
   std::vector<std::optional<LeaseGuard>> guards;
 };
 
-// Expects all callbacks to return. If they are deadlocked, the Ring is leaked, because its destructor would hang too.
-void expect_to_end(std::unique_ptr<Ring> ring) {
-  const int all = static_cast<int>(ring->guards.size());
-  const bool ended = eventually([&] { return ring->over == all; });
-  EXPECT_TRUE(ended) << ring->over << " of " << all;
-  if (!ended) (void)ring.release();
+// Expects all callbacks to return. If they are deadlocked, `losses` is leaked, because its destructor would hang too.
+void expect_to_end(std::unique_ptr<SimultaneousLosses> losses) {
+  const int all = static_cast<int>(losses->guards.size());
+  const bool ended = eventually([&] { return losses->over == all; });
+  EXPECT_TRUE(ended) << losses->over << " of " << all;
+  if (!ended) (void)losses.release();
 }
 
 TEST(OnLostClientCycle, CallbacksDestroyingEachOthersClientsDoNotDeadlock) {
   const auto before = thread_count();
   for (int round = 0; round < 20; ++round) {
-    auto ring = std::make_unique<Ring>(3, 3);
-    ring->lose_all([&ring = *ring](std::size_t i) { ring.clients[ring.next(i)].reset(); });
-    expect_to_end(std::move(ring));
+    auto losses = std::make_unique<SimultaneousLosses>(3, 3);
+    losses->lose_all([&losses = *losses](std::size_t i) { losses.clients[losses.next(i)].reset(); });
+    expect_to_end(std::move(losses));
   }
   EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
 }
 
 TEST(OnLostClientGuardCycle, CallbacksDestroyingClientAndGuardDoNotDeadlock) {
   for (int round = 0; round < 20; ++round) {
-    auto ring = std::make_unique<Ring>(2, 1);
-    ring->lose_all([&ring = *ring](std::size_t i) {
+    auto losses = std::make_unique<SimultaneousLosses>(2, 1);
+    losses->lose_all([&losses = *losses](std::size_t i) {
       if (i == 0) {
-        ring.clients[0].reset();
+        losses.clients[0].reset();
       } else {
-        ring.guards[0].reset();
+        losses.guards[0].reset();
       }
     });
-    expect_to_end(std::move(ring));
+    expect_to_end(std::move(losses));
   }
 }
 
 TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLost) {
   for (int round = 0; round < 5; ++round) {
     std::atomic<bool> slow_is_over{false}, was_over{false};
-    auto ring = std::make_unique<Ring>(2, 1);
-    ring->lose_all([&, &all = *ring](std::size_t i) {
+    auto losses = std::make_unique<SimultaneousLosses>(2, 1);
+    losses->lose_all([&, &all = *losses](std::size_t i) {
       if (i == 0) {
         all.guards[1].reset();
         was_over = slow_is_over.load();
@@ -248,7 +248,7 @@ TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLost) {
         slow_is_over = true;
       }
     });
-    expect_to_end(std::move(ring));
+    expect_to_end(std::move(losses));
     EXPECT_TRUE(was_over) << "what it refers to may be gone by now";
   }
 }

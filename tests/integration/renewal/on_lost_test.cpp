@@ -30,7 +30,7 @@ class OnLostReentrancy : public ::testing::TestWithParam<NotifiedBy> {
     clock.advance(long_lease.ttl);
   }
   // Waits for the callback to return, and returns whether it has set `done`.
-  bool soon() {
+  bool callback_succeeded() {
     return eventually([&] { return over.load(); }) && done;
   }
 
@@ -54,7 +54,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyGuard) {
     guard.reset();
     done = true;
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   EXPECT_TRUE(reachable(client));
 }
@@ -67,7 +67,7 @@ TEST_P(OnLostReentrancy, OnLostMayReleaseGuard) {
     outcome = guard->release();
     done = true;
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
   EXPECT_EQ(outcome, ReleaseOutcome::not_held);
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
 }
@@ -79,7 +79,7 @@ TEST_P(OnLostReentrancy, OnLostMayAcquireAnotherLease) {
     guard.emplace(acquire_guard(client, key + "next", with_ttl(30s)));
     done = guard->held();
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
   const std::scoped_lock lock(mutex);
   EXPECT_TRUE(guard->held());
   EXPECT_TRUE(raw.exists(key + "next"));
@@ -92,7 +92,7 @@ TEST_P(OnLostReentrancy, OnLostMayMoveAssignGuard) {
     *guard = acquire_guard(client, key + "next", with_ttl(30s));
     done = guard->held();
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
 }
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyClient) {
@@ -102,7 +102,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyClient) {
     client.reset();
     done = true;
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
   const std::scoped_lock lock(mutex);
   EXPECT_FALSE(guard->held());
   EXPECT_TRUE(guard->stop_token().stop_requested());
@@ -117,7 +117,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyClientThenGuard) {
     guard.reset();
     done = true;
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
 }
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyGuardThenClient) {
@@ -128,7 +128,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyGuardThenClient) {
     client.reset();
     done = true;
   });
-  ASSERT_TRUE(soon());
+  ASSERT_TRUE(callback_succeeded());
 }
 
 TEST(OnLost, SlowOnLostDelaysNoOtherLossSignal) {

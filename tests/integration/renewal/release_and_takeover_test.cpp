@@ -11,7 +11,7 @@ using namespace testing_support;
 class ReleasedLease : public OnItsOwnServer {
  protected:
   // Returns the commands that have mentioned this owner token since the monitor was cleared, one on each line.
-  static std::string said_of(Monitor& monitor, const std::string& token) {
+  static std::string commands_with_token(Monitor& monitor, const std::string& token) {
     std::string lines;
     for (const MonitorLine& line : monitor.lines()) {
       if (std::find(line.argv.begin(), line.argv.end(), token) != line.argv.end()) lines += line.line + "\n";
@@ -80,12 +80,12 @@ TEST_F(ReleasedLease, RenewalsStopHoweverLeaseEnds) {
     LeaseGuard guard = acquire_guard(client, key, with_ttl(ttl));
     const std::string token = guard.token().str();
     ASSERT_TRUE(eventually([&] { return events->renewals > before; }));
-    ASSERT_FALSE(said_of(monitor, token).empty()) << "the test sees no renewals";
+    ASSERT_FALSE(commands_with_token(monitor, token).empty()) << "the test sees no renewals";
     way.second(std::move(guard));
     monitor.clear();
     EXPECT_FALSE(raw.exists(key)) << name;
     sleep_for(ttl);
-    EXPECT_EQ(said_of(monitor, token), "") << name;
+    EXPECT_EQ(commands_with_token(monitor, token), "") << name;
     EXPECT_FALSE(raw.exists(key)) << name;
   }
   EXPECT_EQ(events->losses, 0);
@@ -100,7 +100,7 @@ TEST_F(ReleasedLease, AbandonedLeaseIsLeftToExpire) {
   monitor.clear();
   EXPECT_TRUE(raw.exists(key));
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
-  EXPECT_EQ(said_of(monitor, token), "");
+  EXPECT_EQ(commands_with_token(monitor, token), "");
   EXPECT_EQ(events->withdrawn, 0);
 }
 

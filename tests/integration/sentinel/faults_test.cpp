@@ -17,7 +17,7 @@ using namespace testing_support;
 // A scripted sentinel which reports that the primary is at `port`, with the configuration epoch `epoch`. If `port` is
 // 0, it reports that it does not know the primary.
 struct FakeSentinel {
-  explicit FakeSentinel(std::uint16_t names, int numbers = 1) : port(names), epoch(numbers) {}
+  explicit FakeSentinel(std::uint16_t primary_port, int config_epoch = 1) : port(primary_port), epoch(config_epoch) {}
   std::atomic<std::uint16_t> port;
   std::atomic<int> epoch;
   ScriptedServer server{[this](const ScriptedServer::Command& words) -> std::string {

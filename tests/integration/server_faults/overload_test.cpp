@@ -54,8 +54,8 @@ class Overload : public ::testing::TestWithParam<sim::Topology> {
   }
 
   // Slows the servers down, as if another client ran a command of this duration in each turn of their event loops.
-  void add_neighbour(Millis slow_command) {
-    for (sim::Node& node : servers.nodes()) node.capacity.neighbour = slow_command;
+  void add_slow_client(Millis slow_command) {
+    for (sim::Node& node : servers.nodes()) node.capacity.slow_command_per_turn = slow_command;
   }
   void stall(Millis time) {
     for (sim::Node& node : servers.nodes()) {
@@ -76,7 +76,7 @@ class Overload : public ::testing::TestWithParam<sim::Topology> {
 };
 
 TEST_P(Overload, RateIsBackThreeSecondsAfterAStall) {
-  add_neighbour(20ms);
+  add_slow_client(20ms);
   const double before = arrivals.run(400, 1s);
   stall(2s);
   arrivals.run(400, 5s);
@@ -87,7 +87,7 @@ TEST_P(Overload, RateIsBackThreeSecondsAfterAStall) {
 }
 
 TEST_P(Overload, FiveTimesTheCapacityGetsMostOfIt) {
-  add_neighbour(100ms);
+  add_slow_client(100ms);
   const int capacity = 200;
   arrivals.run(capacity, 1s);
   const double at_capacity = arrivals.run(capacity, 2s);
@@ -101,7 +101,7 @@ TEST_P(Overload, FiveTimesTheCapacityGetsMostOfIt) {
 }
 
 TEST_P(Overload, CallersThatWaitAreServedToo) {
-  add_neighbour(100ms);
+  add_slow_client(100ms);
   arrivals.run(600, 3s, {.wait = 2s});
   EXPECT_GE(arrivals.run(600, 2s, {.wait = 2s}), 150) << "three quarters of the capacity";
 }
@@ -118,18 +118,18 @@ TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
   ASSERT_GE(arrivals.outcomes[AcquireOutcome::unknown], 30);
   const std::uint64_t handshakes = 6 * (usage().connections - before.connections);
   EXPECT_LE(usage().commands - before.commands, 2UL * 40 + handshakes);
-  EXPECT_LE(usage().script_texts, before.script_texts + 1) << "one text serves all withdrawals";
+  EXPECT_LE(usage().eval_commands, before.eval_commands + 1) << "one text serves all withdrawals";
   EXPECT_EQ(leases_left(), 0U);
 }
 
 TEST_P(Overload, ForgottenScriptIsSentOnceForAllRequests) {
   guards.clear();
-  add_neighbour(20ms);
+  add_slow_client(20ms);
   arrivals.run(1'000, 200ms);
   const sim::Usage before = usage();
   servers.primary().redis().command({"SCRIPT", "FLUSH"});
   EXPECT_GE(arrivals.run(1'000, 1s), 850);
-  EXPECT_LE(usage().script_texts - before.script_texts, 4U) << "a quorum uses four scripts";
+  EXPECT_LE(usage().eval_commands - before.eval_commands, 4U) << "a quorum uses four scripts";
 }
 
 INSTANTIATE_TEST_SUITE_P(Topology, Overload,
@@ -143,7 +143,7 @@ TEST(OverloadedQuorum, ServersOfUnequalSpeedWorkOnTheSameCalls) {
   Client client{servers.url(), {.quarantine = 0ms}};
   ASSERT_TRUE(reachable(client));
   Millis slow_command = 55ms;
-  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = slow_command += 15ms;
+  for (sim::Node& node : servers.nodes()) node.capacity.slow_command_per_turn = slow_command += 15ms;
   Arrivals arrivals{client};
   arrivals.run(3'000, 1s);
   EXPECT_GE(arrivals.run(3'000, 2s), 200);
@@ -271,7 +271,7 @@ TEST_P(DistantServers, RealOverloadIsStillShed) {
   set_round_trip(150ms);
   warm_up();
   Arrivals arrivals{client};
-  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = 100ms;
+  for (sim::Node& node : servers.nodes()) node.capacity.slow_command_per_turn = 100ms;
   arrivals.run(1'000, 3s);
   arrivals.outcomes.clear();
   EXPECT_GE(arrivals.run(1'000, 3s), 140);
@@ -288,7 +288,7 @@ using OverloadFromTheStart = ::testing::TestWithParam<sim::Topology>;
 
 TEST_P(OverloadFromTheStart, NewClientSoonGetsMostOfTheCapacity) {
   SimulatedServers servers{GetParam()};
-  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = 100ms;
+  for (sim::Node& node : servers.nodes()) node.capacity.slow_command_per_turn = 100ms;
   Client client{servers.url(), {.quarantine = 0ms}};
   Arrivals arrivals{client};
   arrivals.run(1'000, 2s);
@@ -325,7 +325,9 @@ TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
 class HungNode : public ::testing::Test {
  protected:
   ~HungNode() override { cluster.primary(0).host().resume(); }
-  bool stands(const std::string& key) { return cluster.primary(cluster.shard_of(key)).redis().find(key) != nullptr; }
+  bool key_exists(const std::string& key) {
+    return cluster.primary(cluster.shard_of(key)).redis().find(key) != nullptr;
+  }
 
   SimulatedServers cluster{sim::Topology::cluster};
   Client client{cluster.url()};
@@ -337,7 +339,7 @@ TEST_F(HungNode, GuardAtAnotherNodeIsReleasedByItsDestructor) {
     const LeaseGuard second(client, healthy), first(client, cluster.key_at(0));
     cluster.primary(0).host().pause();
   }
-  EXPECT_FALSE(stands(healthy));
+  EXPECT_FALSE(key_exists(healthy));
 }
 
 TEST_F(HungNode, ReleaseIsNotDeferredOnceItsNodeAnswers) {
@@ -351,7 +353,7 @@ TEST_F(HungNode, ReleaseIsNotDeferredOnceItsNodeAnswers) {
     cluster.primary(0).host().resume();
     sleep_for(10ms);
   }
-  EXPECT_FALSE(stands(key));
+  EXPECT_FALSE(key_exists(key));
 }
 
 TEST_F(HungNode, GuardsAtTwoHungNodesWaitOnceForEachNode) {
@@ -375,7 +377,7 @@ TEST_F(HungNode, NoReleaseIsDroppedWhileItHangs) {
   const sim::Usage before = cluster.primary(0).usage;
   cluster.primary(0).host().resume();
   sleep_for(2s);
-  EXPECT_EQ(std::ranges::count_if(keys, [&](const std::string& key) { return stands(key); }), 0);
+  EXPECT_EQ(std::ranges::count_if(keys, [&](const std::string& key) { return key_exists(key); }), 0);
   EXPECT_LE(cluster.primary(0).usage.commands - before.commands, keys.size() + 100);
 }
 

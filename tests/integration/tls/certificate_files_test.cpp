@@ -39,7 +39,7 @@ void replace_by_pipe(const std::string& file) {
   ASSERT_EQ(::mkfifo(file.c_str(), 0600), 0);
 }
 
-// Writes a private key whose type does not match any test certificate, since an Identity always has an EC key.
+// Writes a private key whose type does not match any test certificate, since a TestCertificate always has an EC key.
 void write_ed25519_key(const std::string& file) {
   EVP_PKEY_CTX* const context = ::EVP_PKEY_CTX_new_id(EVP_PKEY_ED25519, nullptr);
   EVP_PKEY* key = nullptr;
@@ -78,9 +78,9 @@ class TlsFiles : public ::testing::Test {
     overwrite(tls.ca_file, trusted.cert_file);
     present(trusted);
   }
-  void present(const Identity& identity) const {
-    overwrite(tls.cert_file, identity.cert_file);
-    overwrite(tls.key_file, identity.key_file);
+  void present(const TestCertificate& certificate) const {
+    overwrite(tls.cert_file, certificate.cert_file);
+    overwrite(tls.key_file, certificate.key_file);
   }
   bool reconnects() {
     disconnect_clients(server);
@@ -89,8 +89,8 @@ class TlsFiles : public ::testing::Test {
   }
 
   const TempDir dir;
-  const Identity trusted{dir.path() + "/trusted", {.name = "trusted", .san = "IP:127.0.0.1"}};
-  const Identity unknown{dir.path() + "/unknown", {.name = "unknown", .san = "IP:127.0.0.1"}};
+  const TestCertificate trusted{dir.path() + "/trusted", {.name = "trusted", .san = "IP:127.0.0.1"}};
+  const TestCertificate unknown{dir.path() + "/unknown", {.name = "unknown", .san = "IP:127.0.0.1"}};
   const std::string port = std::to_string(free_port());
   const RedisServer server{{"tls-port " + port, "tls-cert-file " + trusted.cert_file,
                             "tls-key-file " + trusted.key_file, "tls-ca-cert-file " + trusted.cert_file}};

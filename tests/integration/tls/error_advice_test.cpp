@@ -20,8 +20,8 @@ class TlsAdvice : public ::testing::Test {
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
   const TempDir dir_;
-  const Identity ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
-  const Identity server_{dir_.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"}, &ca_};
+  const TestCertificate ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
+  const TestCertificate server_{dir_.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"}, &ca_};
   const std::uint16_t port_{free_port()};
   const std::string key{fresh_key()};
 };
@@ -53,7 +53,7 @@ TEST_F(TlsAdvice, SilenceQuestionsThePortButDoesNotAdviseAgainstEncryption) {
 // With TLS 1.3, the server checks the client's certificate only after the client has finished its handshake. So the
 // server may or may not have closed the connection by the time the first command is sent.
 TEST_F(TlsAdvice, ClientCertificateErrorNamesOptions) {
-  const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = ""});
+  const TestCertificate stranger(dir_.path() + "/stranger", {.name = "stranger", .san = ""});
   for (const std::string protocols : {"TLSv1.2", "TLSv1.3"}) {
     const RedisServer server = strict(protocols);
     ClientOptions options;

@@ -65,8 +65,8 @@ class TlsStreamTest : public testing::Test {
   }
 
   TempDir dir_;
-  Identity identity_{dir_.path() + "/server", {.name = "server", .san = ""}};
-  TlsServer server_{identity_, {.version = TLS1_3_VERSION, .client_ca = ""}};
+  TestCertificate certificate_{dir_.path() + "/server", {.name = "server", .san = ""}};
+  TlsServer server_{certificate_, {.version = TLS1_3_VERSION, .client_ca = ""}};
   Loop loop_{"test-loop"};
   const Cancellation cancellation_ = within(60s);
   std::unique_ptr<Stream> stream_ = std::make_unique<ThrottledStream>();

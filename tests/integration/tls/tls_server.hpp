@@ -26,12 +26,12 @@ class TlsServer {
     std::string client_ca;  // if not empty, clients need a certificate signed by the CA in this file
   };
 
-  explicit TlsServer(const Identity& identity) : TlsServer(identity, Setup{0, ""}) {}
-  TlsServer(const Identity& identity, const Setup& setup)
+  explicit TlsServer(const TestCertificate& certificate) : TlsServer(certificate, Setup{0, ""}) {}
+  TlsServer(const TestCertificate& certificate, const Setup& setup)
       : context_(::SSL_CTX_new(::TLS_server_method()), ::SSL_CTX_free) {
     SSL_CTX* raw = context_.get();
-    check(::SSL_CTX_use_certificate_file(raw, identity.cert_file.c_str(), SSL_FILETYPE_PEM));
-    check(::SSL_CTX_use_PrivateKey_file(raw, identity.key_file.c_str(), SSL_FILETYPE_PEM));
+    check(::SSL_CTX_use_certificate_file(raw, certificate.cert_file.c_str(), SSL_FILETYPE_PEM));
+    check(::SSL_CTX_use_PrivateKey_file(raw, certificate.key_file.c_str(), SSL_FILETYPE_PEM));
     check(static_cast<int>(SSL_CTX_set_min_proto_version(raw, setup.version)));
     check(static_cast<int>(SSL_CTX_set_max_proto_version(raw, setup.version)));
     if (!setup.client_ca.empty()) {

@@ -46,8 +46,8 @@ class Tls : public testing::Test {
 
   Loop loop_{"test-loop"};
   TempDir dir_;
-  Identity ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
-  Identity good_{dir_.path() + "/good", {.name = "good", .san = "DNS:localhost,IP:127.0.0.1"}, &ca_};
+  TestCertificate ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
+  TestCertificate good_{dir_.path() + "/good", {.name = "good", .san = "DNS:localhost,IP:127.0.0.1"}, &ca_};
 };
 
 TEST_F(Tls, BothTlsVersionsWorkAndVerifyUrlAddress) {
@@ -65,7 +65,7 @@ TEST_F(Tls, SniUsesHostOrConfiguredName) {
   EXPECT_NE(connected(endpoint(server.url("localhost"))), nullptr);
   EXPECT_TRUE(eventually([&] { return server.name_asked_for() == "localhost"; }));
 
-  const Identity other(dir_.path() + "/other", {.name = "o", .san = "DNS:redis.example.org"}, &ca_);
+  const TestCertificate other(dir_.path() + "/other", {.name = "o", .san = "DNS:redis.example.org"}, &ca_);
   const TlsServer elsewhere(other);
   ServerConfig e = endpoint(elsewhere.url());
   e.tls.server_name = "redis.example.org";
@@ -74,7 +74,7 @@ TEST_F(Tls, SniUsesHostOrConfiguredName) {
 }
 
 TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
-  const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = "", .authority = true});
+  const TestCertificate stranger(dir_.path() + "/stranger", {.name = "stranger", .san = "", .authority = true});
   const TlsServer server(good_);
   ServerConfig e = endpoint(server.url());
   e.tls.ca_file = stranger.cert_file;
@@ -91,7 +91,7 @@ TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
 }
 
 TEST_F(Tls, CertificateForAnotherNameIsRejected) {
-  const Identity other(dir_.path() + "/other", {.name = "127.0.0.1", .san = "DNS:redis.example.org"}, &ca_);
+  const TestCertificate other(dir_.path() + "/other", {.name = "127.0.0.1", .san = "DNS:redis.example.org"}, &ca_);
   const TlsServer server(other);
   std::string says = refusal(endpoint(server.url()));
   EXPECT_TRUE(contains(says, "IP address mismatch") && contains(says, "does not name '127.0.0.1'")) << says;
@@ -101,7 +101,7 @@ TEST_F(Tls, CertificateForAnotherNameIsRejected) {
 
 TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
   const std::string names = "IP:10.0.0.3,DNS:a.example,DNS:\x1b[2J,DNS:*.b.example,DNS:c.example,DNS:d.example";
-  const Identity other(dir_.path() + "/other", {.name = "other", .san = names}, &ca_);
+  const TestCertificate other(dir_.path() + "/other", {.name = "other", .san = names}, &ca_);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(other, {.version = version, .client_ca = ""});
     const std::string says = refusal(endpoint(server.url()));
@@ -112,7 +112,7 @@ TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
 }
 
 TEST_F(Tls, WrongNameErrorGivesTheCommonNameIfThereIsNoOther) {
-  const Identity other(dir_.path() + "/other", {.name = "redis.internal", .san = ""}, &ca_);
+  const TestCertificate other(dir_.path() + "/other", {.name = "redis.internal", .san = ""}, &ca_);
   const TlsServer server(other);
   const std::string says = refusal(endpoint(server.url()));
   EXPECT_TRUE(contains(says, "Its names include 'redis.internal'")) << says;
@@ -128,23 +128,23 @@ TEST_F(Tls, WithoutNameCheckSniIsStillSent) {
 }
 
 TEST_F(Tls, WithoutNameCheckTheChainIsStillVerified) {
-  const auto refusal_of = [&](const Identity& identity) {
-    const TlsServer server(identity);
+  const auto refusal_of = [&](const TestCertificate& certificate) {
+    const TlsServer server(certificate);
     ServerConfig e = endpoint(server.url());
     e.tls.verify_name = false;
     return refusal(e);
   };
-  const Identity namesake(dir_.path() + "/namesake", {.name = "test authority", .san = "", .authority = true});
-  const Identity forged(dir_.path() + "/forged", {.name = "forged", .san = ""}, &namesake);
-  const Identity self_signed(dir_.path() + "/self", {.name = "self", .san = ""});
-  const Identity old(dir_.path() + "/old", {.name = "old", .san = "", .valid_days = -1}, &ca_);
+  const TestCertificate namesake(dir_.path() + "/namesake", {.name = "test authority", .san = "", .authority = true});
+  const TestCertificate forged(dir_.path() + "/forged", {.name = "forged", .san = ""}, &namesake);
+  const TestCertificate self_signed(dir_.path() + "/self", {.name = "self", .san = ""});
+  const TestCertificate old(dir_.path() + "/old", {.name = "old", .san = "", .valid_days = -1}, &ca_);
   EXPECT_TRUE(contains(refusal_of(forged), "certificate was refused"));
   EXPECT_TRUE(contains(refusal_of(self_signed), "signed certificate"));
   EXPECT_TRUE(contains(refusal_of(old), "certificate has expired"));
 }
 
 TEST_F(Tls, ExpiredCertificateIsRejected) {
-  const Identity old(dir_.path() + "/old", {.name = "old", .san = "IP:127.0.0.1", .valid_days = -1}, &ca_);
+  const TestCertificate old(dir_.path() + "/old", {.name = "old", .san = "IP:127.0.0.1", .valid_days = -1}, &ca_);
   const TlsServer server(old);
   const std::string says = refusal(endpoint(server.url()));
   EXPECT_TRUE(contains(says, "certificate has expired") && contains(says, "clock")) << says;
@@ -152,7 +152,7 @@ TEST_F(Tls, ExpiredCertificateIsRejected) {
 }
 
 TEST_F(Tls, ClientCertificateIsSentIfRequired) {
-  const Identity client(dir_.path() + "/client", {.name = "client", .san = ""}, &ca_);
+  const TestCertificate client(dir_.path() + "/client", {.name = "client", .san = ""}, &ca_);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ca_.cert_file});
     ServerConfig e = endpoint(server.url());

@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-constexpr std::size_t maximum = 512;  // the most dead waiters that one run of a script skips
+constexpr std::size_t skip_limit = 512;  // the most dead waiters that one run of a script skips
 
 class QueueDeadWaiters : public QueueTest {
  protected:
@@ -166,15 +166,15 @@ TEST_F(QueueDeadWaiters, LeaseIsFreedIfNoWaiterIsReachable) {
 }
 
 TEST_F(QueueDeadWaiters, TryAcquiresIfDeadWaitersAreBelowSkipLimit) {
-  plant_dead(maximum - 1);
+  plant_dead(skip_limit - 1);
   EXPECT_TRUE(try_is_granted());
   EXPECT_FALSE(raw.exists(queue));
 }
 
 TEST_F(QueueDeadWaiters, TryAtSkipLimitIsBusyAndNextTryContinues) {
-  plant_dead(2 * maximum + 22);
+  plant_dead(2 * skip_limit + 22);
   EXPECT_EQ(try_expecting_busy().remaining, 0ms);
-  EXPECT_EQ(members().size(), maximum + 22);
+  EXPECT_EQ(members().size(), skip_limit + 22);
   EXPECT_FALSE(raw.exists(key));
   EXPECT_EQ(try_expecting_busy().remaining, 0ms);
   EXPECT_EQ(members().size(), 22U);
@@ -183,7 +183,7 @@ TEST_F(QueueDeadWaiters, TryAtSkipLimitIsBusyAndNextTryContinues) {
 }
 
 TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
-  plant_dead(maximum);
+  plant_dead(skip_limit);
   TestWaiter a(backend, key, "a");
   a.subscribe();
   const auto queued = reply_as<Queued>(a.ask());
@@ -197,7 +197,7 @@ TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
   hold();
   TestWaiter a(backend, key, "a");
   a.enqueue();
-  plant_dead(maximum);
+  plant_dead(skip_limit);
   raw.del(key);
   EXPECT_EQ(reply_as<Busy>(a.ask(QueueMode::last)).remaining, 0ms);
   EXPECT_FALSE(raw.exists(queue));
@@ -205,9 +205,9 @@ TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
 
 TEST_F(QueueDeadWaiters, ReleaseAtSkipLimitFreesLeaseAndKeepsLiveWaiterFirst) {
   hold();
-  plant_dead(maximum);
+  plant_dead(skip_limit);
   TestWaiter a(backend, key, "a");
-  EXPECT_EQ(a.enqueue().position.ahead, maximum);
+  EXPECT_EQ(a.enqueue().position.ahead, skip_limit);
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(raw.exists(key));
   const Tokens rest{a.token()};
@@ -289,7 +289,7 @@ TEST_F(QueueDeadWaiters, ReplicaTellsLiveWaitersFromDeadOnes) {
 
 TEST_F(QueueDeadWaiters, InspectFindsLiveWaiterBehindMoreDeadOnesThanItLists) {
   hold();
-  plant_dead(maximum);
+  plant_dead(skip_limit);
   ask({.token = "young"});
   EXPECT_EQ(inspected(backend), Tokens{"young"});
 }
@@ -297,7 +297,7 @@ TEST_F(QueueDeadWaiters, InspectFindsLiveWaiterBehindMoreDeadOnesThanItLists) {
 TEST_F(QueueDeadWaiters, InspectTakesWaitersBeyondSkipLimitForAlive) {
   plant_dead(5'000);
   const LeaseInfo info = backend.inspect(key, generous_timeout()).value();
-  EXPECT_EQ(info.waiters, 5'000 - maximum);
+  EXPECT_EQ(info.waiters, 5'000 - skip_limit);
   EXPECT_EQ(info.waiting.size(), 100U);
 }
 

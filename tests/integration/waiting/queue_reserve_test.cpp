@@ -27,7 +27,7 @@ class QueueReserve : public QueueTest {
     EXPECT_TRUE(contains(raw.get(meta).value_or(""), std::to_string(fence()) + " " + waiter.token() + " "));
   }
   // Expects the waiter's next request to turn its reservation into a lease with the full ttl and the same fence.
-  void expect_whole_after_asking(TestWaiter& waiter, Millis ttl) {
+  void expect_full_ttl_after_request(TestWaiter& waiter, Millis ttl) {
     const std::uint64_t reserved = fence();
     const auto granted = reply_as<Granted>(waiter.ask());
     EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), reserved);
@@ -47,7 +47,7 @@ class QueueReserve : public QueueTest {
     for (TestWaiter* next : {&a, &b, &c}) {
       EXPECT_EQ(releaser.release(key, holding, generous_timeout()).outcome, ReleaseOutcome::released);
       expect_reserved_for(*next);
-      expect_whole_after_asking(*next, 120s);
+      expect_full_ttl_after_request(*next, 120s);
       holding = next->token();
     }
     EXPECT_EQ(releaser.release(key, holding, generous_timeout()).outcome, ReleaseOutcome::released);
@@ -75,7 +75,7 @@ TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
   for (const MonitorLine& line : monitor.lines()) EXPECT_NE(line.name(), "PUBLISH") << line.line;
   expect_reserved_for(a);
   EXPECT_EQ(try_expecting_busy().holder, "host:1 a");
-  expect_whole_after_asking(a, 120s);
+  expect_full_ttl_after_request(a, 120s);
 }
 
 TEST_F(QueueReserve, SubscribedAndPollingWaitersShareOneOrder) {
@@ -161,7 +161,7 @@ TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
   const auto hint = a.receive();
   ASSERT_TRUE(hint);
   EXPECT_EQ(hint->fence, FencingToken{}) << "which is no grant";
-  expect_whole_after_asking(a, 120s);
+  expect_full_ttl_after_request(a, 120s);
 }
 
 TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {

@@ -149,8 +149,8 @@ TEST_P(BlockingAcquire, TimedOutWaitReportsRefusedConnection) {
 
 TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url());
+  ASSERT_TRUE(reachable(proxied));
   proxy.withhold_replies();
   std::optional<std::string> first_token;
   std::jthread healer([&] {
@@ -161,7 +161,7 @@ TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
     std::this_thread::sleep_for(1'500ms);
     proxy.heal();
   });
-  const Lease lease = lease_of(doubtful.try_acquire<Lease>(key, long_wait(20s, 1s)));
+  const Lease lease = lease_of(proxied.try_acquire<Lease>(key, long_wait(20s, 1s)));
   healer.join();
   EXPECT_EQ(lease.token().str(), first_token) << "another token while the first one's fate was open";
   EXPECT_EQ(proxy.connections(), 1U);
@@ -169,14 +169,14 @@ TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
 
 TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
+  Client proxied(proxy.url());
+  ASSERT_TRUE(reachable(proxied));
   proxy.withhold_replies();
   Faults silent;
   silent.down.withhold = true;
   proxy.on_new(silent);
   const Stopwatch watch;
-  (void)unknown_of(doubtful.try_acquire<Lease>(key, long_wait(1'500ms, 500ms)));
+  (void)unknown_of(proxied.try_acquire<Lease>(key, long_wait(1'500ms, 500ms)));
   EXPECT_LE(watch.elapsed_ms(), 2s);
   EXPECT_TRUE(raw.exists(meta_key_of(key))) << "it was never granted";
   proxy.heal();

@@ -44,12 +44,12 @@ struct Size {
 
 // What the threads of a process share.
 struct Process {
-  Client client, witness;
+  Client client, resource_client;
   // Delays of up to 1 ms are ignored. Over a long wait they would add up, and could hide that a call was late.
   const MachineDelay delay{Millis(1)};
 };
 
-// Adapts an AsyncGuard to the interface of a LeaseGuard, so that Player::stay() can use either.
+// Adapts an AsyncGuard to the interface of a LeaseGuard, so that Player::hold_and_release() can use either.
 class AsyncHolding : public AsyncGuard {
  public:
   AsyncHolding(AsyncGuard guard, testing_support::AsyncCaller& caller)
@@ -96,21 +96,21 @@ class Player {
         role_(arena.roles.at(static_cast<std::size_t>(id))),
         id_(id),
         dice_(seed),
-        journal_(journal_of(config_, arena.board, id)),
+        journal_(journal_of(config_, arena.state, id)),
         client_(process.client),
-        witness_(process.witness),
+        resource_client_(process.resource_client),
         delay_(process.delay),
         counter_(arena.counter_servers, config_.key, config_.op_timeout) {}
 
   void step() {
-    if (dice_.one_in(3)) visit();
+    if (dice_.one_in(3)) acquire_uncontended_name();
     take_a_turn();
   }
 
   void run() {
     const Stopwatch life;
     std::optional<Size> settled;
-    while (arena_.board.count(Board::stop_requested) == 0) {
+    while (arena_.state.count(ContestState::stop_requested) == 0) {
       step();
       if (!settled && life.elapsed() > warm_up) settled.emplace();
     }
@@ -129,7 +129,7 @@ class Player {
   };
 
   // Acquires and releases one of 100,000 other names, for which there is practically no contention.
-  void visit() {
+  void acquire_uncontended_name() {
     const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
     const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     journal_.ask(key);
@@ -152,7 +152,7 @@ class Player {
     const std::int64_t known = arena_[Arena::highest_fence];
     journal_.ask(config_.key);
     timed("acquire", time_to_acquire(options.wait), [&] { return client_.try_acquire<Lease>(config_.key, options); })
-        .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
+        .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(ContestState::busy); },
                [&](const Unknown&) { unknown(); }, [&](const Unavailable& why) { unavailable(why); });
   }
 
@@ -175,9 +175,9 @@ class Player {
             [&](AsyncGuard guard) {
               AsyncHolding holding(std::move(guard), caller);
               late_ = on_grant(holding, holding.fencing_token(), known);
-              stay(holding, *late_);
+              hold_and_release(holding, *late_);
             },
-            [&](const Busy&) { refused(Board::busy); }, [&](const Unknown&) { unknown(); },
+            [&](const Busy&) { refused(ContestState::busy); }, [&](const Unknown&) { unknown(); },
             [&](const Unavailable& why) { unavailable(why); });
   }
 
@@ -191,20 +191,20 @@ class Player {
 
   void unknown() {
     journal_.note(Journal::unclear);
-    arena_.board.add(Board::unknown);
+    arena_.state.add(ContestState::unknown);
   }
 
   void unavailable(const Unavailable& why) {
     if (why.error.code == Errc::unsupported) {
-      ++arena_[Arena::no_reason];
+      ++arena_[Arena::unsupported_errors];
       fmt::print(stderr, "{}: {}\n", config_.key, why.error.detail);
     }
-    refused(Board::unavailable);
+    refused(ContestState::unavailable);
   }
 
-  void refused(Board::Count why) {
+  void refused(ContestState::Count why) {
     journal_.note(Journal::refused);
-    arena_.board.add(why);
+    arena_.state.add(why);
     std::this_thread::sleep_for(dice_.up_to(Millis(10)));
   }
 
@@ -212,7 +212,7 @@ class Player {
   // could not run, because the machine was busy or a fault had paused the process. `before` is delay_.total() at the
   // start of the measurement. The delay is subtracted twice, since a busy machine delays this thread as well as the one
   // that measures the delay.
-  Millis own(LeaseClock::duration excess, LeaseClock::duration before) {
+  Millis without_machine_delay(LeaseClock::duration excess, LeaseClock::duration before) {
     const auto rest = [&] { return duration_cast<Millis>(excess - 2 * (delay_.total() - before)); };
     // The thread that measures the delay may wake later than this one.
     eventually([&] { return rest() <= Millis(5); }, Millis(100));
@@ -226,8 +226,8 @@ class Player {
     const auto before = delay_.total();
     const Stopwatch watch;
     auto result = call();
-    const Millis late = own(watch.elapsed() - limit, before);
-    arena_.board.record_excess(late);
+    const Millis late = without_machine_delay(watch.elapsed() - limit, before);
+    arena_.state.record_excess(late);
     if (late > tolerated_delay) {
       ++arena_[Arena::late];
       fmt::print(stderr, "{}: {} was to end after {} ms and took {} ms more\n", config_.key, what, limit.count(),
@@ -241,7 +241,7 @@ class Player {
   template <class Holding>
   Write on_grant(const Holding& holding, FencingToken fence, std::int64_t known) {
     const auto number = static_cast<std::int64_t>(to_integer(fence));
-    arena_.board.still_inside(id_, holding.deadline());
+    arena_.state.still_inside(id_, holding.deadline());
     journal_.note(Journal::granted, holding.deadline(), config_.key, to_integer(fence));
     if (number <= known - std::chrono::microseconds(config_.fence_error).count()) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, number);
@@ -253,22 +253,22 @@ class Player {
   void hold(Lease lease, std::int64_t known) {
     const Write mine = on_grant(lease, *lease.fencing_token(), known);
     if (role_ != Role::guard) {
-      stay(lease, mine);
+      hold_and_release(lease, mine);
     } else {
       const Deadline deadline = lease.deadline();
       try {
         if (dice_.one_in(2)) {
           LeaseGuard guard(client_, std::move(lease));
-          stay(guard, mine);
+          hold_and_release(guard, mine);
         } else {
           QueuedHolding guard(client_, std::move(lease),
                               {.ttl = config_.ttl, .op_timeout = config_.op_timeout, .await_release = false});
-          stay(guard, mine);
+          hold_and_release(guard, mine);
         }
       } catch (const LeaseLost&) {  // the lease expired before the guard was made, because this process was paused
         if (LeaseClock::now() < deadline) throw;
         journal_.note(Journal::lost, deadline);
-        arena_.board.leave(id_);
+        arena_.state.leave(id_);
         ++arena_[Arena::lost];
       }
     }
@@ -278,17 +278,17 @@ class Player {
   // Holds the lease for a random time, writes under it, and releases it. If another contender holds the lease at the
   // same time, this counts one overlap.
   template <class Holding>
-  void stay(Holding& holding, const Write& mine) {
-    Board& board = arena_.board;
+  void hold_and_release(Holding& holding, const Write& mine) {
+    ContestState& state = arena_.state;
     // Most holds are short. A few last long enough for the lease to be renewed, or lost.
     const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? config_.ttl : Millis(3)));
     bool met = false;
     const auto look = [&] {
-      board.still_inside(id_, holding.deadline());
+      state.still_inside(id_, holding.deadline());
       if (!holding.held()) return false;
-      if (!met && board.overlaps_another(id_)) {
+      if (!met && state.overlaps_another(id_)) {
         met = true;
-        board.add(Board::overlaps);
+        state.add(ContestState::overlaps);
       }
       return true;
     };
@@ -311,10 +311,10 @@ class Player {
       update_counter(*update);
     }
     release(holding);
-    if (was_held) board.add_done(id_);
+    if (was_held) state.add_done(id_);
     if (const auto loss = holding.loss()) {
       ++arena_[Arena::lost];
-      if (*loss != LossCause::deadline) board.add(Board::lost_early);
+      if (*loss != LossCause::deadline) state.add(ContestState::lost_early);
     }
   }
 
@@ -323,7 +323,7 @@ class Player {
     const Deadline now = LeaseClock::now();
     const bool held = holding.held();
     journal_.note(held ? Journal::releases : Journal::lost, held ? now : std::min(now, holding.deadline()));
-    arena_.board.leave(id_);
+    arena_.state.leave(id_);
     const ReleaseOutcome outcome = timed("release", config_.op_timeout, [&] { return holding.release(); });
     if (held) journal_.note(outcome == ReleaseOutcome::released ? Journal::released : Journal::unclear);
   }
@@ -344,24 +344,24 @@ class Player {
     const Stopwatch watch;
     const std::stop_token stop_token = guard.stop_token();
     eventually([&] { return stop_token.stop_requested(); });
-    const Millis late = own(watch.elapsed(), before);
+    const Millis late = without_machine_delay(watch.elapsed(), before);
     arena_.raise(Arena::latest_signal, late.count());
     if (late > tolerated_delay) ++arena_[Arena::late];
   }
 
   bool accepted(const Write& write) {
-    const auto reply = fenced_set(witness_, config_.resource, write.token, write.fence);
+    const auto reply = fenced_set(resource_client_, config_.resource, write.token, write.fence);
     return reply.has_value() && reply.value().accepted;
   }
 
   template <class Holding>
   void write(const Holding& holding, const Write& mine) {
-    const auto reply = fenced_set(witness_, config_.resource, mine.token, mine.fence);
+    const auto reply = fenced_set(resource_client_, config_.resource, mine.token, mine.fence);
     if (!reply.has_value()) return;
     if (reply.value().accepted) {
       arena_.raise(Arena::highest_written, static_cast<std::int64_t>(to_integer(mine.fence)));
     } else {
-      arena_.board.add(holding.held() ? Board::refused_in_time : Board::refused_late);
+      arena_.state.add(holding.held() ? ContestState::refused_in_time : ContestState::refused_late);
     }
   }
 
@@ -375,13 +375,13 @@ class Player {
   }
 
   // Repeats the write of this contender's previous lease, as if it had been delayed in the network. It does so only if
-  // a higher fence has been written since, so the witness must refuse the write.
+  // a higher fence has been written since, so the resource server must refuse the write.
   void write_late() {
     if (!late_ || arena_[Arena::highest_written] <= static_cast<std::int64_t>(to_integer(late_->fence))) return;
     if (accepted(*late_)) {
       ++arena_[Arena::stale_writes];
     } else {
-      arena_.board.add(Board::refused_late);
+      arena_.state.add(ContestState::refused_late);
     }
   }
 
@@ -392,7 +392,7 @@ class Player {
   Dice dice_;
   Journal journal_;
   Client& client_;
-  Client& witness_;
+  Client& resource_client_;
   const MachineDelay& delay_;
   std::optional<Write> late_;
   Counter counter_;
@@ -401,12 +401,12 @@ class Player {
 
 void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {
   const ContestConfig& config = arena.config;
-  Process process{Client(url, {.quarantine = config.quarantine, .acks = config.acks}), Client(config.witness)};
+  Process process{Client(url, {.quarantine = config.quarantine, .acks = config.acks}), Client(config.resource_url)};
   std::vector<std::jthread> threads;
   if (id == Arena::threaded_id) {
     for (auto other = static_cast<unsigned>(arena.processes); other < arena.roles.size(); ++other) {
       threads.emplace_back([&, other](const std::stop_token& stop) {
-        Player player(process, arena, static_cast<int>(other), seed * Board::max_contenders + other);
+        Player player(process, arena, static_cast<int>(other), seed * ContestState::max_contenders + other);
         while (!stop.stop_requested()) player.step();
       });
     }
@@ -425,9 +425,9 @@ void run_client(const std::string& url, const std::string& server, Arena& arena,
   if (role != Role::plain) return run_players(url, arena, id, seed);
   // hiredis does not suppress SIGPIPE. The other roles leave the signal enabled, because redlease must not raise it.
   std::signal(SIGPIPE, SIG_IGN);
-  while (arena.board.count(Board::stop_requested) == 0) {
+  while (arena.state.count(ContestState::stop_requested) == 0) {
     try {
-      contend_in_plain_redis(server, arena.config, arena.board, id);
+      contend_in_plain_redis(server, arena.config, arena.state, id);
     } catch (const std::runtime_error&) {
       std::this_thread::sleep_for(Millis(10));  // the server is down, or refuses commands
     }

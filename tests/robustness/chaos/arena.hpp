@@ -36,21 +36,21 @@ struct Guarantees {
 /// The configuration and the contenders of one lease, and the counters that the contenders share across processes.
 struct Arena {
   enum Count : std::size_t {
-    highest_fence,    ///< the highest fence that any client has received
-    highest_written,  ///< the highest fence accepted by the witness, a separate server for fenced_set
-    stale_fences,     ///< grants whose fence was not above one that a client had received before the request
-    revived,          ///< renewals that succeeded although a client had received a newer grant
-    stale_writes,     ///< late writes that the witness accepted although it had seen a higher fence
-    updates,          ///< updates of the Counter that the server accepted
-    refused_updates,  ///< updates that the server refused with LEASELOST
-    lost_updates,     ///< updates that were accepted although another holder had raised the Counter since the read
-    lost,             ///< leases that ended while their holder still used them
-    latest_signal,    ///< the longest delay from a guard's held() turning false to the stop of its token, in ms
-    late,             ///< calls that returned late, and losses that were signalled late
-    no_reason,        ///< acquires that failed with Errc::unsupported, which no fault explains
-    measured,         ///< processes that lived for more than a minute, and so measured the next three values
-    growth,           ///< the largest growth of a process's memory, in KiB
-    more_files,       ///< the largest growth of a process's number of open files
+    highest_fence,       ///< the highest fence that any client has received
+    highest_written,     ///< the highest fence accepted by the resource server, which only serves fenced_set
+    stale_fences,        ///< grants whose fence was not above one that a client had received before the request
+    revived,             ///< renewals that succeeded although a client had received a newer grant
+    stale_writes,        ///< late writes that the resource server accepted although it had seen a higher fence
+    updates,             ///< updates of the Counter that the server accepted
+    refused_updates,     ///< updates that the server refused with LEASELOST
+    lost_updates,        ///< updates that were accepted although another holder had raised the Counter since the read
+    lost,                ///< leases that ended while their holder still used them
+    latest_signal,       ///< the longest delay from a guard's held() turning false to the stop of its token, in ms
+    late,                ///< calls that returned late, and losses that were signalled late
+    unsupported_errors,  ///< acquires that failed with Errc::unsupported, which no fault explains
+    measured,            ///< processes that lived for more than a minute, and so measured the next three values
+    growth,              ///< the largest growth of a process's memory, in KiB
+    more_files,          ///< the largest growth of a process's number of open files
     more_threads,
   };
 
@@ -76,12 +76,12 @@ struct Arena {
   const std::size_t processes;
   std::vector<Role> roles;                   ///< the role of each contender, by id
   std::vector<std::string> counter_servers;  ///< URLs of the servers that may have the Counter. Empty for a quorum
-  Board board;
+  ContestState state;
   SharedPage facts;
 };
 
-/// The body of a client process. It contends for the lease in its role until Board::stop_requested is set. Clients with
-/// Role::plain connect to `server` instead of `url`.
+/// The body of a client process. It contends for the lease in its role until ContestState::stop_requested is set.
+/// Clients with Role::plain connect to `server` instead of `url`.
 void run_client(const std::string& url, const std::string& server, Arena&, int id, unsigned seed);
 
 /// The part of run_client() for Role::tool. It repeatedly starts `redlease run`, whose command counts as the holder.

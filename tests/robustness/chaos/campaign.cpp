@@ -64,7 +64,7 @@ std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const s
 // One part of a campaign, with its own client processes. A lossy round injects faults that may break mutual exclusion.
 class Round {
  public:
-  Round(Deployment& deployment, bool lossy, unsigned seed, RedisServer& witness, const std::string& journal)
+  Round(Deployment& deployment, bool lossy, unsigned seed, RedisServer& resource_server, const std::string& journal)
       : deployment_(deployment), lossy_(lossy), dice_(seed), begun_(LeaseClock::now()) {
     const std::vector<std::string> keys = deployment.keys();
     const bool plain = deployment.plain_server() != nullptr;
@@ -81,7 +81,7 @@ class Round {
       ContestConfig config = deployment.config(lossy);
       config.key = keys[i];
       config.resource = keys[i] + (lossy ? ":written-lossy" : ":written");
-      config.witness = witness.unix_url();
+      config.resource_url = resource_server.unix_url();
       if (!journal.empty()) config.journal = journal + (lossy ? "-lossy" : "");
       arenas_.push_back(std::make_unique<Arena>(config, roles[i], thread_roles[i]));
       if (!deployment.url(0).starts_with("quorum:")) {
@@ -117,20 +117,20 @@ class Round {
     return {{"SIGSTOP of a client that holds the lease",
              [this, longest](Dice& dice) {
                const auto i = dice.one_of(2);
-               (void)contests_[i]->pause_inside(arenas_[i]->board, dice.up_to(longest));
+               (void)contests_[i]->pause_inside(arenas_[i]->state, dice.up_to(longest));
              },
              true},
             {"kill -9 of a client that holds the lease",
              [this](Dice& dice) {
                const auto i = dice.one_of(2);
-               (void)contests_[i]->kill_inside(arenas_[i]->board);
+               (void)contests_[i]->kill_inside(arenas_[i]->state);
              },
              true},
             {"kill -9 of a client, whatever it is doing",
              [this](Dice& dice) {
                const auto i = dice.one_of(2);
                const auto id = static_cast<int>(dice.one_of(arenas_[i]->processes));
-               (void)contests_[i]->kill(id, arenas_[i]->board);
+               (void)contests_[i]->kill(id, arenas_[i]->state);
              },
              true}};
   }
@@ -141,7 +141,7 @@ class Round {
     for (std::size_t i = 0; i < arenas_.size(); ++i) {
       Arena& arena = *arenas_[i];
       if (contests_[i]->anyone_ended()) broken("a client process ended before its time", arena);
-      const std::string ends = contests_[i]->finish(arena.board);
+      const std::string ends = contests_[i]->finish(arena.state);
       if (!ends.empty()) broken("client processes ended badly: " + ends, arena);
       // With several servers, a lossy round may see an old lease renewed after a newer grant. A replaced primary renews
       // leases until it learns of the failover, and a quorum may renew a lease if it has lost the newer one.
@@ -165,7 +165,7 @@ class Round {
   void judge_writes(const std::vector<AofCommand>& commands) {
     for (const auto& arena : arenas_) {
       for (const std::string& violation : redlease::check_history(commands, "", arena->config.resource).violations) {
-        broken("the witness: " + violation, *arena);
+        broken("the resource server: " + violation, *arena);
       }
     }
   }
@@ -190,8 +190,8 @@ class Round {
     std::int64_t refused = 0;
     std::int64_t excess = 0;
     for (const auto& arena : arenas_) {
-      refused += arena->board.count(Board::refused_late);
-      excess = std::max(excess, arena->board.count(Board::longest_excess));
+      refused += arena->state.count(ContestState::refused_late);
+      excess = std::max(excess, arena->state.count(ContestState::longest_excess));
     }
     if (has_counters()) {
       fmt::print("updates with if_held: {} accepted, {} refused, {} lost\n", sum(Arena::updates),
@@ -219,10 +219,10 @@ class Round {
     for (const auto& arena : arenas_) {
       seen.sections += arena->sections();
       seen.lost += (*arena)[Arena::lost];
-      seen.unknown += arena->board.count(Board::unknown);
-      seen.unavailable += arena->board.count(Board::unavailable);
-      seen.lost_early += arena->board.count(Board::lost_early);
-      seen.overlaps += arena->board.count(Board::overlaps);
+      seen.unknown += arena->state.count(ContestState::unknown);
+      seen.unavailable += arena->state.count(ContestState::unavailable);
+      seen.lost_early += arena->state.count(ContestState::lost_early);
+      seen.overlaps += arena->state.count(ContestState::overlaps);
     }
     return seen;
   }
@@ -301,10 +301,10 @@ class Round {
 std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& journal,
                                       bool overlap) {
   std::vector<std::string> violations;
-  RedisServer witness(aof_config());
+  RedisServer resource_server(aof_config());
   std::vector<std::unique_ptr<Round>> rounds;
   for (const bool lossy : {false, true}) {
-    Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, journal));
+    Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, resource_server, journal));
     std::vector<Fault> faults = lossy ? deployment.lossy_faults() : deployment.safe_faults();
     std::optional<KindsContest> kinds;
     if (!lossy) {
@@ -328,8 +328,8 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
     });
     attempt([&] { round.check_history(deployment.servers()); });
   }
-  witness.shut_down();
-  const std::vector<AofCommand> writes = read_history(witness.dir());
+  resource_server.shut_down();
+  const std::vector<AofCommand> writes = read_history(resource_server.dir());
   for (const auto& round : rounds) {
     round->judge_writes(writes);
     round->print();

@@ -47,11 +47,11 @@ void KindsContest::run_client(const std::string& url, int id) {
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
   Client client(url, {.quarantine = config_.quarantine, .acks = config_.acks});
   Dice dice(static_cast<unsigned>(::getpid()));
-  while (board_.count(Board::stop_requested) == 0) {
+  while (state_.count(ContestState::stop_requested) == 0) {
     try {
       take_turn(client, dice, id, url.starts_with("quorum:"));
     } catch (const AcquireError&) {
-      board_.add(Board::unavailable);
+      state_.add(ContestState::unavailable);
     }
     std::this_thread::sleep_for(dice.up_to(Millis(20)));
   }
@@ -77,7 +77,7 @@ void KindsContest::take_turn(Client& client, Dice& dice, int id, bool is_quorum)
     } while (LeaseClock::now() < end);
     own = 0;
     ++counts_.counter(kind);
-    board_.add_done(id);
+    state_.add_done(id);
   };
 
   if (dice.one_in(8)) {
@@ -123,7 +123,7 @@ Fault KindsContest::client_fault() {
     const auto id = static_cast<int>(dice.one_of(clients));
     contest_.stop(id);
     std::this_thread::sleep_for(dice.up_to(2 * config_.ttl));
-    dice.one_in(2) ? contest_.resume(id) : (void)contest_.kill(id, board_);
+    dice.one_in(2) ? contest_.resume(id) : (void)contest_.kill(id, state_);
   };
   return {"SIGSTOP or kill -9 of a client of the other kinds", strike, true};
 }
@@ -131,18 +131,18 @@ Fault KindsContest::client_fault() {
 std::vector<std::string> KindsContest::finish() {
   std::vector<std::string> found;
   for (int id = 0; id < clients && found.empty(); ++id) {
-    const std::int64_t before = board_.done(id);
-    if (!eventually([&] { return board_.done(id) > before + 1; }, Millis(60'000)))
+    const std::int64_t before = state_.done(id);
+    if (!eventually([&] { return state_.done(id) > before + 1; }, Millis(60'000)))
       found.push_back(fmt::format("client {} starves or is deadlocked", id));
   }
-  if (const std::string ends = found.empty() ? contest_.finish(board_) : ""; !ends.empty()) found.push_back(ends);
+  if (const std::string ends = found.empty() ? contest_.finish(state_) : ""; !ends.empty()) found.push_back(ends);
   const auto count = [&](Count which) { return counts_.counter(which).load(); };
   if (count(over_limit) > 0) found.emplace_back("more permits than the limit, or a holder beside an exclusive one");
   if (count(same_slot) > 0) found.emplace_back("two holders had one slot");
   if (count(stale_fence) > 0) found.emplace_back("a fence was not higher than one before");
   if (count(second_start) > 0) found.emplace_back("a job started twice in a period");
   fmt::print("other kinds: {} guards, {} terms of leaders, {} periodic runs, {} failed acquires\n", count(guards),
-             count(terms), count(jobs), board_.count(Board::unavailable));
+             count(terms), count(jobs), state_.count(ContestState::unavailable));
   return found;
 }
 

@@ -27,7 +27,7 @@ class KindsContest {
 
   const ContestConfig config_;
   const std::array<LeaseKey, 2> keys_;
-  Board board_;
+  ContestState state_;
   SharedPage counts_, holders_, periods_;
   Contest contest_;
 };

@@ -50,9 +50,9 @@ class Trial {
   };
   // Ends the writers, and compares the counter with the number of writes that they saw accepted.
   Tally finish() {
-    if (const std::string failures = contest_.finish(board_); !failures.empty()) throw std::runtime_error(failures);
+    if (const std::string failures = contest_.finish(state_); !failures.empty()) throw std::runtime_error(failures);
     std::int64_t accepted = 0;
-    for (int id = 0; id < writers; ++id) accepted += board_.done(id);
+    for (int id = 0; id < writers; ++id) accepted += state_.done(id);
     const Client client(servers_.url, {.call_timeout = call_timeout});
     RawClient data(servers_.data_url);
     const std::int64_t count = is_fenced() ? number(fenced_get(client, counter).value()) : number(data.get(counter));
@@ -73,9 +73,9 @@ class Trial {
     const Client client(servers_.url, {.call_timeout = call_timeout});
     RawClient data(servers_.data_url);
     const LeaseOptions options{.ttl = harm_ == Harm::pause ? Millis(150) : Millis(30'000)};
-    while (board_.count(Board::stop_requested) == 0) {
+    while (state_.count(ContestState::stop_requested) == 0) {
       if (const auto result = client.try_acquire(lease_name, options); result && add_one(client, data, *result, id))
-        board_.add_done(id);
+        state_.add_done(id);
       std::this_thread::sleep_for(std::chrono::microseconds(500));
     }
   }
@@ -88,9 +88,9 @@ class Trial {
     std::optional<GuardedCommand> guarded;
     if (way_ == Way::if_held) guarded = if_held(lease, {{"SET", counter, next}});
 
-    board_.still_inside(id, Deadline::max());
+    state_.still_inside(id, Deadline::max());
     std::this_thread::sleep_for(work_time);
-    board_.leave(id);
+    state_.leave(id);
 
     if (guarded) return data.command({guarded->begin(), guarded->end()}).kind == RawReply::Kind::array;
     if (is_fenced()) return fenced_set(client, counter, next, lease.fencing_token()).value().accepted;
@@ -114,7 +114,7 @@ class Trial {
     const Deadline latest = deadline_in(Millis(30'000));
     while (LeaseClock::now() < latest) {
       for (int id = 0; id < writers; ++id) {
-        if (id != other_than && board_.inside(id)) return id;
+        if (id != other_than && state_.inside(id)) return id;
       }
       std::this_thread::sleep_for(std::chrono::microseconds(200));
     }
@@ -126,7 +126,7 @@ class Trial {
   bool pause_holder() {
     const int holder = await_worker();
     contest_.stop(holder);
-    const bool has_hit = board_.inside(holder);
+    const bool has_hit = state_.inside(holder);
     if (has_hit) await_worker(holder);
     contest_.resume(holder);
     std::this_thread::sleep_for(10 * work_time);
@@ -139,7 +139,7 @@ class Trial {
     const int holder = await_worker();
     RawClient(servers_.data_url).del(lease_name);
     await_worker(holder);
-    const bool has_hit = board_.inside(holder);
+    const bool has_hit = state_.inside(holder);
     std::this_thread::sleep_for(10 * work_time);
     return has_hit;
   }
@@ -147,7 +147,7 @@ class Trial {
   const Servers& servers_;
   const Way way_;
   const Harm harm_;
-  Board board_;
+  ContestState state_;
   Contest contest_;  // declared last, because its processes use the other members
 };
 

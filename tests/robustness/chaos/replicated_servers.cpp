@@ -17,7 +17,7 @@ namespace {
 // This is long because a sentinel that gets no CPU time for 2 s enters TILT mode, and starts no failover for 30 s.
 constexpr Millis failover_timeout{60'000};
 // Faults that must not cause a failover last at most this long, so that no server is considered down.
-constexpr Millis unnoticed{300};
+constexpr Millis max_fault_without_failover{300};
 
 // Waits until the condition is true, and throws after failover_timeout. An error counts as false, because a server
 // closes its connections when it changes its role.
@@ -82,8 +82,9 @@ class Sentinels final : public Deployment {
   ContestConfig config(bool lossy) const override { return config_with(lossy ? 0 : 1); }
   std::vector<Fault> safe_faults() override {
     const auto way = [this](Dice&) -> FaultProxy& { return group_.proxy(group_.primary()); };
-    std::vector<Fault> all = joined(faults_that_keep_data(primary_, unnoticed), network_faults(way, unnoticed));
-    all = joined(joined(std::move(all), clock_faults(all_, unnoticed)), failovers_.faults());
+    std::vector<Fault> all = joined(faults_that_keep_data(primary_, max_fault_without_failover),
+                                    network_faults(way, max_fault_without_failover));
+    all = joined(joined(std::move(all), clock_faults(all_, max_fault_without_failover)), failovers_.faults());
     all.push_back({"failover: the primary is cut off, and returns", [this](Dice& dice) { cut_off(dice); }});
     return all;
   }
@@ -151,8 +152,9 @@ class Cluster final : public Deployment {
   ContestConfig config(bool lossy) const override { return config_with(lossy ? 0 : 1); }
   std::vector<Fault> safe_faults() override {
     const auto way = [this](Dice& dice) -> FaultProxy& { return cluster_.proxy(cluster_.owner(key(dice))); };
-    std::vector<Fault> all = joined(faults_that_keep_data(owner_, unnoticed), network_faults(way, unnoticed));
-    all = joined(joined(std::move(all), clock_faults(all_, unnoticed)), failovers_.faults());
+    std::vector<Fault> all = joined(faults_that_keep_data(owner_, max_fault_without_failover),
+                                    network_faults(way, max_fault_without_failover));
+    all = joined(joined(std::move(all), clock_faults(all_, max_fault_without_failover)), failovers_.faults());
     all.push_back({"the slot moves to another node", [this](Dice& dice) { move(key(dice), dice); }});
     return all;
   }

@@ -8,7 +8,7 @@ namespace redlease::inline v0 {
 
 std::int64_t Arena::sections() {
   std::int64_t sum = 0;
-  for (int id = 0; id < Board::max_contenders; ++id) sum += board.done(id);
+  for (int id = 0; id < ContestState::max_contenders; ++id) sum += state.done(id);
   return sum;
 }
 
@@ -18,16 +18,16 @@ std::vector<std::string> Arena::violations(const Guarantees& promised, Millis ag
     if (count > maximum) found.push_back(std::string(what) + ": " + std::to_string(count));
   };
   at_most(0, (*this)[stale_fences], "grants whose fence was not higher than one before");
-  at_most(0, (*this)[stale_writes], "late writes that the witness took");
+  at_most(0, (*this)[stale_writes], "late writes that the resource server took");
   at_most(0, (*this)[lost_updates], "updates of the counter that were lost despite if_held");
-  at_most(0, (*this)[no_reason], "acquires that ended because something is not supported");
+  at_most(0, (*this)[unsupported_errors], "acquires that ended because something is not supported");
   if (promised.no_revival) {
     at_most(0, (*this)[revived], "leases that were renewed although a newer one had been granted");
   }
   if (promised.exclusion) {
-    at_most(0, board.count(Board::overlaps), "two holders at once");
-    at_most(0, board.count(Board::lost_early), "leases that were gone before their deadlines");
-    at_most(0, board.count(Board::refused_in_time), "writes of the holder that the witness refused");
+    at_most(0, state.count(ContestState::overlaps), "two holders at once");
+    at_most(0, state.count(ContestState::lost_early), "leases that were gone before their deadlines");
+    at_most(0, state.count(ContestState::refused_in_time), "writes of the holder that the resource server refused");
   }
   // A few late calls are tolerated, because a busy machine causes some. A bug in the library would cause many.
   at_most(2 + sections() / 1'000, (*this)[late], "calls or signals of losses that were late");
@@ -37,7 +37,7 @@ std::vector<std::string> Arena::violations(const Guarantees& promised, Millis ag
   for (std::size_t id = 0; id < roles.size() && age > time_for_all; ++id) {
     // A client that does not wait may never get the lease, because each release hands it to a waiter.
     const bool waits = roles[id] != Role::tries && roles[id] != Role::plain;
-    if (waits && board.done(static_cast<int>(id)) == 0) {
+    if (waits && state.done(static_cast<int>(id)) == 0) {
       found.push_back("client " + std::to_string(id) + " never held the lease");
     }
   }

@@ -26,7 +26,7 @@ class ToolUser {
         arena_(arena),
         id_(id),
         dice_(seed),
-        journal_(journal_of(arena.config, arena.board, id)) {}
+        journal_(journal_of(arena.config, arena.state, id)) {}
 
   void take_a_turn() {
     const ContestConfig& config = arena_.config;
@@ -44,7 +44,7 @@ class ToolUser {
       const std::string output = granted ? "" : tool.out();
       if (output.ends_with('\n')) {
         granted = true;
-        held = stay(output, known, delay);
+        held = watch_command(output, known, delay);
       }
       std::this_thread::sleep_for(Millis(1));
     }
@@ -57,17 +57,17 @@ class ToolUser {
   //
   // `output` has the command's pid and fence. `known` and `delay` are the highest fence and delay_.total() from before
   // the tool was started.
-  Deadline stay(const std::string& output, std::int64_t known, LeaseClock::duration delay) {
+  Deadline watch_command(const std::string& output, std::int64_t known, LeaseClock::duration delay) {
     std::size_t end = 0;
     const pid_t command = std::stoi(output, &end);
     const std::int64_t fence = std::stoll(output.substr(end));
     if (fence <= known) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, fence);
-    Board& board = arena_.board;
+    ContestState& state = arena_.state;
     // If this contender was killed and restarted, its previous command may still be running. That is an overlap too.
-    bool met = board.inside(id_);
-    board.is_held_by(id_, command);
-    board.still_inside(id_, Deadline::max());
+    bool met = state.inside(id_);
+    state.is_held_by(id_, command);
+    state.still_inside(id_, Deadline::max());
     Deadline seen{}, seen_alone{};
     for (Deadline now = LeaseClock::now(); is_alive(command); now = LeaseClock::now()) {
       if (seen == Deadline{}) {
@@ -75,21 +75,21 @@ class ToolUser {
         seen_alone = now;
       }
       seen = now;
-      met = met || board.overlaps_another(id_);
+      met = met || state.overlaps_another(id_);
       if (!met) seen_alone = now;
       std::this_thread::sleep_for(Millis(1));
     }
-    board.leave(id_);
-    board.add_done(id_);
+    state.leave(id_);
+    state.add_done(id_);
     // If the machine was too busy, the tool may have had no chance to end the command in time, so an overlap is
     // excused.
     if (delay_.total() - delay > arena_.config.ttl / 10) return seen_alone;
-    if (met) board.add(Board::overlaps);
+    if (met) state.add(ContestState::overlaps);
     return seen;
   }
 
-  // Records the tool's outcome in the counters and the journal. `held` is the result of stay(), or zero if the command
-  // was never seen alive.
+  // Records the tool's outcome in the counters and the journal. `held` is the result of watch_command(), or zero if the
+  // command was never seen alive.
   void write_down(const ToolResult& result, Deadline held) {
     using cli::Exit;
     const auto exit = static_cast<Exit>(result.exit);
@@ -98,8 +98,8 @@ class ToolUser {
       throw std::runtime_error(fmt::format("redlease run ended with {}: {}", result.exit, result.err));
     }
     if (exit == Exit::lost) ++arena_[Arena::lost];
-    if (exit == Exit::unknown) arena_.board.add(Board::unknown);
-    if (refused) arena_.board.add(exit == Exit::busy ? Board::busy : Board::unavailable);
+    if (exit == Exit::unknown) arena_.state.add(ContestState::unknown);
+    if (refused) arena_.state.add(exit == Exit::busy ? ContestState::busy : ContestState::unavailable);
     if (held == Deadline{}) return journal_.note(refused ? Journal::refused : Journal::unclear);
     journal_.note(exit == Exit::lost ? Journal::lost : Journal::releases, held);
     if (exit != Exit::lost) journal_.note(Journal::released);
@@ -117,7 +117,7 @@ class ToolUser {
 
 void run_the_tool(const std::string& url, Arena& arena, int id, unsigned seed) {
   ToolUser user(url, arena, id, seed);
-  while (arena.board.count(Board::stop_requested) == 0) user.take_a_turn();
+  while (arena.state.count(ContestState::stop_requested) == 0) user.take_a_turn();
 }
 
 }  // namespace redlease::inline v0

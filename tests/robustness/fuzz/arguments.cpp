@@ -47,17 +47,18 @@ long double millis_in(const std::string& text) {
 void read_duration(const std::string& word) {
   const auto duration = parse_duration(word);
   if (!duration) return;
-  check(parse_duration(std::to_string(duration->count()) + "ms") == duration, "a duration can be written and read",
-        word);
+  check(parse_duration(std::to_string(duration->count()) + "ms") == duration,
+        "a duration written in milliseconds must parse to the same value", word);
   const long double exact = millis_in(word), read = static_cast<long double>(duration->count());
-  check(std::abs(exact - read) <= std::max(1e-4L, exact * 1e-15L), "a duration is as long as it says", word);
+  check(std::abs(exact - read) <= std::max(1e-4L, exact * 1e-15L), "a parsed duration must equal the sum of its parts",
+        word);
 }
 
 void read_pattern(const std::string& pattern, const std::string& text) {
-  check(glob_matches(glob_escaped(text), text), "a text matches itself", text);
-  check(glob_literal(glob_escaped(text)) == text, "a pattern without wildcards is a text", text);
-  check(!glob_matches(pattern, text) || text.starts_with(glob_head(pattern)), "what matches begins as the pattern",
-        text);
+  check(glob_matches(glob_escaped(text), text), "an escaped text, used as a pattern, must match that text", text);
+  check(glob_literal(glob_escaped(text)) == text, "glob_literal() must undo glob_escaped()", text);
+  check(!glob_matches(pattern, text) || text.starts_with(glob_head(pattern)),
+        "a text that matches a pattern must start with the pattern's literal prefix", text);
 }
 
 void read_url(const std::string& url) {
@@ -69,12 +70,15 @@ void read_url(const std::string& url) {
   }
   const std::string open = without_password(url);
   const detail::ServerConfig without = detail::parse_server(open);
-  check(!without.password.has_value() && without.display == endpoint.display, "a password can be left out", url);
+  check(!without.password.has_value() && without.display == endpoint.display,
+        "without_password() must remove the password and keep the address", url);
   check(std::ranges::none_of(without.sentinels, [](const Endpoint& each) { return each.password.has_value(); }),
-        "that of the sentinels too", url);
+        "without_password() must remove the sentinels' passwords", url);
   const std::string closed = with_password(open, "a:b/c@d?e%");
-  check(parse_endpoint(closed).password == "a:b/c@d?e%", "a password can be put in", closed);
-  check(parse_endpoint(closed).user == endpoint.user, "and the user stays", closed);
+  check(parse_endpoint(closed).password == "a:b/c@d?e%",
+        "a password added by with_password() must be parsed back unchanged", closed);
+  check(parse_endpoint(closed).user == endpoint.user, "removing and adding a password must not change the user",
+        closed);
 }
 
 // Removes the quoting from one word, as a shell would.
@@ -102,9 +106,10 @@ std::string unquoted(std::string_view quoted) {
 
 void show(const std::string& word) {
   const std::string shown = printable(word);
-  check(printable(shown) == shown, "what is shown can be shown", word);
-  check(columns_of(fitted(shown, 10)) <= 10, "a text can be cut", word);
-  check(unquoted(shell_word(word)) == word, "a shell reads the word that was meant", shell_word(word));
+  check(printable(shown) == shown, "printable() must not change its own output", word);
+  check(columns_of(fitted(shown, 10)) <= 10, "fitted() must not exceed the given width", word);
+  check(unquoted(shell_word(word)) == word, "unquoting the result of shell_word() must give the original word",
+        shell_word(word));
 }
 
 void read_all(std::vector<std::string>& words) {
@@ -118,9 +123,10 @@ void read_all(std::vector<std::string>& words) {
   Context context(app, inherited);
   try {
     read_command_line(app, context, static_cast<int>(words.size() + 1), arguments.data());
-    check(static_cast<bool>(context.action), "a command line that is accepted asks for something");
+    check(static_cast<bool>(context.action), "an accepted command line must select an action");
   } catch (const Failure& failure) {
-    check(failure.exit == number(Exit::usage) && *failure.what() != '\0', "a wrong command line is told to be one");
+    check(failure.exit == number(Exit::usage) && *failure.what() != '\0',
+          "a rejected command line must give the usage exit code and a message");
   }
 }
 

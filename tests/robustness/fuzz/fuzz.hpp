@@ -11,7 +11,7 @@ namespace redlease::fuzz {
 // violated it.
 inline void check(bool holds, std::string_view rule, std::string_view seen = {}) {
   if (holds) return;
-  std::fprintf(stderr, "This does not hold: %.*s\nSeen: %.*s\n", static_cast<int>(rule.size()), rule.data(),
+  std::fprintf(stderr, "Broken rule: %.*s\nSeen: %.*s\n", static_cast<int>(rule.size()), rule.data(),
                static_cast<int>(seen.size()), seen.data());
   std::abort();
 }

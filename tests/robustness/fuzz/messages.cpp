@@ -22,13 +22,15 @@ std::string word(std::string_view line) {
   return word;
 }
 
-void read_a_strangers(const std::string& text, std::string_view token, std::string_view key) {
-  check(!GrantMessage::read(text, key, token), "a stranger cannot prove a grant", text);
+void check_untrusted_text(const std::string& text, std::string_view token, std::string_view key) {
+  check(!GrantMessage::read(text, key, token), "an untrusted text must not be accepted as a grant message", text);
   const auto grant = GrantMessage::read(grant_message(text, key, token), key, token);
-  check(!grant || grant->fence <= FencingToken{std::uint64_t{1} << 53}, "no fence is higher than the scripts count",
-        text);
-  check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '), "an entry ends with its holder", text);
-  check(!read_owner(token, text).granted_us || text.find(token) != text.npos, "meta names its token", text);
+  check(!grant || grant->fence <= FencingToken{std::uint64_t{1} << 53},
+        "the fence in a grant message must not exceed 2^53", text);
+  check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '),
+        "the holder read from a queue entry must be the end of that entry", text);
+  check(!read_owner(token, text).granted_us || text.find(token) != text.npos,
+        "a grant time must be read only from a meta value that contains the token", text);
 }
 
 }  // namespace
@@ -43,22 +45,23 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const std::string label(fuzz::take_line(lines).substr(0, longest));
   const std::string channel_id = word(fuzz::take_line(lines));
   const std::int64_t number = std::clamp<std::int64_t>(to_number(fuzz::take_line(lines)), 1, (1LL << 53) - 2);
-  read_a_strangers(std::string(lines), token, key);
+  check_untrusted_text(std::string(lines), token, key);
 
   const std::string figure(std::string_view{Decimal(number)});
   const std::string message = grant_message(figure + " " + figure, key, token);
   const auto grant = GrantMessage::read(message, key, token);
   check(grant && grant->fence == static_cast<FencingToken>(number) && grant->server_time == number,
-        "a grant can be read", message);
-  check(!GrantMessage::read(message, key + "x", token), "a grant of another key is none", message);
-  check(!GrantMessage::read(message, key, token + "x"), "a grant to another token is none", message);
+        "a valid grant message must be read back with its fence and time", message);
+  check(!GrantMessage::read(message, key + "x", token), "a grant message for another key must be rejected", message);
+  check(!GrantMessage::read(message, key, token + "x"), "a grant message for another token must be rejected", message);
 
   const AcquireRequest request{
       .key = key, .token = token, .ttl = Millis(number), .floor = FencingToken{7}, .holder = holder, .label = label};
   const std::string who = label.empty() ? holder : holder + " " + label;
   const std::string entry = QueueEntry::make(token, request, Millis(number), channel_id);
-  check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
+  check(QueueEntry::holder(entry) == who, "the holder and label in a queue entry must be read back unchanged", entry);
   const std::string meta = "v1 7 " + token + " " + figure + " " + std::string(RequesterText(request));
-  check(read_owner(token, meta).holder_name == who, "a holder can be read", meta);
+  check(read_owner(token, meta).holder_name == who, "the holder and label in a meta value must be read back unchanged",
+        meta);
   return 0;
 }

@@ -55,12 +55,14 @@ Read read(std::string_view bytes, Sizes size_of_next, bool fresh = false) {
     reader->feed(piece);
     State state{};
     while ((state = reader->next()) == State::ready) {
-      check(count(reader->reply()) <= ReplyReader::max_elements, "no reply has more than max_elements");
+      check(count(reader->reply()) <= ReplyReader::max_elements,
+            "a reply must not have more than max_elements elements");
       write(reader->reply(), all.replies);
       if (fresh && reader->empty()) reader.emplace();
     }
     all.broken = state == State::broken;
-    check(all.broken != reader->last_error().empty(), "a reader that is broken says why, and no other does");
+    check(all.broken != reader->last_error().empty(),
+          "a reader must have an error message if and only if it is broken");
   }
   return all;
 }
@@ -71,13 +73,13 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const std::string_view bytes = redlease::fuzz::text_of(data, size);
   const Read whole = read(bytes, [&] { return bytes.size(); });
   const auto one = [] { return 1; };
-  check(read(bytes, one, true) == whole, "it reads the same byte by byte", whole.replies);
+  check(read(bytes, one, true) == whole, "feeding the input byte by byte must give the same replies", whole.replies);
   unsigned random = static_cast<unsigned>(size);
   const auto some = [&random] { return 1 + (random = random * 1'103'515'245U + 12'345U) / 65'536U % 40; };
-  check(read(bytes, some) == whole, "it reads the same in pieces of any size", whole.replies);
+  check(read(bytes, some) == whole, "feeding the input in random pieces must give the same replies", whole.replies);
 
   const Read again = read(whole.replies, [&] { return whole.replies.size(); });
-  check(again == Read{whole.replies}, "it reads what it has read again", whole.replies);
+  check(again == Read{whole.replies}, "replies must stay the same when serialized and parsed again", whole.replies);
 
   // A command is an array of bulk strings, so the reader can also check what append_command() writes.
   std::vector<std::string_view> words;
@@ -88,11 +90,11 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   append_command(frame, words);
   ReplyReader reader;
   reader.feed(frame);
-  check(reader.next() == State::ready && reader.empty(), "a command is one array", frame);
+  check(reader.next() == State::ready && reader.empty(), "an encoded command must parse as exactly one value", frame);
   const Reply& read_back = reader.reply();
   check(read_back.elements == words.size() &&
             std::equal(words.begin(), words.end(), read_back.items.begin(),
                        [](std::string_view word, const Reply& item) { return word == item.text; }),
-        "a command holds the words that were written", frame);
+        "an encoded command must parse back to the same words", frame);
   return 0;
 }

@@ -19,20 +19,23 @@ namespace {
 
 constexpr std::string_view key = "job", token = "0123456789abcdef.1";
 
-void check_failure(const Error& error) { check(error.code && !error.detail.empty(), "a failure says why"); }
+void check_failure(const Error& error) {
+  check(error.code && !error.detail.empty(), "a failure must have an error code and a message");
+}
 
 template <class T>
 void check_result(const Result<T>& result, bool error_reply) {
-  check(!error_reply || !result.has_value(), "an error is no answer");
+  check(!error_reply || !result.has_value(), "an error reply must not be decoded as a success");
   if (!result.has_value()) check_failure(result.error());
 }
 
 void check_renewal(const Renewal& renewal, Deadline sent, bool error_reply) {
   if (renewal.outcome == RenewOutcome::renewed) {
-    check(!error_reply && renewal.counted_from == sent, "a renewal counts from when it was sent");
-    check(!renewal.fence || *renewal.fence > FencingToken{0}, "a fence is above 0");
+    check(!error_reply && renewal.counted_from == sent,
+          "a renewal must not come from an error reply, and must count from the time of its request");
+    check(!renewal.fence || *renewal.fence > FencingToken{0}, "a renewal's fence must be above 0");
   } else if (renewal.outcome == RenewOutcome::lost) {
-    check(renewal.cause.has_value(), "a loss has a cause");
+    check(renewal.cause.has_value(), "a lost lease must have a loss cause");
   } else {
     check_failure(renewal.error);
   }
@@ -40,9 +43,9 @@ void check_renewal(const Renewal& renewal, Deadline sent, bool error_reply) {
 
 void check_released(const Released& released, bool error_reply) {
   if (released.outcome == ReleaseOutcome::released) {
-    check(!error_reply, "an error is no release");
+    check(!error_reply, "an error reply must not count as a release");
   } else if (released.outcome == ReleaseOutcome::not_held) {
-    check(released.cause.has_value(), "a loss has a cause");
+    check(released.cause.has_value(), "a lost lease must have a loss cause");
   } else {
     check_failure(released.error);
   }
@@ -50,12 +53,13 @@ void check_released(const Released& released, bool error_reply) {
 
 void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_reply) {
   if (const auto* granted = std::get_if<Granted>(&outcome)) {
-    check(!error_reply, "an error is no grant");
-    check(granted->fence > FencingToken{0} && granted->counted_from == sent, "a grant has a fence and a beginning");
+    check(!error_reply, "an error reply must not count as a grant");
+    check(granted->fence > FencingToken{0} && granted->counted_from == sent,
+          "a grant must have a fence above 0, and must count from the time of its request");
   } else if (const auto* busy = std::get_if<Busy>(&outcome)) {
-    check(!busy->remaining || *busy->remaining >= Millis(0), "no time is left, or some");
+    check(!busy->remaining || *busy->remaining >= Millis(0), "a busy lease's remaining time must not be negative");
   } else if (const auto* in_doubt = std::get_if<InDoubt>(&outcome)) {
-    check(in_doubt->error.code == Errc::unknown_outcome, "a doubt is called one");
+    check(in_doubt->error.code == Errc::unknown_outcome, "an in-doubt acquire must have the code unknown_outcome");
     check_failure(in_doubt->error);
   } else {
     check_failure(std::get<Error>(outcome));
@@ -126,7 +130,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   // that time zero or negative.
   ServerClock clock;
   clock.on_sample(sent, sent, acquired.server_time);
-  check(clock.upper_bound(sent + Millis(1'000)) > 0, "a server's time is after its epoch");
+  check(clock.upper_bound(sent + Millis(1'000)) > 0, "the estimate of a server's time must be positive");
   use_quorum(lines, error_reply);
   check_renewal(decode_renew(make_response()), sent, error_reply);
   check_renewal(decode_adopt(make_response()), sent, error_reply);
@@ -138,9 +142,10 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   check_result(decode_fenced_get(make_response(), /*stores_fence=*/true), error_reply);
   const auto info = decode_inspect(make_response());
   check_result(info, error_reply);
-  if (info.has_value()) check(info.value().held != info.value().holders.empty(), "a lease that is held has a holder");
+  if (info.has_value())
+    check(info.value().held != info.value().holders.empty(), "a lease must list holders if and only if it is held");
   const auto too_few = too_few_acks(*reply, /*acks=*/1, "server");
-  check(too_few || !error_reply, "an error is no acknowledgement");
+  check(too_few || !error_reply, "an error reply must not count as a replica's acknowledgement");
   if (too_few) check_failure(*too_few);
   return 0;
 }

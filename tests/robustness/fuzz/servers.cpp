@@ -34,9 +34,11 @@ void shake_hands(std::string_view lines) {
   const Cancellation cancellation = system.cancellation();
   Dialer dialer(system.loop(), endpoint);
   const Opened opened = system.loop().run([&] { return dialer.open(cancellation); });
-  if (!opened.has_value()) return check(opened.error().code && !opened.error().detail.empty(), "a failure says why");
+  if (!opened.has_value())
+    return check(opened.error().code && !opened.error().detail.empty(),
+                 "a failure must have an error code and a message");
   const auto time = opened.value()->state().clock.upper_bound(system.now());
-  check(!time || *time >= 0, "a server's time is after its epoch");
+  check(!time || *time >= 0, "the estimate of a server's time must not be negative");
 }
 
 void ask_a_sentinel(std::string_view lines) {
@@ -46,10 +48,12 @@ void ask_a_sentinel(std::string_view lines) {
   Loop& loop = system.loop();
   const auto connection = loop.run([&] { return connect(loop, endpoint, cancellation); }).value();
   const auto reply = loop.run([&] { return query_sentinel(*connection, "primary", cancellation); });
-  if (!reply.has_value()) return check(!reply.error().detail.empty(), "a failure says why");
-  check(!reply.value().host.empty() && reply.value().port != 0, "a primary has a host and a port");
+  if (!reply.has_value()) return check(!reply.error().detail.empty(), "a failed sentinel query must have a message");
+  check(!reply.value().host.empty() && reply.value().port != 0,
+        "the primary that a sentinel reports must have a host and a port");
   const std::string bytes = fuzz::replies_in(lines);
-  check(bytes.find(std::to_string(reply.value().port) + "\r\n") != bytes.npos, "its port is read as it stands there");
+  check(bytes.find(std::to_string(reply.value().port) + "\r\n") != bytes.npos,
+        "the primary's port must appear literally in the sentinel's reply");
 }
 
 std::string address(const NodeAddress& node) { return node.host + ":" + std::to_string(node.port); }
@@ -57,12 +61,13 @@ std::string address(const NodeAddress& node) { return node.host + ":" + std::to_
 void read_redirection(const std::string& text) {
   const auto redirection = redirection_in(text);
   if (!redirection) return;
-  check(classify(text).proof == Proof::not_executed, "what is redirected was not executed", text);
+  check(classify(text).proof == Proof::not_executed, "a redirected command must be classified as not executed", text);
   using Kind = Redirection::Kind;
   if (redirection->kind != Kind::moved && redirection->kind != Kind::ask) return;
   const std::string again = (redirection->kind == Kind::moved ? "MOVED " : "ASK ") + std::to_string(redirection->slot) +
                             " " + address(redirection->to);
-  check(text == again || text.starts_with(again + " "), "a redirection is read as it stands there", text);
+  check(text == again || text.starts_with(again + " "),
+        "a parsed redirection must have the slot and address of the reply", text);
 }
 
 void read_slots(const Reply& reply) {
@@ -70,21 +75,21 @@ void read_slots(const Reply& reply) {
   if (!map) return;
   std::string again = "*" + std::to_string(map->ranges.size()) + "\r\n";
   for (const SlotRange& range : map->ranges) {
-    check(range.first <= range.last && range.last < slot_count, "slots have numbers below 16384");
+    check(range.first <= range.last && range.last < slot_count, "a slot range must be in order and end below 16384");
     again += "*3\r\n:" + std::to_string(range.first) + "\r\n:" + std::to_string(range.last) + "\r\n*2\r\n$" +
              std::to_string(range.primary.host.size()) + "\r\n" + range.primary.host +
              "\r\n:" + std::to_string(range.primary.port) + "\r\n";
   }
   ReplyReader reader;
   reader.feed(again);
-  check(reader.next() == ReplyReader::State::ready, "slots can be written", again);
+  check(reader.next() == ReplyReader::State::ready, "a serialized slot map must be valid RESP", again);
   const auto same = slot_map(reader.reply());
   check(same && std::ranges::equal(same->ranges, map->ranges,
                                    [](const SlotRange& one, const SlotRange& other) {
                                      return one.first == other.first && one.last == other.last &&
                                             one.primary == other.primary;
                                    }),
-        "slots can be read again", again);
+        "a slot map must stay the same when serialized and parsed again", again);
 }
 
 }  // namespace
@@ -102,7 +107,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   }
   if (reply.kind == Reply::Kind::text) {
     const NodeIdentity who = NodeIdentity::read(reply.text);
-    check(who.uptime >= Millis(0), "a server has run for some time", reply.text);
+    check(who.uptime >= Millis(0), "a server's uptime must not be negative", reply.text);
   }
   read_slots(reply);
   return 0;

@@ -36,17 +36,17 @@ bool same_place(const ServerConfig& one, const ServerConfig& other) {
          std::ranges::equal(one.cluster, other.cluster, same_place);
 }
 
-void check_shown(const ServerConfig& endpoint) {
+void check_display_url(const ServerConfig& endpoint) {
   const std::string& shown = endpoint.display;
   const ServerConfig again = parse_server(shown);
-  check(same_place(again, endpoint), "what is shown leads to the same place", shown);
-  check(again.user.empty() && !again.password, "what is shown has no login", shown);
+  check(same_place(again, endpoint), "a display URL must parse to the same servers", shown);
+  check(again.user.empty() && !again.password, "a display URL must contain no user or password", shown);
   std::string whole = shown;
   whole.insert(shown.find("://") + 3, encoded(endpoint.user) + ":" + encoded(endpoint.password.value_or("")) + "@");
   const ServerConfig with_login = parse_server(whole);
   check(same_place(with_login, endpoint) && with_login.user == endpoint.user &&
             with_login.password == endpoint.password.value_or(""),
-        "user and password can be written and read again", whole);
+        "a percent-encoded user and password must be parsed back unchanged", whole);
 }
 
 template <class Parse>
@@ -58,9 +58,10 @@ auto parsed(Parse parse, std::string_view url) -> decltype(parse(url)) {
     const bool in_scheme = url.substr(0, url.find("://")).find(secret) != url.npos;
     const std::string_view message = refused.what();
     // The message about a duplicate server quotes that server's display form, whose host or path may happen to contain
-    // the password. check_shown() checks that a display form has no login.
+    // the password. check_display_url() checks that a display form has no login.
     const bool is_duplicate = message.starts_with("redlease: a quorum names ");
-    check(in_scheme || is_duplicate || message.find(secret) == url.npos, "no message has a password", url);
+    check(in_scheme || is_duplicate || message.find(secret) == url.npos,
+          "an error message must not contain the password", url);
     return {};
   }
 }
@@ -71,16 +72,17 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::string_view url = fuzz::text_of(data, size);
   if (url.ends_with('\n')) url.remove_suffix(1);  // editors end the corpus files with a newline
   const ServerConfig endpoint = parsed(parse_server, url);
-  if (!endpoint.display.empty()) check_shown(endpoint);
+  if (!endpoint.display.empty()) check_display_url(endpoint);
   if (!is_quorum(url)) return 0;
   const std::vector<ServerConfig> servers = parsed(parse_quorum, url);
   std::string shown = "quorum:";
   for (const ServerConfig& server : servers) {
-    check_shown(server);
+    check_display_url(server);
     shown.append(shown.ends_with(':') ? "" : ",").append(server.display);
   }
   if (!servers.empty()) {
-    check(std::ranges::equal(parse_quorum(shown), servers, same_place), "a quorum is shown as it is", shown);
+    check(std::ranges::equal(parse_quorum(shown), servers, same_place),
+          "a quorum's display URL must parse to the same servers", shown);
   }
   return 0;
 }

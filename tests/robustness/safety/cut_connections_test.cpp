@@ -43,16 +43,16 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   SCOPED_TRACE("REDLEASE_TEST_SEED=" + std::to_string(start));
   std::minstd_rand random(start);
   RedisServer server(aof_config());
-  Board board;
+  ContestState state;
   ContestConfig config;
   config.ttl = Millis(120);
   config.op_timeout = Millis(30);
   config.resource = "ledger";
   FaultProxy proxy(server.url());
   proxy.on_new(random_faults(random));
-  Contest contest(clients, [&](int id) { contend(proxy.url(), config, board, id); });
+  Contest contest(clients, [&](int id) { contend(proxy.url(), config, state, id); });
 
-  const int wanted = sections / 5;
+  const int wanted = required_sections / 5;
   int cuts = 0;
   const bool done = eventually(
       [&] {
@@ -61,18 +61,18 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
           proxy.cut_all();
           ++cuts;
         }
-        const bool enough = board.min_done(clients) >= wanted && board.count(Board::unknown) >= 20 && cuts >= 20;
+        const bool enough = state.min_done(clients) >= wanted && state.count(ContestState::unknown) >= 20 && cuts >= 20;
         return enough || contest.anyone_ended();
       },
       contest_timeout);
-  EXPECT_EQ(contest.finish(board), "");
-  EXPECT_TRUE(done && board.min_done(clients) >= wanted)
-      << "done: " << board.min_done(clients) << ", unknown: " << board.count(Board::unknown);
+  EXPECT_EQ(contest.finish(state), "");
+  EXPECT_TRUE(done && state.min_done(clients) >= wanted)
+      << "done: " << state.min_done(clients) << ", unknown: " << state.count(ContestState::unknown);
 
-  EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-  EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
-  EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
-  EXPECT_GT(board.count(Board::busy), 0) << "there was no contention";
+  EXPECT_EQ(state.count(ContestState::overlaps), 0) << "two holders at once";
+  EXPECT_EQ(state.count(ContestState::lost_early), 0) << "a lease was gone before its deadline";
+  EXPECT_EQ(state.count(ContestState::refused_in_time), 0) << "a fence was refused though its holder was in time";
+  EXPECT_GT(state.count(ContestState::busy), 0) << "there was no contention";
   EXPECT_GT(proxy.connections(), static_cast<std::size_t>(2 * clients));
   EXPECT_TRUE(proxy.settled());
 

@@ -27,21 +27,21 @@ class SafetyAmongProcesses : public ::testing::Test {
   Contest start(int ours) {
     return Contest(contenders, [this, ours](int id) {
       if (id < ours) {
-        contend(server.unix_url(), config, board, id);
+        contend(server.unix_url(), config, state, id);
       } else {
-        contend_in_plain_redis(server.unix_url(), config, board, id);
+        contend_in_plain_redis(server.unix_url(), config, state, id);
       }
     });
   }
 
-  bool all_did(int wanted) { return board.min_done(contenders) >= wanted; }
+  bool all_did(int wanted) { return state.min_done(contenders) >= wanted; }
 
   void expect_exclusion(Contest& contest) {
-    EXPECT_EQ(contest.finish(board), "");
-    EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
-    EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
-    EXPECT_GT(board.count(Board::busy), contenders) << "there was no contention";
+    EXPECT_EQ(contest.finish(state), "");
+    EXPECT_EQ(state.count(ContestState::overlaps), 0) << "two holders at once";
+    EXPECT_EQ(state.count(ContestState::lost_early), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(state.count(ContestState::refused_in_time), 0) << "a fence was refused though its holder was in time";
+    EXPECT_GT(state.count(ContestState::busy), contenders) << "there was no contention";
 
     RawClient raw(server.unix_url());
     EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, Millis(10'000))) << "left behind";
@@ -55,29 +55,29 @@ class SafetyAmongProcesses : public ::testing::Test {
 
   std::size_t total_done() {
     std::size_t total = 0;
-    for (int id = 0; id < contenders; ++id) total += static_cast<std::size_t>(board.done(id));
+    for (int id = 0; id < contenders; ++id) total += static_cast<std::size_t>(state.done(id));
     return total;
   }
 
   // Pauses and kills holders until every process has completed `wanted` critical sections, and enough faults have hit a
   // holder. That takes 5 pauses longer than the ttl and 10 kills. If the holders write to a resource, at least one
   // stale write must also have been refused.
-  void storm(Contest& contest, int wanted) {
+  void inject_faults(Contest& contest, int wanted) {
     const Deadline limit = deadline_in(contest_timeout);
     while (!all_did(wanted) || stale_pauses < 5 || kills < 10 ||
-           (!config.resource.empty() && board.count(Board::refused_late) == 0)) {
+           (!config.resource.empty() && state.count(ContestState::refused_late) == 0)) {
       ASSERT_LT(LeaseClock::now(), limit)
-          << "done: " << board.min_done(contenders) << ", paused beyond the ttl: " << stale_pauses
-          << ", killed: " << kills << ", stale writes refused: " << board.count(Board::refused_late);
-      if (contest.pause_inside(board, 2 * config.ttl) > config.ttl) ++stale_pauses;
-      kills += contest.kill_inside(board) ? 1 : 0;
-      const auto goal = board.min_done(contenders) + wanted / 50;
-      eventually([&] { return all_did(wanted) || board.min_done(contenders) >= goal; }, Millis(200));
+          << "done: " << state.min_done(contenders) << ", paused beyond the ttl: " << stale_pauses
+          << ", killed: " << kills << ", stale writes refused: " << state.count(ContestState::refused_late);
+      if (contest.pause_inside(state, 2 * config.ttl) > config.ttl) ++stale_pauses;
+      kills += contest.kill_inside(state) ? 1 : 0;
+      const auto goal = state.min_done(contenders) + wanted / 50;
+      eventually([&] { return all_did(wanted) || state.min_done(contenders) >= goal; }, Millis(200));
     }
   }
 
   RedisServer server{aof_config()};
-  Board board;
+  ContestState state;
   ContestConfig config;
   History history;
   int stale_pauses{0};
@@ -87,9 +87,9 @@ class SafetyAmongProcesses : public ::testing::Test {
 TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
   config.resource = "ledger";
   Contest contest = start(contenders);
-  storm(contest, sections);
+  inject_faults(contest, required_sections);
   expect_exclusion(contest);
-  EXPECT_GT(board.count(Board::refused_late), 0);
+  EXPECT_GT(state.count(ContestState::refused_late), 0);
   EXPECT_GT(history.renewals, 0U);
   EXPECT_GT(history.writes, 0U);
   EXPECT_EQ(history.ours, history.grants);
@@ -97,7 +97,7 @@ TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
 
 TEST_F(SafetyAmongProcesses, PlainLocksAndLeasesExcludeEachOtherDespitePausesAndKills) {
   Contest contest = start(contenders / 2);
-  storm(contest, sections / 2);
+  inject_faults(contest, required_sections / 2);
   expect_exclusion(contest);
   EXPECT_GT(history.ours, 0U);
   EXPECT_GT(history.grants, history.ours);

@@ -23,11 +23,11 @@ int failovers() {
 TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledge) {
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
   const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
-  Board board;
-  Contest contest(contenders, [&](int id) { contend(group.url(), config, board, id); });
+  ContestState state;
+  Contest contest(contenders, [&](int id) { contend(group.url(), config, state, id); });
   const auto total = [&] {
     std::int64_t sum = 0;
-    for (int id = 0; id < contenders; ++id) sum += board.done(id);
+    for (int id = 0; id < contenders; ++id) sum += state.done(id);
     return sum;
   };
   for (int i = 0; i < failovers(); ++i) {
@@ -39,17 +39,17 @@ TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledg
     std::cout << "service was back " << watch.elapsed_ms().count() << " ms after the failover\n";
     group.settle();
   }
-  EXPECT_TRUE(eventually([&] { return board.min_done(contenders) > 0; }, 60s)) << "somebody is never served";
+  EXPECT_TRUE(eventually([&] { return state.min_done(contenders) > 0; }, 60s)) << "somebody is never served";
   EXPECT_FALSE(contest.anyone_ended());
-  EXPECT_EQ(contest.finish(board), "");
-  std::cout << "sections: " << total() << ", the least of a process: " << board.min_done(contenders)
-            << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
-            << ", unavailable: " << board.count(Board::unavailable)
-            << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
-  EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
-  EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-  EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
-  EXPECT_LE(Millis(board.count(Board::longest_excess)), 10s) << "an acquire did not end";
+  EXPECT_EQ(contest.finish(state), "");
+  std::cout << "sections: " << total() << ", the least of a process: " << state.min_done(contenders)
+            << ", busy: " << state.count(ContestState::busy) << ", unknown: " << state.count(ContestState::unknown)
+            << ", unavailable: " << state.count(ContestState::unavailable)
+            << ", longest excess: " << state.count(ContestState::longest_excess) << " ms\n";
+  EXPECT_EQ(state.page().violations(), 0U) << "two holders at once";
+  EXPECT_EQ(state.count(ContestState::overlaps), 0) << "two holders at once";
+  EXPECT_EQ(state.count(ContestState::lost_early), 0) << "a lease was gone before its deadline";
+  EXPECT_LE(Millis(state.count(ContestState::longest_excess)), 10s) << "an acquire did not end";
 }
 
 }  // namespace

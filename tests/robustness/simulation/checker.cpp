@@ -22,7 +22,7 @@ Claim Claim::of(const Guard& guard, std::string_view name) {
   if (grant == grants.end()) report_violation("outcome", name, "is missing from its guard");
   return {.token = grant->token.str(),
           .fence = FencingToken{grant->fence},
-          .place = {.slot = grant->slot},
+          .held_share = {.slot = grant->slot},
           .deadline = [&guard] { return guard.deadline(); },
           .is_guard = true};
 }
@@ -30,7 +30,7 @@ Claim Claim::of(const Guard& guard, std::string_view name) {
 Claim Claim::of(const Lease& lease) {
   return {.token = lease.token().str(),
           .fence = lease.fencing_token().value_or(FencingToken{0}),
-          .place = {},
+          .held_share = {},
           .deadline = [&lease] { return lease.deadline(); },
           .is_guard = false};
 }
@@ -46,7 +46,7 @@ Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& 
   call.record(fmt::format("acquired, fence {}, token {}", to_integer(fence), claim_.token));
   if (fence <= options.fence_floor) report_violation("fence", call.key, "is not above its floor");
   if (options.fenced) checker.check_fence_is_stored(call, claim_);
-  if (holds()) checker.check_grant(call, claim_.place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
+  if (holds()) checker.check_grant(call, claim_.held_share, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
   check_hold_limit();
   checker.check_expiry(*this);
   if (options.min_hold) checker.check_min_hold(*this, *options.min_hold);
@@ -85,17 +85,17 @@ void Checker::check_fence_is_stored(const Call& call, const Claim& claim) const 
                      fmt::format("of {} has a fence that {} servers have stored for it", call.actor, stored));
 }
 
-void Checker::check_grant(const Call& call, const Place& place, Grant grant) {
-  Share total = place.share;
-  if (place.slot >= total.limit) report_violation("limit", call.key, "has a slot beyond the limit");
+void Checker::check_grant(const Call& call, const HeldShare& held_share, Grant grant) {
+  Share total = held_share.share;
+  if (held_share.slot >= total.limit) report_violation("limit", call.key, "has a slot beyond the limit");
   Key& key = keys_[call.key];
   for (Holder* const other : key.holders) {
     const bool excused = exclusion.applies_since(call.key, std::min(call.begin, other->call_.begin));
     if (!excused && other->holds()) {
-      total.permits += other->claim_.place.share.permits;
-      total.limit = std::min(total.limit, other->claim_.place.share.limit);
+      total.permits += other->claim_.held_share.share.permits;
+      total.limit = std::min(total.limit, other->claim_.held_share.share.limit);
     }
-    if (!place.excludes(other->claim_.place)) continue;
+    if (!held_share.excludes(other->claim_.held_share)) continue;
     other->superseded_ = other->superseded_ || !excused;
     if (!other->holds()) continue;
     if (!excused)
@@ -118,9 +118,9 @@ void Checker::check_grant(const Call& call, const Place& place, Grant grant) {
   }
 
   for (const auto& [other, last] : key.highest) {
-    if (place.excludes(other)) check_succession(call, last, grant);
+    if (held_share.excludes(other)) check_succession(call, last, grant);
   }
-  if (Grant& highest = key.highest[place]; grant.fence > highest.fence) highest = grant;
+  if (Grant& highest = key.highest[held_share]; grant.fence > highest.fence) highest = grant;
 }
 
 void Checker::check_succession(const Call& call, const Grant& last, const Grant& grant) {

@@ -16,12 +16,12 @@
 namespace redlease::sim {
 
 /// The part of a lease that a holder occupies. That is the whole lease, a reader's share, or permits of a semaphore.
-struct Place {
+struct HeldShare {
   bool is_exclusive() const noexcept { return share.kind == Share::Kind::exclusive; }
-  bool excludes(const Place& other) const noexcept {
+  bool excludes(const HeldShare& other) const noexcept {
     return is_exclusive() || share.kind != other.share.kind || (slot && slot == other.slot);
   }
-  bool operator<(const Place& other) const noexcept {
+  bool operator<(const HeldShare& other) const noexcept {
     return std::pair(share.kind, slot) < std::pair(other.share.kind, other.slot);
   }
 
@@ -37,7 +37,7 @@ struct Claim {
 
   std::string token;
   FencingToken fence;  ///< 0 if the lease is not fenced
-  Place place;
+  HeldShare held_share;
   /// Returns the holder's current deadline. The checker also calls it from other simulated processes, so it must not
   /// lock a mutex or read a clock.
   std::function<Deadline()> deadline;
@@ -119,12 +119,12 @@ class Checker {
   struct Key {
     Duration first_request{now()};
     FencingToken highest_floor{0};
-    std::map<Place, Grant> highest{};
+    std::map<HeldShare, Grant> highest{};
     std::vector<Holder*> holders{};
     std::set<const Machine*> users{};
     Ledger ledger{};
   };
-  void check_grant(const Call&, const Place&, Grant);
+  void check_grant(const Call&, const HeldShare&, Grant);
   void check_succession(const Call&, const Grant& last, const Grant&);
   void check_expiry(const Holder&);
   void check_min_hold(const Holder&, Millis min_hold);

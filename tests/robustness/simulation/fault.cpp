@@ -12,7 +12,7 @@ void delay_packets(Fault& fault) {
   Duration& setting = one_in(2) ? host.latency : host.jitter;
   fault.strike_network(fmt::format("{} delays packets by up to {}", host.ip, in_millis(delay)));
   setting += delay;
-  fault.last();
+  fault.sleep_for_duration();
   setting -= delay;
   fault.recovery += 2 * delay;
 }
@@ -43,7 +43,7 @@ void silence_connection(Fault& fault) {
   if (!socket) return;
   fault.strike_network(fmt::format("{} to {} becomes half-open", socket->address(), socket->peer_address()));
   socket->cut(Socket::Cut::silence, dice().one_of(400));
-  fault.last();
+  fault.sleep_for_duration();
   socket->cut(Socket::Cut::silence);
   // An idle subscriber notices a dead connection only through TCP keepalive, or when it has missed a grant, which makes
   // one hand-over slow. The experiment silent_subscriber() checks that later hand-overs are fast again.
@@ -87,7 +87,7 @@ void partition_network(Fault& fault) {
   fault.strike_network(
       fmt::format("partition {} {}-{}{}", host.ip, inbound ? "<" : "", outbound ? ">" : "", total ? " all" : others));
   for (const auto& [from, to] : routes) block(*from, *to);
-  fault.last();
+  fault.sleep_for_duration();
   for (const auto& [from, to] : routes) unblock(*from, *to);
 }
 
@@ -100,7 +100,7 @@ void disturb_dns(Fault& fault) {
   const bool fails = one_in(3);
   fault.strike_network(fmt::format("DNS {} after {}", fails ? "fails" : "answers", in_millis(delay)));
   set(delay, fails);
-  fault.last();
+  fault.sleep_for_duration();
   set(0s, false);
   sleep_for(delay);
 }
@@ -112,7 +112,7 @@ void disturb_provider(Fault& fault) {
   provider.fails = one_in(2);
   fault.strike_network(fmt::format("the credentials provider {} after {}", provider.fails ? "throws" : "returns",
                                    in_millis(provider.delay)));
-  fault.last();
+  fault.sleep_for_duration();
   provider.fails = false;
   sleep_for(std::exchange(provider.delay, 0s));
 }
@@ -123,7 +123,7 @@ void pause_client(Fault& fault) {
   fault.strike_network(process.name + " is paused");
   const Duration begin = now();
   process.host.pause();
-  fault.last();
+  fault.sleep_for_duration();
   process.paused += now() - begin;
   process.host.resume();
 }

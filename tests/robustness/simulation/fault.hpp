@@ -37,7 +37,7 @@ class Fault {
   /// Applies the waiver until this fault is healed.
   void waive(Waiver&);
   /// Sleeps for the duration of the fault.
-  void last() const { sleep_for(duration); }
+  void sleep_for_duration() const { sleep_for(duration); }
 
   Host& any_client() const { return pick(world.processes).host; }
   Host& any_host() const { return one_in(2) ? any_client() : pick(world.nodes)->host(); }

@@ -27,7 +27,7 @@ GuardRequest choose_request(const World& world, const std::string& key, const st
 
 Claim claim_of(const Guard& guard, const Call& call, const Share& share) {
   Claim claim = Claim::of(guard, call.key);
-  claim.place.share = share;
+  claim.held_share.share = share;
   return claim;
 }
 

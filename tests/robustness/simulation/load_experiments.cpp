@@ -55,7 +55,7 @@ class Meter {
   // opened before the measurement began.
   void expect_at_most(double commands_allowed) const {
     const double connections = 3 + (*this)[&Usage::connections];
-    if (const double texts = (*this)[&Usage::script_texts]; texts > 4 * connections)
+    if (const double texts = (*this)[&Usage::eval_commands]; texts > 4 * connections)
       report_violation("traffic", "a server",
                        fmt::format("got {:.0f} script texts over {:.0f} connections", texts, connections));
     if (const double commands = (*this)[&Usage::commands]; commands > commands_allowed + 10 * connections)
@@ -76,7 +76,7 @@ class Load {
       : crowd(experiment), guards_(experiment, new_names(experiment, 4), millis_between(6s, 12s)) {
     crowd.arrive(10, 300ms);  // loads the scripts
     // The cost of a grant is measured at slow servers, because a quorum then needs a second round to agree on a fence.
-    for (Node* const node : experiment.servers()) node->capacity = {.neighbour = turn};
+    for (Node* const node : experiment.servers()) node->capacity = {.slow_command_per_turn = turn};
     serve_a_few(turn);
     const Meter meter(experiment);
     const auto grants = static_cast<double>(serve_a_few(turn).calls);
@@ -84,13 +84,13 @@ class Load {
     const double grants_per_turn = ServerLoop::max_read / (meter[&Usage::bytes] / grants);
     capacity = grants_per_turn * (std::chrono::duration<double>(1) / turn);
 
-    const Duration neighbour = one_in(2) ? turn : dice().up_to(turn), on_bytes = dice().up_to(turn - neighbour);
-    const Duration per_command =
-        std::chrono::duration_cast<Duration>((turn - neighbour - on_bytes) / (grants_per_turn * commands_per_grant_));
+    const Duration slow_command = one_in(2) ? turn : dice().up_to(turn), on_bytes = dice().up_to(turn - slow_command);
+    const Duration per_command = std::chrono::duration_cast<Duration>((turn - slow_command - on_bytes) /
+                                                                      (grants_per_turn * commands_per_grant_));
     for (Node* const node : experiment.servers())
-      node->capacity = {per_command, on_bytes / ServerLoop::max_read, neighbour};
+      node->capacity = {per_command, on_bytes / ServerLoop::max_read, slow_command};
     record_milestone(fmt::format("the servers can grant {:.0f} leases a second; a turn takes {}, {} for the neighbour",
-                                 capacity, in_millis(turn), in_millis(neighbour)));
+                                 capacity, in_millis(turn), in_millis(slow_command)));
     meter_.emplace(experiment);
   }
 
@@ -173,9 +173,10 @@ void outage_with_waiters(const Experiment& experiment) {
   for (std::size_t i = 0; i < 10 * keys.size(); ++i, sleep_for(dice().up_to(10ms)))
     crowd.add(keys[i % keys.size()], {.wait = forever}, waiters);
   sleep_for(1s);
-  const Duration neighbour = between(1ms, 30ms);
-  for (Node* const node : experiment.servers()) node->capacity = {.per_command = 50us, .neighbour = neighbour};
-  record_milestone(fmt::format("{} callers wait, beside commands of {}", waiters.calls, in_millis(neighbour)));
+  const Duration slow_command = between(1ms, 30ms);
+  for (Node* const node : experiment.servers())
+    node->capacity = {.per_command = 50us, .slow_command_per_turn = slow_command};
+  record_milestone(fmt::format("{} callers wait, beside commands of {}", waiters.calls, in_millis(slow_command)));
 
   const Meter meter(experiment);
   experiment.cause_outage(between(1s, 6s));

@@ -14,17 +14,19 @@ void pause_servers(Fault& fault) {
   if (hosts.empty()) return;
   fault.strike_network(hosts.size() == 1 ? hosts[0]->ip + " is paused" : "all servers are paused");
   for (Host* const host : hosts) host->pause();
-  fault.last();
+  fault.sleep_for_duration();
   for (Host* const host : hosts) host->resume();
 }
 
 void slow_down_server(Fault& fault) {
   Node& node = fault.servers.primary(fault.any_shard());
   if (!fault.claim(&node.capacity)) return;
-  node.capacity = {.per_command = between(1us, 2ms), .per_byte = between(1ns, 1us), .neighbour = between(100us, 200ms)};
+  node.capacity = {
+      .per_command = between(1us, 2ms), .per_byte = between(1ns, 1us), .slow_command_per_turn = between(100us, 200ms)};
   fault.strike_network(fmt::format("{} takes {} for a command, beside a neighbour's of {}", node.host().ip,
-                                   in_millis(node.capacity.per_command), in_millis(node.capacity.neighbour)));
-  fault.last();
+                                   in_millis(node.capacity.per_command),
+                                   in_millis(node.capacity.slow_command_per_turn)));
+  fault.sleep_for_duration();
   node.capacity = {};
 }
 
@@ -44,7 +46,7 @@ void restart_server(Fault& fault) {
     if (fault.scenario.is_replicated()) fault.waive(fault.checker.exclusion.of_shard(shard));
   }
   node.kill(power_failure ? Host::Peers::unaware : Host::Peers::notified);
-  fault.last();
+  fault.sleep_for_duration();
   node.restart(empty ? Node::Data::lost : Node::Data::kept, loading);
   sleep_for(loading);
   // With a single server, recovery is faster, because waiters subscribe again as soon as the server replies.
@@ -88,7 +90,7 @@ void refuse_commands(Fault& fault) {
   const Setting& setting = pick(settings);
   fault.strike(fmt::format("{} has {} {}", node.host().ip, setting.name, setting.bad));
   send(node, {"CONFIG", "SET", setting.name, setting.bad});
-  fault.last();
+  fault.sleep_for_duration();
   send(node, {"CONFIG", "SET", setting.name, setting.good});
 }
 
@@ -99,7 +101,7 @@ void deny_command(Fault& fault) {
   fault.strike("an ACL denies " + command);
   fault.waive(fault.checker.cleanup.of_all());
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '-' + command});
-  fault.last();
+  fault.sleep_for_duration();
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '+' + command});
 }
 
@@ -108,7 +110,7 @@ void deny_command(Fault& fault) {
 // a moment.
 void fail_single_commands(Fault& fault) {
   Node& node = fault.servers.primary(fault.any_shard());
-  if (!fault.claim(&node.interference)) return;
+  if (!fault.claim(&node.error_injector)) return;
   std::vector<Redis::InjectedError> errors{
       {.text = "BUSY Redis is busy running a script.", .command_runs = false},
       {.text = "LOADING Redis is loading the dataset in memory", .command_runs = false},
@@ -122,12 +124,12 @@ void fail_single_commands(Fault& fault) {
   fault.strike(fmt::format("{} answers {} with {}", node.host().ip,
                            hits_all_reads ? "GET and GETRANGE" : "some commands", error.text));
   if (!hits_all_reads && !error.command_runs) fault.waive(fault.checker.meta.of_shard(fault.servers.shard_with(node)));
-  node.interference = [=](std::string_view command) {
+  node.error_injector = [=](std::string_view command) {
     const bool is_hit = hits_all_reads ? command.starts_with("get") : dice().chance(30);
     return is_hit ? std::optional(error) : std::nullopt;
   };
-  fault.last();
-  node.interference = nullptr;
+  fault.sleep_for_duration();
+  node.error_injector = nullptr;
 }
 
 void send_garbage(Fault& fault) {
@@ -152,7 +154,7 @@ void duplicate_replies(Fault& fault) {
   if (!fault.claim(&node.duplicate_percent)) return;
   node.duplicate_percent = one_in(2) ? 3 : 30;
   fault.strike_replies(fmt::format("{} sends {} % of its replies twice", node.host().ip, node.duplicate_percent));
-  fault.last();
+  fault.sleep_for_duration();
   node.duplicate_percent = 0;
 }
 
@@ -163,14 +165,14 @@ void change_password(Fault& fault) {
   fault.strike(fmt::format("the password changes, first at the {}", provider_first ? "provider" : "servers"));
   if (provider_first) {
     fault.world.provider.password = password;
-    fault.last();
+    fault.sleep_for_duration();
   }
   for (Node& node : fault.servers.nodes()) {
     node.config.back() = "requirepass " + password;
     send(node, {"CONFIG", "SET", "requirepass", password});
     if (disconnect) send(node, {"CLIENT", "KILL", "SKIPME", "yes"});
   }
-  if (!provider_first) fault.last();
+  if (!provider_first) fault.sleep_for_duration();
   fault.world.provider.password = password;
 }
 

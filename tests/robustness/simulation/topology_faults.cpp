@@ -9,7 +9,7 @@ void lag_replica(Fault& fault) {
   const Duration lag = between(1ms, 1s);
   fault.strike(fmt::format("{} lags by {}", replica.host().ip, in_millis(lag)));
   replica.replication_lag += lag;
-  fault.last();
+  fault.sleep_for_duration();
   replica.replication_lag -= lag;
   sleep_for(lag);
 }
@@ -38,7 +38,7 @@ void promote(Fault& fault, Node& replica, bool synced) {
 }
 
 // Tells the servers and sentinels about the current topology, one after another with random delays.
-void spread_news(Fault& fault, const std::set<const Node*>& except) {
+void announce_topology(Fault& fault, const std::set<const Node*>& except) {
   for (Node* const node : fault.world.nodes) {
     sleep_for(between(10us, 50ms));
     if (!except.contains(node)) fault.servers.inform(*node);
@@ -72,7 +72,7 @@ void reuse_address(Fault& fault, const Node& dead) {
   });
   std::swap(stranger.host().ip, dead.host().ip);
   other.inform_all();
-  fault.last();
+  fault.sleep_for_duration();
   stranger.kill();
   std::swap(stranger.host().ip, dead.host().ip);
 }
@@ -86,9 +86,9 @@ void crash_primary(Fault& fault) {
   primary.kill();
   sleep_for(between(1ms, 2s));
   promote(fault, replica, synced);
-  spread_news(fault, {});
+  announce_topology(fault, {});
   // Most addresses in a URL must lead to the real servers, so only one address at a time passes to a foreign server.
-  one_in(2) && fault.claim(&fault.servers) ? reuse_address(fault, primary) : fault.last();
+  one_in(2) && fault.claim(&fault.servers) ? reuse_address(fault, primary) : fault.sleep_for_duration();
   primary.restart(Node::Data::kept);
   fault.servers.inform(primary);
 }
@@ -100,12 +100,12 @@ void switch_primary(Fault& fault) {
   fault.strike(fmt::format("the primary {} hangs, and is replaced", primary.host().ip));
   const bool synced = replica.is_synced();
   primary.host().pause();
-  fault.last();
+  fault.sleep_for_duration();
   promote(fault, replica, synced);
-  if (one_in(2)) spread_news(fault, {&primary});
+  if (one_in(2)) announce_topology(fault, {&primary});
   fault.servers.inform(primary);
   primary.host().resume();
-  spread_news(fault, {});
+  announce_topology(fault, {});
 }
 
 // Promotes a replica without telling the former primary, which goes on granting leases to the clients that reach it.
@@ -115,8 +115,8 @@ void split_brain(Fault& fault) {
   Node &primary = fault.servers.primary(shard), &replica = *pick(fault.servers.replicas(shard));
   fault.strike(fmt::format("the primary {} is replaced without knowing it", primary.host().ip));
   promote(fault, replica, false);
-  spread_news(fault, {&primary});
-  fault.last();
+  announce_topology(fault, {&primary});
+  fault.sleep_for_duration();
   if (fault.scenario.is(Topology::cluster)) {
     fault.servers.set_cluster_down(primary, true);
     sleep_for(between(1ms, 1s));
@@ -136,7 +136,7 @@ void stale_sentinel(Fault& fault) {
   const Duration begin = now();
   primary.host().pause();
   promote(fault, replica, replica.is_synced());
-  spread_news(fault, {&primary, &sentinel});
+  announce_topology(fault, {&primary, &sentinel});
   sleep_for(200ms);
   primary.host().resume();
   for (const Duration end = now() + fault.duration; now() < end; sleep_for(1ms)) {
@@ -161,7 +161,7 @@ void move_slot(Fault& fault) {
   do sleep_for(dice().up_to(fault.duration / 4));
   while (servers.migrate_key(dice().roll()));
   while (!servers.finish_migration()) sleep_for(50ms);
-  spread_news(fault, {});
+  announce_topology(fault, {});
 }
 
 }  // namespace

@@ -26,16 +26,16 @@ using testing_support::Element;
 using testing_support::script_result;
 
 // Splits `reply` at every position, and checks that the decoded result always satisfies `is_right`. It also checks that
-// the result satisfies `is_doubt` if the connection closes before the reply is complete.
-template <class Decode, class IsRight, class IsDoubt>
-void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsDoubt is_doubt) {
+// the result satisfies `is_in_doubt` if the connection closes before the reply is complete.
+template <class Decode, class IsRight, class IsInDoubt>
+void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsInDoubt is_in_doubt) {
   for (std::size_t split = 0; split <= reply.size(); ++split) {
     ReplyReader reader;
     reader.feed(std::string_view(reply).substr(0, split));
     if (split < reply.size()) {
       ASSERT_EQ(reader.next(), ReplyReader::State::needs_more) << split;
       Response broken{.delivery = Delivery::in_doubt, .error = {Errc::connection_closed, "x"}};
-      EXPECT_TRUE(is_doubt(decode(broken)));
+      EXPECT_TRUE(is_in_doubt(decode(broken)));
       reader.feed(std::string_view(reply).substr(split));
     }
     ASSERT_EQ(reader.next(), ReplyReader::State::ready) << split;
@@ -101,116 +101,112 @@ TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {
 }
 
 TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
-  const auto in_doubt_requests = [](const AcquireReply& a) { return std::holds_alternative<InDoubt>(a.outcome); };
+  const auto is_in_doubt = [](const AcquireReply& a) { return std::holds_alternative<InDoubt>(a.outcome); };
   const auto granted = [](const AcquireReply& a) {
     const Granted* grant = std::get_if<Granted>(&a.outcome);
     return grant != nullptr && grant->fence == FencingToken{1700000000000001} && a.server_time == 1700000000000002;
   };
   const auto acquire = [](Response& response) { return decode_acquire(response, "t"); };
   constexpr std::int64_t now = 1'700'000'000'000'002;
-  expect_reply(acquire, script_result({"granted", now - 1, now}), granted, in_doubt_requests);
+  expect_reply(acquire, script_result({"granted", now - 1, now}), granted, is_in_doubt);
   const auto busy = [](const AcquireReply& a) {
     const Busy* found = std::get_if<Busy>(&a.outcome);
     return found != nullptr && found->remaining == 1500ms && found->holder == "host:1 job" && !a.position;
   };
   const Element held = Element::array({"held", 1'500, "an owner", "v1 7 an owner 1 host:1 job"});
-  expect_reply(acquire, held.bytes(), busy, in_doubt_requests);
-  expect_reply(acquire, script_result({"busy", held}), busy, in_doubt_requests);
+  expect_reply(acquire, held.bytes(), busy, is_in_doubt);
+  expect_reply(acquire, script_result({"busy", held}), busy, is_in_doubt);
   const auto queued = [](const AcquireReply& a) {
     return std::holds_alternative<Busy>(a.outcome) && a.position && a.position->ahead == 3 && a.position->subscribed &&
            a.arrival == 1700000000000000 && a.server_time == 1700000000000002;
   };
-  expect_reply(acquire, script_result({"queued", held, now, now - 2, 3, "reachable"}), queued, in_doubt_requests);
+  expect_reply(acquire, script_result({"queued", held, now, now - 2, 3, "reachable"}), queued, is_in_doubt);
   const auto too_late = [](const AcquireReply& a) {
     const Error* error = std::get_if<Error>(&a.outcome);
     return error != nullptr && error->code == Errc::timed_out && a.too_late && a.server_time == 1700000000000002;
   };
-  expect_reply(acquire, script_result({"late", now}), too_late, in_doubt_requests);
+  expect_reply(acquire, script_result({"late", now}), too_late, is_in_doubt);
   const auto no_fence = [](const AcquireReply& a) { return std::holds_alternative<Error>(a.outcome) && !a.too_late; };
-  expect_reply(acquire, script_result({"no_fence_left"}), no_fence, in_doubt_requests);
-  expect_reply(acquire, "$4\r\nnope\r\n", in_doubt_requests, in_doubt_requests);
+  expect_reply(acquire, script_result({"no_fence_left"}), no_fence, is_in_doubt);
+  expect_reply(acquire, "$4\r\nnope\r\n", is_in_doubt, is_in_doubt);
 }
 
 TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
-  const auto in_doubt_requests = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
+  const auto is_in_doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
       decode_renew, script_result({"renewed"}), [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; },
-      in_doubt_requests);
+      is_in_doubt);
   expect_reply(
-      decode_renew, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; },
-      in_doubt_requests);
+      decode_renew, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, is_in_doubt);
   expect_reply(
       decode_renew, script_result({"taken"}), [](const Renewal& r) { return r.cause == LossCause::taken; },
-      in_doubt_requests);
+      is_in_doubt);
   for (const std::string nonsense : {":2\r\n", ":-2\r\n", "+OK\r\n", "$-1\r\n", "*0\r\n", "*1\r\n:1\r\n"}) {
-    expect_reply(decode_renew, nonsense, in_doubt_requests, in_doubt_requests);
+    expect_reply(decode_renew, nonsense, is_in_doubt, is_in_doubt);
   }
 }
 
 TEST(Commands, AdoptReturnsFence) {
-  const auto in_doubt_requests = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
+  const auto is_in_doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
       decode_adopt, script_result({"adopted", 17}), [](const Renewal& r) { return r.fence == FencingToken{17}; },
-      in_doubt_requests);
+      is_in_doubt);
   expect_reply(
-      decode_adopt, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; },
-      in_doubt_requests);
+      decode_adopt, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, is_in_doubt);
   expect_reply(
       decode_adopt, script_result({"no_fence_left"}),
-      [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, in_doubt_requests);
-  expect_reply(decode_adopt, script_result({"adopted", 0}), in_doubt_requests, in_doubt_requests);
+      [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, is_in_doubt);
+  expect_reply(decode_adopt, script_result({"adopted", 0}), is_in_doubt, is_in_doubt);
 }
 
 TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   const auto release = [](Response& response) { return decode_release(response, ReleaseKind::release); };
-  const auto in_doubt_requests = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
+  const auto is_in_doubt = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
   expect_reply(
       release, script_result({"released"}), [](const Released& r) { return r.outcome == ReleaseOutcome::released; },
-      in_doubt_requests);
+      is_in_doubt);
   expect_reply(
-      release, script_result({"released_unannounced"}), [](const Released& r) { return r.notify_failed; },
-      in_doubt_requests);
+      release, script_result({"released_unannounced"}), [](const Released& r) { return r.notify_failed; }, is_in_doubt);
   expect_reply(
       release, script_result({"released_before"}), [](const Released& r) { return r.cause == LossCause::gone; },
-      in_doubt_requests);
+      is_in_doubt);
   expect_reply(
-      release, script_result({"taken"}), [](const Released& r) { return r.cause == LossCause::taken; },
-      in_doubt_requests);
+      release, script_result({"taken"}), [](const Released& r) { return r.cause == LossCause::taken; }, is_in_doubt);
   const auto withdrawal = [](Response& response) { return decode_release(response, ReleaseKind::withdraw); };
   expect_reply(
       withdrawal, script_result({"released_before"}),
-      [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, in_doubt_requests);
+      [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, is_in_doubt);
   // If a release was sent twice and the second request finds no key, the first may have deleted it, so the outcome is
   // unknown.
   ReplyReader reader;
   reader.feed(script_result({"gone"}));
   ASSERT_EQ(reader.next(), ReplyReader::State::ready);
   Response gone{.delivery = Delivery::replied, .resent = true, .reply = reader.reply()};
-  EXPECT_TRUE(in_doubt_requests(release(gone)));
+  EXPECT_TRUE(is_in_doubt(release(gone)));
 }
 
 TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
-  const auto in_doubt_requests = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto is_in_doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
-      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, in_doubt_requests);
+      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, is_in_doubt);
   expect_reply(
-      decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, in_doubt_requests);
+      decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, is_in_doubt);
   expect_reply(
       decode_break, script_result({"wrong_size", 300}),
-      [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; }, in_doubt_requests);
+      [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; }, is_in_doubt);
 }
 
 TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
-  const auto in_doubt_requests = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto is_in_doubt = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
       decode_fenced_set, script_result({"written", "7"}), [](const Result<Fenced>& r) { return r.value().accepted; },
-      in_doubt_requests);
+      is_in_doubt);
   expect_reply(
       decode_fenced_set, script_result({"stale", "9"}),
-      [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, in_doubt_requests);
+      [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, is_in_doubt);
   expect_reply(
       decode_fenced_set, script_result({"not_a_fenced_value"}),
-      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, in_doubt_requests);
+      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, is_in_doubt);
 }
 
 // A read changes nothing, so a missing or bad reply is a plain failure and never an unknown outcome.
@@ -229,7 +225,7 @@ TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
 }
 
 TEST(Commands, InspectReadsHolderAndWaiters) {
-  const auto in_doubt_requests = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto is_in_doubt = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
   const Element entries = Element::array({"v1 t 30000 60000 0 - h:2 me", "3000000"});
   const std::string reply = script_result(
       {"held", 5'000'000, 1'000, "owner", "v1 7 owner 1000000 h:1 a job", 1, entries, Element::array({})});
@@ -242,7 +238,7 @@ TEST(Commands, InspectReadsHolderAndWaiters) {
                info.remaining == 1s && info.waiting.at(0).holder == "h:2" && info.waiting.at(0).label == "me" &&
                info.waiting.at(0).waited == 2s;
       },
-      in_doubt_requests);
+      is_in_doubt);
 }
 
 TEST(Commands, AnAckedLeaseMustStillHaveItsTtl) {

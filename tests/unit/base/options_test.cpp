@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // validate() returns this value if the options are valid.
-constexpr auto sound = std::nullopt;
+constexpr auto valid = std::nullopt;
 constexpr auto ttl_error = "ttl must be between 10 ms and 24 h";
 constexpr auto op_timeout_error = "op_timeout must be between 1 ms and a third of ttl";
 constexpr auto min_hold_error = "min_hold must be positive and at most 24 h (leave it out for none)";
@@ -25,18 +25,18 @@ constexpr auto name_error = "name must be printable ASCII without spaces, at mos
 constexpr auto drift_error = "drift must be at least 0 and below 0.5";
 constexpr auto pair_error = "tls.cert_file and tls.key_file must be given together or not at all";
 
-TEST(LeaseOptions, DefaultLeaseOptionsAreValid) { EXPECT_EQ(validate(LeaseOptions{}), sound); }
+TEST(LeaseOptions, DefaultLeaseOptionsAreValid) { EXPECT_EQ(validate(LeaseOptions{}), valid); }
 
 TEST(LeaseOptions, TtlIs10MsTo24Hours) {
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 10ms}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 24h}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 10ms}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 24h}), valid);
   for (const Millis ttl : {9ms, 0ms, -1ms, Millis(24h) + 1ms, Millis::max(), Millis::min()}) {
     EXPECT_EQ(validate(LeaseOptions{.ttl = ttl}), ttl_error) << ttl.count();
   }
 }
 
 Millis wait_of(const LeaseOptions& options) {
-  EXPECT_EQ(validate(options), sound);
+  EXPECT_EQ(validate(options), valid);
   return detail::wait_limit(options);
 }
 
@@ -60,18 +60,18 @@ TEST(LeaseOptions, HugeWaitIsForeverAndDoesNotOverflow) {
 }
 
 TEST(LeaseOptions, OpTimeoutIsAtMostAThirdOfTheTtl) {
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .op_timeout = 1ms}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .op_timeout = 333ms}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 24h, .op_timeout = 8h}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .op_timeout = 1ms}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .op_timeout = 333ms}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 24h, .op_timeout = 8h}), valid);
   for (const Millis limit : {334ms, 0ms, -1ms, Millis::max(), Millis::min()}) {
     EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .op_timeout = limit}), op_timeout_error) << limit.count();
   }
 }
 
 TEST(LeaseOptions, MaxHoldIsPositive) {
-  EXPECT_EQ(validate(LeaseOptions{.max_hold = 1ms}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.max_hold = forever}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.max_hold = 5001ms, .stop_before = 5s}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.max_hold = 1ms}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.max_hold = forever}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.max_hold = 5001ms, .stop_before = 5s}), valid);
   EXPECT_EQ(validate(LeaseOptions{.max_hold = 5s, .stop_before = 5s}), "stop_before must be shorter than max_hold");
   EXPECT_EQ(validate(LeaseOptions{.max_hold = 0ms}), max_hold_error);
   EXPECT_EQ(validate(LeaseOptions{.max_hold = Millis::min()}), max_hold_error);
@@ -79,7 +79,7 @@ TEST(LeaseOptions, MaxHoldIsPositive) {
 
 TEST(LeaseOptions, MinHoldIsPositiveAndAtMostADay) {
   for (const Millis minimum : {1ms, Millis(24h)}) {
-    EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .max_hold = 10ms, .min_hold = minimum}), sound) << minimum.count();
+    EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .max_hold = 10ms, .min_hold = minimum}), valid) << minimum.count();
   }
   for (const Millis minimum : {0ms, -1ms, Millis::min(), Millis(24h) + 1ms, forever}) {
     EXPECT_EQ(validate(LeaseOptions{.min_hold = minimum}), min_hold_error) << minimum.count();
@@ -87,7 +87,7 @@ TEST(LeaseOptions, MinHoldIsPositiveAndAtMostADay) {
 }
 
 TEST(LeaseOptions, StopBeforeIsAtMostHalfOfTheTtl) {
-  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .stop_before = 500ms}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .stop_before = 500ms}), valid);
   for (const Millis early : {501ms, -1ms, Millis::max(), Millis::min()}) {
     EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .stop_before = early}), stop_before_error) << early.count();
   }
@@ -95,15 +95,15 @@ TEST(LeaseOptions, StopBeforeIsAtMostHalfOfTheTtl) {
 
 TEST(LeaseOptions, FenceFloorIsBelow2To52) {
   constexpr std::uint64_t bound = std::uint64_t{1} << 52;
-  EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{0}}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{bound - 1}}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{0}}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{bound - 1}}), valid);
   EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{bound}}), floor_error);
   EXPECT_EQ(validate(LeaseOptions{.fence_floor = FencingToken{std::numeric_limits<std::uint64_t>::max()}}),
             floor_error);
 }
 
 TEST(LeaseOptions, LabelHasAtMost256Bytes) {
-  EXPECT_EQ(validate(LeaseOptions{.label = std::string(256, '\0')}), sound);
+  EXPECT_EQ(validate(LeaseOptions{.label = std::string(256, '\0')}), valid);
   EXPECT_EQ(validate(LeaseOptions{.label = std::string(257, 'x')}), label_error);
 }
 
@@ -129,12 +129,12 @@ TEST(OpTimeout, OpTimeoutDefaultsToThirdOfTtlUpToOneSecond) {
       << "never 0, even for a ttl that validate() refuses";
 }
 
-TEST(ClientOptions, DefaultClientOptionsAreValid) { EXPECT_EQ(validate(ClientOptions{}), sound); }
+TEST(ClientOptions, DefaultClientOptionsAreValid) { EXPECT_EQ(validate(ClientOptions{}), valid); }
 
 TEST(ClientOptions, NameMustBeValidForClientSetname) {
   for (const auto* name : {"", "!", "~", "billing-7/eu"})
-    EXPECT_EQ(validate(ClientOptions{.name = name}), sound) << name;
-  EXPECT_EQ(validate(ClientOptions{.name = std::string(256, 'n')}), sound);
+    EXPECT_EQ(validate(ClientOptions{.name = name}), valid) << name;
+  EXPECT_EQ(validate(ClientOptions{.name = std::string(256, 'n')}), valid);
   EXPECT_EQ(validate(ClientOptions{.name = std::string(257, 'n')}), name_error);
   for (const auto* name : {"two words", "line\n", "\x7f", "caf\xc3\xa9"}) {
     EXPECT_EQ(validate(ClientOptions{.name = name}), name_error) << name;
@@ -143,13 +143,13 @@ TEST(ClientOptions, NameMustBeValidForClientSetname) {
 }
 
 TEST(ClientOptions, PrefixLeavesRoomForAName) {
-  EXPECT_EQ(validate(ClientOptions{.key_prefix = std::string(511, 'p')}), sound);
+  EXPECT_EQ(validate(ClientOptions{.key_prefix = std::string(511, 'p')}), valid);
   EXPECT_EQ(validate(ClientOptions{.key_prefix = std::string(512, 'p')}), "key_prefix must have at most 511 bytes");
 }
 
 TEST(ClientOptions, DriftIsAFractionBelowOneHalf) {
-  EXPECT_EQ(validate(ClientOptions{.drift = 0}), sound);
-  EXPECT_EQ(validate(ClientOptions{.drift = 0.499}), sound);
+  EXPECT_EQ(validate(ClientOptions{.drift = 0}), valid);
+  EXPECT_EQ(validate(ClientOptions{.drift = 0.499}), valid);
   using Limit = std::numeric_limits<double>;
   for (const double drift : {0.5, -0.001, Limit::quiet_NaN(), Limit::infinity(), -Limit::infinity()}) {
     EXPECT_EQ(validate(ClientOptions{.drift = drift}), drift_error) << drift;
@@ -157,18 +157,18 @@ TEST(ClientOptions, DriftIsAFractionBelowOneHalf) {
 }
 
 TEST(ClientOptions, QuarantineIsNotNegative) {
-  EXPECT_EQ(validate(ClientOptions{.quarantine = 0ms}), sound);
-  EXPECT_EQ(validate(ClientOptions{.quarantine = forever}), sound);
+  EXPECT_EQ(validate(ClientOptions{.quarantine = 0ms}), valid);
+  EXPECT_EQ(validate(ClientOptions{.quarantine = forever}), valid);
   EXPECT_EQ(validate(ClientOptions{.quarantine = -1ms}), "quarantine must not be negative (0 switches it off)");
 }
 
 TEST(ClientOptions, AcknowledgementsAreBounded) {
-  EXPECT_EQ(validate(ClientOptions{.acks = 100}), sound);
+  EXPECT_EQ(validate(ClientOptions{.acks = 100}), valid);
   EXPECT_EQ(validate(ClientOptions{.acks = 101}), "acks must be at most 100");
 }
 
 TEST(ClientOptions, ClientCertificateAndKeyComeTogether) {
-  EXPECT_EQ(validate(ClientOptions{.tls = {.cert_file = "c.pem", .key_file = "k.pem"}}), sound);
+  EXPECT_EQ(validate(ClientOptions{.tls = {.cert_file = "c.pem", .key_file = "k.pem"}}), valid);
   EXPECT_EQ(validate(ClientOptions{.tls = {.cert_file = "c.pem"}}), pair_error);
   EXPECT_EQ(validate(ClientOptions{.tls = {.key_file = "k.pem"}}), pair_error);
 }

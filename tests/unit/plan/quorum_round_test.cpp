@@ -28,22 +28,23 @@ enum class Second : std::uint8_t { raised, lost, unknown, silent };
 constexpr std::size_t firsts = 7, seconds = 4;
 
 // What the model knows about one server. It is tracked independently of the AcquireRound under test.
-struct Known {
+struct ServerModel {
   enum class Is : std::uint8_t { open, ours, anothers, untouched, in_doubt } is{};
   std::uint64_t granted{}, stored{}, holder{};
 };
 
 // Delivers replies one by one both to an AcquireRound and to a model of it, and checks that the two agree.
-struct Play {
-  explicit Play(std::size_t count) : nodes(count), round(count, begun) {}
+struct ModelledRound {
+  explicit ModelledRound(std::size_t count) : nodes(count), round(count, begun) {}
 
-  std::size_t count(Known::Is is) const {
+  std::size_t count(ServerModel::Is is) const {
     return static_cast<std::size_t>(std::count_if(
-        all.begin(), all.end(), [&](const Known& one) { return &one < all.data() + nodes && one.is == is; }));
+        all.begin(), all.end(), [&](const ServerModel& one) { return &one < all.data() + nodes && one.is == is; }));
   }
   std::uint64_t highest() const {
     std::uint64_t largest = highest_sent;
-    for (const Known& one : all) largest = one.is == Known::Is::ours ? std::max(largest, one.stored) : largest;
+    for (const ServerModel& one : all)
+      largest = one.is == ServerModel::Is::ours ? std::max(largest, one.stored) : largest;
     return largest;
   }
 
@@ -53,8 +54,8 @@ struct Play {
   std::uint64_t common_fence() const {
     for (std::uint64_t fence = high; fence >= std::max(low, highest_sent); --fence) {
       std::size_t agree = 0;
-      for (const Known& one : all) {
-        agree += one.is == Known::Is::ours && one.granted <= fence && one.stored >= fence ? 1 : 0;
+      for (const ServerModel& one : all) {
+        agree += one.is == ServerModel::Is::ours && one.granted <= fence && one.stored >= fence ? 1 : 0;
       }
       if (2 * agree > nodes) return fence;
     }
@@ -62,44 +63,46 @@ struct Play {
   }
   Outcome expected() const {
     if (common_fence() != 0) return Outcome::acquired;
-    if (2 * (nodes - count(Known::Is::anothers) - count(Known::Is::untouched)) > nodes) return Outcome::unknown;
-    if (2 * (nodes - count(Known::Is::untouched)) < nodes) return Outcome::unavailable;
+    if (2 * (nodes - count(ServerModel::Is::anothers) - count(ServerModel::Is::untouched)) > nodes)
+      return Outcome::unknown;
+    if (2 * (nodes - count(ServerModel::Is::untouched)) < nodes) return Outcome::unavailable;
     return is_held_with(0) ? Outcome::busy : Outcome::contested;
   }
   // Returns whether another client would hold the lease at a majority if it had `further` more servers.
   bool is_held_with(std::size_t further) const {
     const auto has = [&](std::uint64_t who) {
-      const auto servers = std::count_if(all.begin(), all.end(), [&](const Known& one) { return one.holder == who; });
+      const auto servers =
+          std::count_if(all.begin(), all.end(), [&](const ServerModel& one) { return one.holder == who; });
       return 2 * (static_cast<std::size_t>(servers) + further) > nodes;
     };
     return has(alice) || has(bob);
   }
-  bool knows_whether_held() const { return is_held_with(0) == is_held_with(count(Known::Is::open)); }
-  bool hopeless() const { return 2 * (count(Known::Is::ours) + count(Known::Is::open)) < nodes; }
+  bool knows_whether_held() const { return is_held_with(0) == is_held_with(count(ServerModel::Is::open)); }
+  bool hopeless() const { return 2 * (count(ServerModel::Is::ours) + count(ServerModel::Is::open)) < nodes; }
 
   void first(std::size_t node, First what) {
     asked[node] = true;
-    Known& one = all[node];
+    ServerModel& one = all[node];
     switch (what) {
       case First::grants_low:
       case First::grants_high:
-        one.is = Known::Is::ours;
+        one.is = ServerModel::Is::ours;
         one.granted = one.stored = what == First::grants_low ? low : high;
         return round.on_granted(node, FencingToken{one.granted}, begun);
       case First::busy_alice:
       case First::busy_bob:
-        one.is = Known::Is::anothers;
+        one.is = ServerModel::Is::anothers;
         one.holder = what == First::busy_alice ? alice : bob;
         return round.on_busy(node, one.holder, begun);
       case First::unknown:
       case First::unavailable:
-        one.is = what == First::unknown ? Known::Is::in_doubt : Known::Is::untouched;
+        one.is = what == First::unknown ? ServerModel::Is::in_doubt : ServerModel::Is::untouched;
         return round.on_failure(node, what == First::unknown, begun);
       case First::silent: return;
     }
   }
   void second(std::size_t node, Second what) {
-    Known& one = all[node];
+    ServerModel& one = all[node];
     const std::uint64_t to = std::exchange(raising[node], 0);
     if (what == Second::raised) {
       one.stored = to;
@@ -107,7 +110,7 @@ struct Play {
     }
     silent[node] = what == Second::silent;
     if (silent[node]) return;
-    one.is = what == Second::unknown ? Known::Is::in_doubt : Known::Is::untouched;
+    one.is = what == Second::unknown ? ServerModel::Is::in_doubt : ServerModel::Is::untouched;
     round.on_failure(node, what == Second::unknown, begun);
   }
 
@@ -116,7 +119,7 @@ struct Play {
     for (std::size_t i = 0; i < nodes; ++i) {
       if (!asked[i] || raising[i] != 0 || silent[i]) continue;
       const std::uint64_t target = common_fence() != 0 ? common_fence() : highest();
-      const bool granted = all[i].is == Known::Is::ours && 2 * count(Known::Is::ours) > nodes;
+      const bool granted = all[i].is == ServerModel::Is::ours && 2 * count(ServerModel::Is::ours) > nodes;
       raising[i] = granted && all[i].stored < target ? target : 0;
       highest_sent = std::max(highest_sent, raising[i]);
       const auto fence = round.raise(i);
@@ -131,14 +134,14 @@ struct Play {
       ASSERT_EQ(static_cast<std::uint64_t>(round.fence()), common_fence());
     }
     for (std::size_t i = 0; i < nodes; ++i) {
-      const bool nothing_there = all[i].is == Known::Is::anothers || all[i].is == Known::Is::untouched;
+      const bool nothing_there = all[i].is == ServerModel::Is::anothers || all[i].is == ServerModel::Is::untouched;
       ASSERT_EQ(round.may_have_granted(i), !nothing_there);
     }
   }
 
   std::size_t nodes;
   AcquireRound round;
-  std::array<Known, 5> all{};
+  std::array<ServerModel, 5> all{};
   std::array<bool, 5> asked{}, silent{};
   std::array<std::uint64_t, 5> raising{};
   std::uint64_t highest_sent{0};
@@ -147,30 +150,30 @@ struct Play {
 using Plan = std::array<First, 5>;
 
 // Recursively tries every reply that may arrive next, and counts the final outcomes in `ends`.
-void play_on(Play play, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
-  const bool over = play.proceed();
-  play.check();
+void explore_replies(ModelledRound model, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
+  const bool over = model.proceed();
+  model.check();
   if (over || testing::Test::HasFailure()) {
-    ++ends[static_cast<std::size_t>(play.round.outcome())];
+    ++ends[static_cast<std::size_t>(model.round.outcome())];
     return;
   }
   bool more = false;
-  for (std::size_t i = 0; i < play.nodes; ++i) {
-    if (!play.asked[i]) {
-      Play next = play;
+  for (std::size_t i = 0; i < model.nodes; ++i) {
+    if (!model.asked[i]) {
+      ModelledRound next = model;
       next.first(i, plan[i]);
-      play_on(next, plan, ends);
+      explore_replies(next, plan, ends);
       more = true;
     }
     // Second::silent is left out, because a silent server changes nothing in the round, whose state was checked above.
-    for (std::size_t what = 0; play.raising[i] != 0 && what < seconds - 1; ++what) {
-      Play next = play;
+    for (std::size_t what = 0; model.raising[i] != 0 && what < seconds - 1; ++what) {
+      ModelledRound next = model;
       next.second(i, static_cast<Second>(what));
-      play_on(next, plan, ends);
+      explore_replies(next, plan, ends);
       more = true;
     }
   }
-  if (!more) ++ends[static_cast<std::size_t>(play.round.outcome())];
+  if (!more) ++ends[static_cast<std::size_t>(model.round.outcome())];
 }
 
 TEST(QuorumRound, RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder) {
@@ -178,7 +181,7 @@ TEST(QuorumRound, RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder) {
   for (std::size_t number = 0; number < firsts * firsts * firsts; ++number) {
     const Plan plan{static_cast<First>(number % firsts), static_cast<First>(number / firsts % firsts),
                     static_cast<First>(number / firsts / firsts)};
-    play_on(Play(3), plan, ends);
+    explore_replies(ModelledRound(3), plan, ends);
     ASSERT_FALSE(HasFailure()) << "answers " << number;
   }
   for (const Outcome each :
@@ -191,26 +194,26 @@ TEST(QuorumRound, RoundMatchesSpecForManyRepliesOfFiveServers) {
   std::array<std::uint64_t, 8> ends{};
   Dice dice(5);
   for (int game = 0; game < 50'000; ++game) {
-    Play play(5);
+    ModelledRound model(5);
     Plan plan{};
     // Most replies are grants, so that many rounds get a majority and have to raise fences.
     for (First& each : plan) each = static_cast<First>(dice.chance(60) ? dice.one_of(2) : dice.one_of(firsts));
-    while (!play.proceed()) {
+    while (!model.proceed()) {
       std::array<std::size_t, 10> next{};
       std::size_t count = 0;
       for (std::size_t i = 0; i < 5; ++i) {
-        if (!play.asked[i]) next[count++] = i;
-        if (play.raising[i] != 0) next[count++] = 5 + i;
+        if (!model.asked[i]) next[count++] = i;
+        if (model.raising[i] != 0) next[count++] = 5 + i;
       }
       if (count == 0) break;
       const std::size_t one = next[dice.one_of(count)];
-      one < 5 ? play.first(one, plan[one]) : play.second(one - 5, static_cast<Second>(dice.one_of(seconds)));
-      play.check();
+      one < 5 ? model.first(one, plan[one]) : model.second(one - 5, static_cast<Second>(dice.one_of(seconds)));
+      model.check();
       ASSERT_FALSE(HasFailure()) << "game " << game;
     }
-    play.check();
+    model.check();
     ASSERT_FALSE(HasFailure()) << "game " << game;
-    ++ends[static_cast<std::size_t>(play.round.outcome())];
+    ++ends[static_cast<std::size_t>(model.round.outcome())];
   }
   for (const Outcome each :
        {Outcome::acquired, Outcome::busy, Outcome::contested, Outcome::unknown, Outcome::unavailable}) {

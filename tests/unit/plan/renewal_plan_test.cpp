@@ -14,35 +14,35 @@ namespace {
 using namespace testing_support;
 
 // The times at which a plan sent renewals, asked the work to stop, and lost the lease.
-struct Course {
+struct StepTimes {
   std::vector<Deadline> renewals;
   Deadline asked{}, lost{};
 };
 // Carries out each step of the plan when it is due, but lets every renewal time out, until the lease is lost.
-Course fail_on(RenewalPlan plan) {
-  Course course;
+StepTimes run_until_lost(RenewalPlan plan) {
+  StepTimes times;
   Deadline now = start;
   int steps = 0;
   for (auto next = plan.next(); next.step != Step::nothing; next = plan.next()) {
     now = std::max(now, next.at);
     switch (next.step) {
       case Step::renew:
-        course.renewals.push_back(now);
+        times.renewals.push_back(now);
         plan.sent(now);
         break;
       case Step::give_up: plan.gave_up(now); break;
       case Step::ask_to_stop:
-        course.asked = now;
+        times.asked = now;
         plan.asked();
         break;
-      default: course.lost = now; plan.end();
+      default: times.lost = now; plan.end();
     }
     if (++steps > 1'000) {
       ADD_FAILURE() << "it does not end";
       break;
     }
   }
-  return course;
+  return times;
 }
 
 TEST(RenewalPlan, FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter) {
@@ -83,8 +83,8 @@ TEST(RenewalPlan, EachRenewalHasItsOwnJitter) {
 }
 
 TEST(RenewalPlan, TheSameSeedGivesTheSameTimes) {
-  EXPECT_EQ(fail_on(new_plan(config(), 7)).renewals, fail_on(new_plan(config(), 7)).renewals);
-  EXPECT_NE(fail_on(new_plan(config(), 7)).renewals, fail_on(new_plan(config(), 8)).renewals);
+  EXPECT_EQ(run_until_lost(new_plan(config(), 7)).renewals, run_until_lost(new_plan(config(), 7)).renewals);
+  EXPECT_NE(run_until_lost(new_plan(config(), 7)).renewals, run_until_lost(new_plan(config(), 8)).renewals);
 }
 
 TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
@@ -161,10 +161,10 @@ TEST(RenewalPlan, RenewalWithoutReplyIsRetriedAfterOpTimeout) {
       ASSERT_EQ(plan.next().step, Step::renew) << ttl.count();
       ASSERT_GT(plan.next().at, sent + plan.op_timeout());
       ASSERT_LT(plan.next().at, plan.deadline());
-      const Course course = fail_on(new_plan(config(ttl), seed));
-      ASSERT_GE(course.renewals.size(), 2U);
-      ASSERT_LT(course.renewals.back(), plan.deadline());
-      ASSERT_EQ(course.lost, plan.deadline());
+      const StepTimes times = run_until_lost(new_plan(config(ttl), seed));
+      ASSERT_GE(times.renewals.size(), 2U);
+      ASSERT_LT(times.renewals.back(), plan.deadline());
+      ASSERT_EQ(times.lost, plan.deadline());
     }
   }
 }
@@ -241,10 +241,10 @@ TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
 TEST(RenewalPlan, StopIsRequestedBeforeDeadlineAndRenewalsContinue) {
   RenewalConfig t = config();
   t.stop_before = 5s;  // the maximum, which is half of the ttl
-  const Course course = fail_on(new_plan(t));
-  EXPECT_EQ(course.asked, full_deadline(t) - 5s);
-  EXPECT_EQ(course.lost, full_deadline(t));
-  EXPECT_GT(course.renewals.back(), course.asked) << "it is still tried";
+  const StepTimes times = run_until_lost(new_plan(t));
+  EXPECT_EQ(times.asked, full_deadline(t) - 5s);
+  EXPECT_EQ(times.lost, full_deadline(t));
+  EXPECT_GT(times.renewals.back(), times.asked) << "it is still tried";
 
   RenewalPlan plan = new_plan(t);
   EXPECT_EQ(plan.signal().step, Step::ask_to_stop);
@@ -268,10 +268,10 @@ TEST(RenewalPlan, ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline) {
   RenewalConfig t = config();
   t.renew = false;
   t.stop_before = 1s;
-  const Course course = fail_on(new_plan(t));
-  EXPECT_TRUE(course.renewals.empty());
-  EXPECT_EQ(course.asked, full_deadline(t) - 1s);
-  EXPECT_EQ(course.lost, full_deadline(t));
+  const StepTimes times = run_until_lost(new_plan(t));
+  EXPECT_TRUE(times.renewals.empty());
+  EXPECT_EQ(times.asked, full_deadline(t) - 1s);
+  EXPECT_EQ(times.lost, full_deadline(t));
 }
 
 TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {

@@ -12,7 +12,7 @@ using namespace testing_support;
 
 // Returns the plan of a queued waiter that has fallen back to polling, because the server has reported twice in a row
 // that the waiter's channel has no subscriber.
-WaitPlan reserving(const WaitPlan::Config& config) {
+WaitPlan polling_plan(const WaitPlan::Config& config) {
   WaitPlan plan = queued_plan(config);
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
@@ -162,7 +162,7 @@ TEST(WaitPlan, WaiterDeniedSubscriptionRequestsReservation) {
 TEST(WaitPlan, PollingWaiterSubscribesAgainAfterSixHeartbeats) {
   WaitPlan refused = queued_plan(long_wait());
   refused.on_subscription_refused(start);
-  for (const WaitPlan& plan : {refused, reserving(long_wait())}) {
+  for (const WaitPlan& plan : {refused, polling_plan(long_wait())}) {
     EXPECT_EQ(next_step_of(plan, start + 11s), "to ask for its turn to be kept");
     EXPECT_EQ(next_step_of(plan, start + 12s), "a subscription");
   }
@@ -197,7 +197,7 @@ TEST(WaitPlan, SubscriptionIsReplacedAgainIfReachableInBetween) {
 }
 
 TEST(WaitPlan, PollingWaiterIgnoresSubscriptionLoss) {
-  WaitPlan plan = reserving(long_wait());
+  WaitPlan plan = polling_plan(long_wait());
   plan.on_unsubscribed(start);
   EXPECT_EQ(next_step_of(plan, start), "to ask for its turn to be kept");
   plan.on_queued(start, position_at({}, 1h, 1));
@@ -205,7 +205,7 @@ TEST(WaitPlan, PollingWaiterIgnoresSubscriptionLoss) {
 }
 
 TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
-  WaitPlan plan = reserving(long_wait());
+  WaitPlan plan = polling_plan(long_wait());
   LeaseClock::duration shortest = 1h, longest{}, last{};
   Deadline now = start;
   for (int i = 0; i < 50; ++i, now += last) {
@@ -223,7 +223,7 @@ TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
 
 TEST(WaitPlan, WaiterThatCannotBeWokenPollsMoreOftenNearTheFront) {
   for (const bool subscribed : {false, true}) {
-    WaitPlan plan = subscribed ? queued_plan(long_wait()) : reserving(long_wait());
+    WaitPlan plan = subscribed ? queued_plan(long_wait()) : polling_plan(long_wait());
     const auto pause_behind = [&](std::size_t ahead) {
       QueuePosition position = position_at({}, 1h, ahead);
       position.must_poll = subscribed;

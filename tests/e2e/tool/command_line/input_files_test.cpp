@@ -31,7 +31,7 @@ constexpr int spare = 9;  // a file descriptor that is otherwise unused
 
 // Returns a before_exec hook that gives the tool a pipe, or a socket, as its descriptor `number`. The tool can read
 // `content` from it once, and then gets end of file.
-std::function<void()> given_at(int number, const std::string& content, bool socket = false) {
+std::function<void()> pipe_at_descriptor(int number, const std::string& content, bool socket = false) {
   int ends[2];
   if ((socket ? ::socketpair(AF_UNIX, SOCK_STREAM, 0, ends) : ::pipe(ends)) != 0) throw_errno("pipe");
   for (const int end : ends) ::fcntl(end, F_SETFD, FD_CLOEXEC);
@@ -78,10 +78,11 @@ TEST_F(ToolInput, PasswordIsReadOnceFromAnyReadableFile) {
   // These commands open different numbers of connections, and each connection needs the password.
   for (const Words& command : {Words{"show", "nightly"}, Words{"ls"}, Words{"trace", "nightly", "--for", "200ms"},
                                Words{"run", "other", "--", "true"}}) {
-    const auto from_pipe = run(command, "/dev/fd/9", {.before_exec = given_at(spare, password_ + "\n")});
+    const auto from_pipe = run(command, "/dev/fd/9", {.before_exec = pipe_at_descriptor(spare, password_ + "\n")});
     EXPECT_EQ(from_pipe.exit, 0) << command[0] << from_pipe.err;
-    EXPECT_EQ(run(command, "/dev/stdin", {.before_exec = given_at(0, password_)}).exit, 0) << command[0];
-    EXPECT_EQ(run(command, "/dev/stdin", {.before_exec = given_at(0, password_, true)}).exit, 0) << command[0];
+    EXPECT_EQ(run(command, "/dev/stdin", {.before_exec = pipe_at_descriptor(0, password_)}).exit, 0) << command[0];
+    EXPECT_EQ(run(command, "/dev/stdin", {.before_exec = pipe_at_descriptor(0, password_, true)}).exit, 0)
+        << command[0];
     EXPECT_EQ(run(command, "/dev/stdin", {.input = password_ + "\r\n"}).exit, 0) << command[0];
   }
 }
@@ -109,14 +110,14 @@ TEST_F(ToolInput, APasswordMayComeLateIntoANamedPipe) {
 }
 
 TEST_F(ToolInput, InputAfterPasswordGoesToCommand) {
-  const auto result =
-      run({"run", "other", "--", "cat"}, "/dev/stdin", {.before_exec = given_at(0, password_ + "\nfirst\nsecond\n")});
+  const auto result = run({"run", "other", "--", "cat"}, "/dev/stdin",
+                          {.before_exec = pipe_at_descriptor(0, password_ + "\nfirst\nsecond\n")});
   EXPECT_EQ(result.out, "first\nsecond\n") << result.err;
 }
 
 TEST_F(ToolInput, APipeThatHasBeenReadIsNotHandedToTheCommand) {
   const auto result = run({"run", "other", "--", "sh", "-c", "echo \"<$REDLEASE_PASSWORD_FILE>\"; env"}, "/dev/fd/9",
-                          {.before_exec = given_at(spare, password_)});
+                          {.before_exec = pipe_at_descriptor(spare, password_)});
   EXPECT_TRUE(result.out.starts_with("<>\n")) << result.out << result.err;
   EXPECT_EQ(result.out.find(password_), std::string::npos);
 }
@@ -124,7 +125,7 @@ TEST_F(ToolInput, APipeThatHasBeenReadIsNotHandedToTheCommand) {
 TEST_F(ToolInput, CommandInheritsAllDescriptorsButThatOfThePassword) {
   std::ofstream(file("password")) << password_ << "\n";
   for (const char* const path : {"/dev/fd/99", "/dev//fd/./99"}) {
-    const auto open_files = [password = file("password"), other = given_at(spare, "other")] {
+    const auto open_files = [password = file("password"), other = pipe_at_descriptor(spare, "other")] {
       other();
       const int opened = ::open(password.c_str(), O_RDONLY);
       ::dup2(opened, 99);
@@ -170,8 +171,8 @@ TEST_F(ToolInput, CertificatesAreReadOnceTooWhereTheyComeThroughAPipe) {
   const LeaseGuard lease(client, "nightly", {.ttl = Millis(600'000)});
   std::ifstream in(secure.options().tls.ca_file, std::ios::binary);
   const std::string authority((std::istreambuf_iterator<char>(in)), {});
-  const auto result =
-      run_tool({"ls", "--tls-ca", "/dev/fd/9"}, {.url = secure.url(), .before_exec = given_at(spare, authority)});
+  const auto result = run_tool({"ls", "--tls-ca", "/dev/fd/9"},
+                               {.url = secure.url(), .before_exec = pipe_at_descriptor(spare, authority)});
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_NE(result.out.find("nightly"), std::string::npos) << result.out;
 }

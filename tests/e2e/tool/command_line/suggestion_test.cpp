@@ -170,14 +170,15 @@ TEST_F(Suggestion, SuggestedRunWithDoubleDashRunsCommand) {
 
 TEST(SuggestedServerShell, SuggestedShellReachesServerRequiringCertificate) {
   const TempDir dir;
-  const Identity identity(dir.path() + "/its own", {.name = "cache", .san = "DNS:cache.example"});
+  const TestCertificate certificate(dir.path() + "/its own", {.name = "cache", .san = "DNS:cache.example"});
   const std::string port = std::to_string(free_port());
-  const RedisServer server({"tls-port " + port, "tls-cert-file \"" + identity.cert_file + "\"",
-                            "tls-key-file \"" + identity.key_file + "\"",
-                            "tls-ca-cert-file \"" + identity.cert_file + "\"", "tls-auth-clients yes"});
-  const auto reported = run_tool({"doctor", "--server-only", "--tls-ca", identity.cert_file, "--tls-cert",
-                                  identity.cert_file, "--tls-key", identity.key_file, "--tls-name", "cache.example"},
-                                 {.url = "rediss://127.0.0.1:" + port});
+  const RedisServer server({"tls-port " + port, "tls-cert-file \"" + certificate.cert_file + "\"",
+                            "tls-key-file \"" + certificate.key_file + "\"",
+                            "tls-ca-cert-file \"" + certificate.cert_file + "\"", "tls-auth-clients yes"});
+  const auto reported =
+      run_tool({"doctor", "--server-only", "--tls-ca", certificate.cert_file, "--tls-cert", certificate.cert_file,
+                "--tls-key", certificate.key_file, "--tls-name", "cache.example"},
+               {.url = "rediss://127.0.0.1:" + port});
   const auto begin = reported.out.find("redis-cli -h ");
   ASSERT_NE(begin, reported.out.npos) << reported.out << reported.err;
   const std::string line = reported.out.substr(begin, reported.out.find('`', begin) - begin);

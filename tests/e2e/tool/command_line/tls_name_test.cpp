@@ -22,12 +22,12 @@ class UnnamedServer : public ::testing::Test {
   }
 
   const TempDir dir_;
-  const Identity ca_{dir_.path() + "/ca", {.name = "private authority", .san = "", .authority = true}};
+  const TestCertificate ca_{dir_.path() + "/ca", {.name = "private authority", .san = "", .authority = true}};
   // An address in the subject does not count as a name, so no server_name can match this certificate.
-  const Identity identity_{dir_.path() + "/server", {.name = "127.0.0.1", .san = ""}, &ca_};
+  const TestCertificate certificate_{dir_.path() + "/server", {.name = "127.0.0.1", .san = ""}, &ca_};
   const std::string port_{std::to_string(free_port())};
-  const RedisServer server_{{"tls-port " + port_, "tls-cert-file " + identity_.cert_file,
-                             "tls-key-file " + identity_.key_file, "tls-ca-cert-file " + ca_.cert_file,
+  const RedisServer server_{{"tls-port " + port_, "tls-cert-file " + certificate_.cert_file,
+                             "tls-key-file " + certificate_.key_file, "tls-ca-cert-file " + ca_.cert_file,
                              "tls-auth-clients no"}};
   const std::string url_{"rediss://127.0.0.1:" + port_};
   // With this setup, the tool trusts the server's authority as if it were one of the system's.
@@ -72,7 +72,7 @@ TEST_F(UnnamedServer, TlsOptionsWithAPlainUrlSendNoPassword) {
 }
 
 TEST_F(UnnamedServer, PasswordForTlsIsNotSentInClearToAnotherServer) {
-  const Identity named(dir_.path() + "/named", {.name = "server", .san = "IP:127.0.0.1"}, &ca_);
+  const TestCertificate named(dir_.path() + "/named", {.name = "server", .san = "IP:127.0.0.1"}, &ca_);
   const std::string port = std::to_string(free_port());
   const RedisServer secure({"tls-port " + port, "tls-cert-file " + named.cert_file, "tls-key-file " + named.key_file,
                             "tls-auth-clients no", "user app on >secret ~* +@all"});
@@ -98,7 +98,7 @@ TEST_F(UnnamedServer, QuorumWithTlsMayIncludeUnixSockets) {
 }
 
 TEST_F(UnnamedServer, AnyNameDoesNotTrustTheSystemBesideTheCaFile) {
-  const Identity other(dir_.path() + "/other", {.name = "another authority", .san = "", .authority = true});
+  const TestCertificate other(dir_.path() + "/other", {.name = "another authority", .san = "", .authority = true});
   const auto result = run_tool({"acquire", "job", "--tls-ca", other.cert_file, "--tls-any-name"}, publicly_trusted_);
   expect_error(result, 69, "certificate was refused");
 }

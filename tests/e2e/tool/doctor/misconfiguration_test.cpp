@@ -16,8 +16,8 @@ struct Bad {
   Prepare prepare;  ///< brings the running server into the bad state
   Words options;    ///< further options for doctor
   std::string check, status, found;
-  Prepare half_fixed{};  ///< follows the part of the advice that is not a command
-  int reported{1};       ///< how many commands the advice contains
+  Prepare manual_fix{};     ///< follows the part of the advice that is not a command
+  int advised_commands{1};  ///< how many commands the advice contains
 };
 
 Prepare nothing() {
@@ -199,8 +199,8 @@ TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   if (HasFatalFailure()) return;
   // If the server refuses to write doctor's scratch keys, doctor must not warn that they were left behind.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
-  if (bad.half_fixed) bad.half_fixed(server, raw);
-  EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.reported);
+  if (bad.manual_fix) bad.manual_fix(server, raw);
+  EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.advised_commands);
   expect_fixed(url, bad.check, bad.options);
 }
 

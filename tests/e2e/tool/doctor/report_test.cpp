@@ -19,7 +19,7 @@ namespace {
 class DoctorHealthyServer : public ::testing::TestWithParam<const char*> {
  protected:
   // Waits until the server's uptime reaches the ttl of 12 s. Before that, doctor rightly warns of a recent restart.
-  void grow_old() {
+  void wait_for_uptime() {
     ASSERT_TRUE(eventually([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 12; }, Millis(60'000)));
   }
   const Words options_{"--prefix", "billing:", "--ttl", "12s", "--op-timeout", "4s"};
@@ -34,7 +34,7 @@ TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
   make_user(raw_, "~billing:*", rules);
   ASSERT_EQ(run_tool({"acquire", "held", "--prefix", "billing:", "--ttl", "1h"}, {.url = server_.unix_url()}).exit, 0);
   const auto before = raw_.keys();
-  grow_old();
+  wait_for_uptime();
   raw_.command({"ACL", "LOG", "RESET"});
   const DoctorReport report = run_doctor(limited_user_url(server_), options_);
   EXPECT_TRUE(report.exit == 0 || report.status("clock.rate") == "unknown") << report.json;

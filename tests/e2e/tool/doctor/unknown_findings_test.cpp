@@ -9,7 +9,7 @@ namespace redlease {
 namespace {
 
 // These checks may warn only because the server has just started or the machine is busy, so the tests accept them.
-const std::string young = "durability.restart,lease.latency,lease.handover,clock";
+const std::string accepted_checks = "durability.restart,lease.latency,lease.handover,clock";
 
 class DoctorUnknownFindings : public ::testing::Test {
  protected:
@@ -39,7 +39,7 @@ TEST_F(DoctorUnknownFindings, LeaseOnlyUserDoesNotPassAllChecks) {
   const auto reported = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
   EXPECT_NE(reported.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << reported;
   raw_.command({"ACL", "SETUSER", "limited", "+config|get", "+info", "+scan"});
-  const DoctorReport granted = run_doctor(url_, {"--accept", young});
+  const DoctorReport granted = run_doctor(url_, {"--accept", accepted_checks});
   EXPECT_EQ(granted.exit, 0) << granted.json;
 }
 
@@ -50,23 +50,24 @@ TEST_F(DoctorUnknownFindings, ServerHidingSettingsDoesNotPassAllChecks) {
 
 TEST_F(DoctorUnknownFindings, ServerWithPausedWritesDoesNotPassAllChecks) {
   raw_.command({"CLIENT", "PAUSE", "100000", "WRITE"});
-  const DoctorReport paused = run_doctor(server_.unix_url(), {"--accept", young});
+  const DoctorReport paused = run_doctor(server_.unix_url(), {"--accept", accepted_checks});
   expect_unknown(paused, {"lease.cycle"});
   expect_finding(paused, "lease.cycle", "unknown", "CLIENT PAUSE");
   EXPECT_EQ(apply_advice(paused, "lease.cycle", raw_, server_.unix_url()), 1);
-  EXPECT_EQ(run_doctor(server_.unix_url(), {"--accept", young}).exit, 0);
+  EXPECT_EQ(run_doctor(server_.unix_url(), {"--accept", accepted_checks}).exit, 0);
 }
 
 TEST_F(DoctorUnknownFindings, UnknownFindingCanBeAccepted) {
   make_user(raw_, "~*", lease_rules());
   EXPECT_EQ(run_doctor(url_, {"--accept", "topology,memory"}).exit, 3);
   const DoctorReport accepted =
-      run_doctor(url_, {"--accept", "topology,memory.policy", "--accept", "durability," + young});
+      run_doctor(url_, {"--accept", "topology,memory.policy", "--accept", "durability," + accepted_checks});
   EXPECT_EQ(accepted.exit, 0) << accepted.json;
   EXPECT_TRUE(accepted.finding("memory.policy").at("accepted"));
   EXPECT_FALSE(accepted.finding("keys.expiry").at("accepted"));
-  const auto in_cron = run_tool(
-      {"doctor", "--server-only", "--quiet", "--accept", "topology,memory,durability," + young}, {.url = url_});
+  const auto in_cron =
+      run_tool({"doctor", "--server-only", "--quiet", "--accept", "topology,memory,durability," + accepted_checks},
+               {.url = url_});
   EXPECT_EQ(in_cron.exit, 0);
   EXPECT_EQ(in_cron.out + in_cron.err, "");
 }
@@ -74,7 +75,7 @@ TEST_F(DoctorUnknownFindings, UnknownFindingCanBeAccepted) {
 TEST_F(DoctorUnknownFindings, AFailureCanNotBeAccepted) {
   raw_.config_set("maxmemory", "100mb");
   raw_.config_set("maxmemory-policy", "allkeys-lru");
-  expect_finding(run_doctor(server_.unix_url(), {"--accept", "memory," + young}), "memory.policy", "fail",
+  expect_finding(run_doctor(server_.unix_url(), {"--accept", "memory," + accepted_checks}), "memory.policy", "fail",
                  "allkeys-lru");
 }
 

@@ -13,14 +13,14 @@ using namespace testing_support;
 
 // This script records its fence in $D/ran. It also detects an overlap, because mkdir fails while another copy is
 // running.
-constexpr auto alone =
+constexpr auto detects_overlap =
     "mkdir $D/inside || echo overlap >> $D/overlaps; echo $REDLEASE_FENCE >> $D/ran; sleep 0.02; rmdir $D/inside";
 
 TEST_F(ToolRun, TwoRunsNeverOverlapAndNonWaitingRunIsBusy) {
   REDLEASE_RUNNING(tool, {},
                    "mkdir $D/inside; echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; rmdir $D/inside");
-  EXPECT_EQ(script(alone).exit, 75);
-  Tool second(run_arguments({"--wait", "forever"}, {"sh", "-c", alone}), with_server({}));
+  EXPECT_EQ(script(detects_overlap).exit, 75);
+  Tool second(run_arguments({"--wait", "forever"}, {"sh", "-c", detects_overlap}), with_server({}));
   ASSERT_TRUE(eventually([&] { return raw_.exists("nightly:{nightly}lease:queue"); }, 10s));
   EXPECT_FALSE(file_exists("ran"));
   std::ofstream(path_of("end")) << "";
@@ -32,8 +32,8 @@ TEST_F(ToolRun, TwoRunsNeverOverlapAndNonWaitingRunIsBusy) {
 TEST_F(ToolRun, TwentyWaitingRunsExecuteOnceEachInTurn) {
   std::vector<std::unique_ptr<Tool>> tools;
   for (int i = 0; i < 20; ++i) {
-    tools.push_back(std::make_unique<Tool>(run_arguments({"--wait", "forever", "--ttl", "20s"}, {"sh", "-c", alone}),
-                                           with_server({})));
+    tools.push_back(std::make_unique<Tool>(
+        run_arguments({"--wait", "forever", "--ttl", "20s"}, {"sh", "-c", detects_overlap}), with_server({})));
   }
   for (auto& tool : tools) {
     const auto result = tool->wait(Millis(60'000));

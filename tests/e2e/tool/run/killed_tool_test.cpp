@@ -46,7 +46,7 @@ pid_t watchdog_of(pid_t tool) {
   return found;
 }
 
-constexpr auto deaf =
+constexpr auto ignores_sigterm =
     "trap '' TERM; (while :; do sleep 0.05; done) & echo $! > $D/helper; echo $$ > $D/pid;"
     "while :; do sleep 0.05; done";
 
@@ -58,7 +58,8 @@ TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
     expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
       for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
       raw_.del("nightly");
-      Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
+      Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"},
+                              {"sh", "-c", ignores_sigterm}),
                 with_server({}));
       const pid_t child = pid_in("pid"), helper = pid_in("helper");
       if (child == 0 || helper == 0) return "no child: " + tool.err();
@@ -169,8 +170,9 @@ TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
   expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
     for (const char* name : {"pid", "helper"}) ::unlink(path_of(name).c_str());
     raw_.del("nightly");
-    Tool tool(run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}),
-              with_server({}));
+    Tool tool(
+        run_arguments({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", ignores_sigterm}),
+        with_server({}));
     const pid_t child = pid_in("pid"), helper = pid_in("helper");
     if (child == 0 || helper == 0) return "no child: " + tool.err();
     tool.signal(SIGSTOP);

@@ -8,41 +8,42 @@ namespace {
 using namespace testing_support;
 
 // Runs a long sleep under timeout(1), which creates a new process group. The process that sleeps writes its id to
-// $D/import.
-constexpr auto import = "timeout 300 sh -c 'echo $$ > $D/import; exec sleep 300'";
+// $D/sleeper.
+constexpr auto sleep_under_timeout = "timeout 300 sh -c 'echo $$ > $D/sleeper; exec sleep 300'";
 
 TEST_F(ToolRun, SignalToToolEndsChildOfTimeoutCommand) {
   // This shell runs its trap only when `timeout` has ended.
-  Tool tool(run_arguments({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + import}),
+  Tool tool(run_arguments({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + sleep_under_timeout}),
             with_server({}));
-  const pid_t imported = pid_in("import");
-  ASSERT_GT(imported, 0);
+  const pid_t sleeper = pid_in("sleeper");
+  ASSERT_GT(sleeper, 0);
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().exit, 9);
-  EXPECT_TRUE(is_gone(imported));
+  EXPECT_TRUE(is_gone(sleeper));
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolRun, ChildOfTimeoutCommandIsKilledOnLoss) {
-  Tool tool(run_arguments({"--ttl", "3s"}, {"sh", "-c", import}), with_server({}));
-  const pid_t imported = pid_in("import");
-  ASSERT_GT(imported, 0);
-  EXPECT_NE(::getpgid(imported), ::getpgid(tool.pid()));
+  Tool tool(run_arguments({"--ttl", "3s"}, {"sh", "-c", sleep_under_timeout}), with_server({}));
+  const pid_t sleeper = pid_in("sleeper");
+  ASSERT_GT(sleeper, 0);
+  EXPECT_NE(::getpgid(sleeper), ::getpgid(tool.pid()));
   raw_.del("nightly");
   EXPECT_EQ(tool.wait().exit, 79);
-  EXPECT_TRUE(is_gone(imported));
+  EXPECT_TRUE(is_gone(sleeper));
 }
 
 TEST_F(ToolRun, ChildOfTimeoutCommandKeepsLeaseAfterCommandExits) {
   Tool tool(run_arguments(
-                {}, {"sh", "-c", std::string(import) + " & while ! test -s $D/import; do sleep 0.01; done; exit 6"}),
+                {}, {"sh", "-c",
+                     std::string(sleep_under_timeout) + " & while ! test -s $D/sleeper; do sleep 0.01; done; exit 6"}),
             with_server({}));
-  const pid_t imported = pid_in("import");
-  ASSERT_GT(imported, 0);
+  const pid_t sleeper = pid_in("sleeper");
+  ASSERT_GT(sleeper, 0);
   EXPECT_TRUE(eventually([&] { return tool.err().find("processes that it started") != std::string::npos; }, 10s))
       << tool.err();
   EXPECT_TRUE(raw_.exists("nightly"));
-  ::kill(imported, SIGKILL);
+  ::kill(sleeper, SIGKILL);
   EXPECT_EQ(tool.wait().exit, 6);
   EXPECT_FALSE(raw_.exists("nightly"));
 }

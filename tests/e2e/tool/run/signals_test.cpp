@@ -298,9 +298,10 @@ TEST_F(ToolRun, ToolResumedBeforeDeadlineRenewsWithoutStoppingCommand) {
 }
 
 TEST_F(ToolRun, SigtermRacingWithCommandExitEndsRemainingProcesses) {
-  REDLEASE_RUNNING(tool, (Words{"--grace", "300ms"}),
-                   std::string("(trap '' TERM; echo > $D/deaf; exec sleep 300) & ") + until_end + "; exit 2");
-  ASSERT_TRUE(eventually([&] { return file_exists("deaf"); }, 10s));
+  REDLEASE_RUNNING(
+      tool, (Words{"--grace", "300ms"}),
+      std::string("(trap '' TERM; echo > $D/ignores_sigterm; exec sleep 300) & ") + until_end + "; exit 2");
+  ASSERT_TRUE(eventually([&] { return file_exists("ignores_sigterm"); }, 10s));
   tool.signal(SIGSTOP);
   ASSERT_TRUE(eventually([&] { return read_proc_file(tool.pid(), "stat").find(") T ") != std::string::npos; }, 10s));
   std::ofstream(path_of("end")) << "";

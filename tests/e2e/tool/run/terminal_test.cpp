@@ -162,13 +162,13 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
 TEST_F(ToolRunTerminal, CtrlZStopsChildOfTimeoutCommand) {
   ASSERT_EQ(::mkfifo(path_of("go").c_str(), 0600), 0);
   JobShell shell(job("timeout 300 sh -c 'echo $$ > $D/pid; read x < $D/go; exit 4'"), JobShell::Start::foreground);
-  const pid_t imported = pid_in("pid");
-  ASSERT_GT(imported, 0);
+  const pid_t child_of_timeout = pid_in("pid");
+  ASSERT_GT(child_of_timeout, 0);
   shell.type(ctrl_z);
   ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
-  EXPECT_TRUE(eventually([&] { return state(imported) == 'T'; }, 10s));
+  EXPECT_TRUE(eventually([&] { return state(child_of_timeout) == 'T'; }, 10s));
   shell.fg();
-  EXPECT_TRUE(eventually([&] { return state(imported) != 'T'; }, 10s));
+  EXPECT_TRUE(eventually([&] { return state(child_of_timeout) != 'T'; }, 10s));
   std::ofstream(path_of("go")) << "\n";
   EXPECT_TRUE(has_reported(shell, "stopped 20 exited 4 ")) << shell.reports();
 }

@@ -121,9 +121,9 @@ TEST(ToolSentinel, TheRuleInTheDocsIsEnoughAtASentinel) {
 
 TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
   const TempDir dir;
-  const Identity identity(dir.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"});
-  const Words tls{"tls-cert-file " + identity.cert_file, "tls-key-file " + identity.key_file,
-                  "tls-ca-cert-file " + identity.cert_file, "tls-auth-clients no"};
+  const TestCertificate certificate(dir.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"});
+  const Words tls{"tls-cert-file " + certificate.cert_file, "tls-key-file " + certificate.key_file,
+                  "tls-ca-cert-file " + certificate.cert_file, "tls-auth-clients no"};
   const auto with_port = [&](std::uint16_t port) {
     Words lines = tls;
     lines.push_back("tls-port " + std::to_string(port));
@@ -135,11 +135,11 @@ TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
   lines.emplace_back("tls-replication yes");  // makes the sentinel use TLS to reach the primary
   const Lone lone(primary, lines, std::to_string(data));
   const std::string url = "rediss+sentinel://127.0.0.1:" + std::to_string(watch) + "/mymaster";
-  const auto result = run_tool({"acquire", "nightly", "--tls-ca", identity.cert_file}, {.url = url});
+  const auto result = run_tool({"acquire", "nightly", "--tls-ca", certificate.cert_file}, {.url = url});
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_EQ(run_tool({"acquire", "other"}, {.url = url}).exit, 69);
 
-  Words wrong_name{"acquire", "other", "--tls-ca", identity.cert_file, "--tls-name", "elsewhere.example"};
+  Words wrong_name{"acquire", "other", "--tls-ca", certificate.cert_file, "--tls-name", "elsewhere.example"};
   const auto refused = run_tool(wrong_name, {.url = url});
   EXPECT_TRUE(contains(refused.err, "use --tls-any-name")) << refused.err;
   wrong_name.emplace_back("--tls-any-name");

@@ -54,7 +54,7 @@ TEST(SimulatedDeployment, MigrationMovesOneSlotAndKeepsTtl) {
 
 TEST(SimulatedDeployment, BusyServerReadsOnly16KilobytesOfAConnectionInEachTurn) {
   Deployment single({.subnet = "10.3.0."});
-  single.primary().capacity = {.per_command = 10ms, .neighbour = 100ms};
+  single.primary().capacity = {.per_command = 10ms, .slow_command_per_turn = 100ms};
   RawClient client = client_of(single.primary());
   const Duration begin = now();
   client.set("key", std::string(4 * ServerLoop::max_read, 'x'));

@@ -70,21 +70,20 @@ void Deployment::promote(Node& replica) {
 }
 
 void Deployment::inform(Node& node) {
-  Belief& belief = beliefs_[&node];
+  NodeView& view = views_[&node];
   if (const std::size_t shard = shard_with(node); shard == shards()) {
-    if (std::exchange(belief.primary, &primary()) != &primary()) belief.run_id.clear();
-    belief.epoch = epoch_;
+    if (std::exchange(view.primary, &primary()) != &primary()) view.run_id.clear();
+    view.epoch = epoch_;
   } else if (Node* const leader = &node == &primary(shard) ? nullptr : &primary(shard); node.primary() != leader) {
     node.follow(leader);
     // Sentinels disconnect the clients of each server that they reconfigure.
     if (topology_ == Topology::sentinel && node.is_up()) node.redis().command({"CLIENT", "KILL", "SKIPME", "yes"});
   }
   if (topology_ == Topology::cluster) {
-    belief.cluster = {belief.id, {}, cluster_.ranges, cluster_.migration, belief.cluster.down};
+    view.cluster = {view.id, {}, cluster_.ranges, cluster_.migration, view.cluster.down};
     for (const std::vector<Node*>& members : shards_) {
-      std::vector<Peer>& peers = belief.cluster.shards.emplace_back();
-      for (const Node* const member : members)
-        peers.push_back({member->host().ip, member->port(), beliefs_[member].id});
+      std::vector<Peer>& peers = view.cluster.shards.emplace_back();
+      for (const Node* const member : members) peers.push_back({member->host().ip, member->port(), views_[member].id});
     }
   }
   install_view(node);
@@ -97,20 +96,20 @@ void Deployment::inform_all() {
 
 void Deployment::install_view(Node& node) {
   if (!node.is_up()) return;
-  Belief& belief = beliefs_[&node];
-  if (topology_ == Topology::cluster) node.redis().set_view(belief.cluster);
-  if (belief.primary == nullptr) return;
-  Node& watched = *belief.primary;
-  if (watched.is_up()) belief.run_id = watched.redis().run_id();
-  node.redis().set_view(SentinelView{.my_id = belief.id,
-                                     .primary = {watched.host().ip, watched.port(), belief.run_id},
-                                     .epoch = belief.epoch,
+  NodeView& view = views_[&node];
+  if (topology_ == Topology::cluster) node.redis().set_view(view.cluster);
+  if (view.primary == nullptr) return;
+  Node& watched = *view.primary;
+  if (watched.is_up()) view.run_id = watched.redis().run_id();
+  node.redis().set_view(SentinelView{.my_id = view.id,
+                                     .primary = {watched.host().ip, watched.port(), view.run_id},
+                                     .epoch = view.epoch,
                                      .other_sentinels = sentinels_.size() - 1,
                                      .flags = watched.is_up() ? "master" : "master,disconnected"});
 }
 
 void Deployment::set_cluster_down(Node& node, bool down) {
-  beliefs_[&node].cluster.down = down;
+  views_[&node].cluster.down = down;
   install_view(node);
 }
 

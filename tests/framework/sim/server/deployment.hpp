@@ -61,7 +61,7 @@ class Deployment {
   bool finish_migration();
 
  private:
-  struct Belief {
+  struct NodeView {
     std::string id{random_id()};
     ClusterView cluster{};
     Node* primary{nullptr};  // the server that a sentinel considers the primary
@@ -77,7 +77,7 @@ class Deployment {
   // Each migration that has begun adds two pairs of shard and slot, one for its source and one for its target.
   std::set<std::pair<std::size_t, std::uint16_t>> migrations_;
   std::uint64_t epoch_{0};
-  std::map<const Node*, Belief> beliefs_;
+  std::map<const Node*, NodeView> views_;
   std::deque<Node> nodes_, sentinels_;
 };
 

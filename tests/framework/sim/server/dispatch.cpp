@@ -181,8 +181,8 @@ std::optional<Redis::InjectedError> injected_error(const ServerState& server, co
                                                    const Command& command) {
   const bool is_from_client = session.id != 0;
   const bool has_keys = (command.flags & (Command::keyed | Command::script)) != 0;
-  if (!server.interference || !is_from_client || !has_keys) return std::nullopt;
-  return server.interference(command.name);
+  if (!server.error_injector || !is_from_client || !has_keys) return std::nullopt;
+  return server.error_injector(command.name);
 }
 
 std::string run_counted(ServerState& server, Session& session, const Command& command, Words words) {

@@ -61,11 +61,11 @@ void Node::restart(Data data, Duration loading) {
   redis_.emplace(static_cast<Environment&>(*this), random_id(), config);
   redis_->observe([this](std::string_view client, auto words, std::string_view reply) {
     ++usage.commands;
-    if (words[0] == "EVAL") ++usage.script_texts;
+    if (words[0] == "EVAL") ++usage.eval_commands;
     if (observer) observer(client, words, reply);
   });
-  redis_->set_interference(
-      [this](std::string_view command) { return interference ? interference(command) : std::nullopt; });
+  redis_->set_error_injector(
+      [this](std::string_view command) { return error_injector ? error_injector(command) : std::nullopt; });
   if (data == Data::kept) redis_->apply(disk_);
   redis_->set_loading(loading_ = loading > Duration(0));
   if (loading_) host_.after(loading, [this] { redis_->set_loading(loading_ = false); });

@@ -36,7 +36,7 @@ class Node final : Redis::Environment {
   Capacity capacity;
   Usage usage;  ///< not reset by a restart
   Redis::Observer observer;
-  Redis::Interference interference;
+  Redis::ErrorInjector error_injector;
   /// Called whenever the server's data changes, including changes by replication and migration.
   std::function<void(const Changes&)> on_changes;
   std::function<void()> on_up_or_down;

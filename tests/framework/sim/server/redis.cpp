@@ -69,7 +69,7 @@ std::string Redis::command(const std::vector<std::string>& words) {
 }
 
 void Redis::observe(Observer observer) { state_->observer = std::move(observer); }
-void Redis::set_interference(Interference interference) { state_->interference = std::move(interference); }
+void Redis::set_error_injector(ErrorInjector error_injector) { state_->error_injector = std::move(error_injector); }
 Words Redis::running_command() const { return state_->running_command; }
 const std::string& Redis::run_id() const { return state_->run_id; }
 std::string Redis::setting(const std::string& name) const { return state_->settings.at(name); }

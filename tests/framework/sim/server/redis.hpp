@@ -92,8 +92,8 @@ class Redis {
   };
   /// Called before each client command that has keys, with the command's name in lower case. It may return an error to
   /// inject.
-  using Interference = std::function<std::optional<InjectedError>(std::string_view command)>;
-  void set_interference(Interference);
+  using ErrorInjector = std::function<std::optional<InjectedError>(std::string_view command)>;
+  void set_error_injector(ErrorInjector);
   /// During Environment::propagate, returns the words of the client command that made the changes. The result is empty
   /// if the changes did not come from a client.
   std::span<const std::string_view> running_command() const;

@@ -32,7 +32,7 @@ void ServerLoop::close(const std::shared_ptr<Socket>& socket) {
 void ServerLoop::begin_turn() {
   in_turn_ = true;
   this_turn_.swap(next_turn_);
-  host_.after(capacity_.neighbour, [this] { read_next(); });
+  host_.after(capacity_.slow_command_per_turn, [this] { read_next(); });
 }
 
 void ServerLoop::read_next() {
@@ -49,7 +49,7 @@ void ServerLoop::read_next() {
 void ServerLoop::end_turn() {
   in_turn_ = false;
   for (const auto& [socket, bytes] : std::exchange(output_, {})) socket->send(bytes);
-  if (!next_turn_.empty() || capacity_.neighbour > Duration::zero()) begin_turn();
+  if (!next_turn_.empty() || capacity_.slow_command_per_turn > Duration::zero()) begin_turn();
 }
 
 }  // namespace redlease::sim

@@ -11,13 +11,13 @@ struct Capacity {
 
   Duration per_command{0}, per_byte{0};
   /// The duration of a slow command that some other client runs in every turn of the server's event loop.
-  Duration neighbour{0};
+  Duration slow_command_per_turn{0};
 };
 
 /// Counts what clients have sent to a server.
 struct Usage {
   std::uint64_t connections{0}, commands{0}, bytes{0};
-  std::uint64_t script_texts{0};  ///< the number of EVAL commands, not counting EVALSHA
+  std::uint64_t eval_commands{0};  ///< the number of EVAL commands, not counting EVALSHA
 };
 
 /// Models the timing of a Redis server's event loop. In each turn, it reads once from each connection that was readable

@@ -121,7 +121,7 @@ struct ServerState {
   std::map<std::string, std::set<ClientId>, std::less<>> subscribers{};
   std::set<std::string, std::less<>> shard_channels{};  // the shard channels among the keys of `subscribers`
   Redis::Observer observer{};
-  Redis::Interference interference{};
+  Redis::ErrorInjector error_injector{};
   Words running_command{};  // set only while a client command's changes are being committed
   struct Statistics {
     std::uint64_t calls{0}, failed{0};

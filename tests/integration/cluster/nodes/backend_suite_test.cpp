@@ -17,13 +17,13 @@
 namespace redlease {
 namespace {
 
-TestCluster& served() {
+TestCluster& shared_cluster() {
   static TestCluster cluster;
   return cluster;
 }
 
 struct OnACluster : RealTimeEnv {
-  OnACluster() : RealTimeEnv(served().url()) {}
+  OnACluster() : RealTimeEnv(shared_cluster().url()) {}
   static bool takes(std::string_view key) { return detail::fits_one_slot(key); }
 };
 
@@ -55,8 +55,8 @@ std::vector<Words> documented_commands(bool channels) {
 }
 
 void make_documented_user() {
-  for (std::size_t i = 0; i < served().size(); ++i) {
-    RawClient node(served().node(i).unix_url());
+  for (std::size_t i = 0; i < shared_cluster().size(); ++i) {
+    RawClient node(shared_cluster().node(i).unix_url());
     // Redis 6.0 has no ACL rules for channels, and refuses this command.
     const bool channels = node.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK";
     for (const Words& command : documented_commands(channels)) {
@@ -76,7 +76,7 @@ struct AsDocumentedUser : RealTimeEnv {
   static std::string url_with_login() {
     static const bool made = (make_documented_user(), true);
     (void)made;
-    std::string url = served().url();
+    std::string url = shared_cluster().url();
     return url.insert(url.find("//") + 2, "billing:password@");
   }
 };
@@ -91,8 +91,8 @@ namespace {
 // This test runs after the suite above, and checks that the nodes have logged no denied command during it.
 TEST(ClusterWithTheDocumentedRules, DocumentedAclDeniesNoCommand) {
   (void)AsDocumentedUser::url_with_login();
-  for (std::size_t i = 0; i < served().size(); ++i) {
-    const RawReply log = RawClient(served().node(i).unix_url()).command({"ACL", "LOG"});
+  for (std::size_t i = 0; i < shared_cluster().size(); ++i) {
+    const RawReply log = RawClient(shared_cluster().node(i).unix_url()).command({"ACL", "LOG"});
     EXPECT_TRUE(log.elements.empty()) << to_string(log);
   }
 }

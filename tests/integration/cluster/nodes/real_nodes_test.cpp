@@ -19,7 +19,7 @@ class ClusterNodes : public ::testing::Test {
     return cluster;
   }
   // Returns whether the key `name` exists on any node.
-  bool stands(const std::string& name) {
+  bool key_exists(const std::string& name) {
     // During a migration, a node may have the key before it owns the slot. It then answers only after ASKING.
     for (std::size_t i = 0; i < cluster.size(); ++i) {
       RawClient node(cluster.node(i).unix_url());
@@ -109,7 +109,7 @@ TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
   EXPECT_EQ(lost, 0);
   EXPECT_EQ(refused, 0);
   EXPECT_GT(turns, moves);
-  for (const Resource& resource : resources) EXPECT_FALSE(stands(resource.name));
+  for (const Resource& resource : resources) EXPECT_FALSE(key_exists(resource.name));
 }
 
 // A client that may not run CLUSTER SLOTS still finds the right node by following redirections.

@@ -15,19 +15,19 @@ using namespace testing_support;
 // All tests share one cluster, and must leave it as they found it. The exception is the last test, which kills a node.
 class ClusterOverTls : public ::testing::Test {
  protected:
-  struct Served {
+  struct SharedCluster {
     const TempDir dir;
-    const Identity identity{dir.path() + "/node", {.name = "localhost", .san = "IP:127.0.0.1"}};
+    const TestCertificate certificate{dir.path() + "/node", {.name = "localhost", .san = "IP:127.0.0.1"}};
     // Automatic failover is turned off, so that a slow test machine cannot trigger one.
-    TestCluster cluster{3, true, &identity, {"cluster-replica-no-failover yes"}};
+    TestCluster cluster{3, true, &certificate, {"cluster-replica-no-failover yes"}};
   };
-  static Served& served() {
-    static Served served;
-    return served;
+  static SharedCluster& shared_cluster() {
+    static SharedCluster shared;
+    return shared;
   }
   static ClientOptions trusting(unsigned acks = 0) {
     ClientOptions options;
-    options.tls.ca_file = served().identity.cert_file;
+    options.tls.ca_file = shared_cluster().certificate.cert_file;
     options.acks = acks;
     options.call_timeout = 10s;
     return options;
@@ -45,7 +45,7 @@ class ClusterOverTls : public ::testing::Test {
     return reply.text == lease.token().str();
   }
 
-  TestCluster& cluster{served().cluster};
+  TestCluster& cluster{shared_cluster().cluster};
   const std::string key{cluster.key_at(0)};
 };
 

@@ -210,12 +210,12 @@ TEST_F(Dns, SentinelsFollowTheAddressesOfTheirName) {
 
 TEST_F(Dns, NameWithAFinalDotMatchesItsCertificate) {
   const TempDir dir;
-  const Identity identity(dir.path() + "/server", {.name = "server", .san = "DNS:" + name});
+  const TestCertificate certificate(dir.path() + "/server", {.name = "server", .san = "DNS:" + name});
   const auto tls_at = [&](std::uint16_t port) {
     return fmt::format("tls-port {0}\ntls-cert-file {1}\ntls-key-file {2}\ntls-ca-cert-file {1}\ntls-auth-clients no",
-                       port, identity.cert_file, identity.key_file);
+                       port, certificate.cert_file, certificate.key_file);
   };
-  const ClientOptions options{.tls = {.ca_file = identity.cert_file}};
+  const ClientOptions options{.tls = {.ca_file = certificate.cert_file}};
   const std::uint16_t port = free_port();
   const RedisServer secure({tls_at(port)});
   Client direct(fmt::format("rediss://{}.:{}", name, port), options);

@@ -21,13 +21,13 @@ using namespace testing_support;
 
 class OutOfMemoryCalls : public OnItsOwnServer {
  protected:
-  enum Exit : int { coped = 0, threw = 10, terminated, had_enough };
+  enum Exit : int { coped = 0, threw = 10, terminated, no_allocation_failed };
 
   // Runs `call` once for each allocation that it makes, each time in a new child process in which that allocation
   // fails. Unless the process terminates, the call must leave no lease behind, and the Client must still work.
   void expect_nothing_kept(const std::function<void(const Client&)>& call) {
     int exceptions = 0;
-    for (int first = 1, status = coped; status != had_enough; ++first) {
+    for (int first = 1, status = coped; status != no_allocation_failed; ++first) {
       raw.flushall();
       status = run_children(1, [&](int) { ::_exit(fail_allocation(first, call)); }).front();
       ASSERT_TRUE(status == coped || status >= threw) << "allocation " << first << ": status " << status;
@@ -53,7 +53,7 @@ class OutOfMemoryCalls : public OnItsOwnServer {
     for (const LeaseKey& each : {name, LeaseKey("z")})
       require(eventually([&] { return !client.inspect(each).value().held; }, 20s), "what the call got is still held");
     require(acquire(client, "next").release() == ReleaseOutcome::released, "the Client does not work any more");
-    return memory.has_failed() ? exit : had_enough;
+    return memory.has_failed() ? exit : no_allocation_failed;
   }
 
   const LeaseKey name{"a name that is too long for a short string"};

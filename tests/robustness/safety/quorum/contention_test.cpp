@@ -35,36 +35,36 @@ class QuorumContention : public ::testing::Test {
     config.ttl = Millis(900);
     config.op_timeout = Millis(300);
     config.resource = "ledger";
-    config.witness = witness.unix_url();
-    return Contest(contenders, [this](int id) { contend(servers.url(), config, board, id); });
+    config.resource_url = resource_server.unix_url();
+    return Contest(contenders, [this](int id) { contend(servers.url(), config, state, id); });
   }
 
   void expect_exclusion(Contest& contest) {
-    EXPECT_TRUE(eventually([&] { return board.min_done(contenders) >= 5; }, Millis(60'000)));
+    EXPECT_TRUE(eventually([&] { return state.min_done(contenders) >= 5; }, Millis(60'000)));
     EXPECT_FALSE(contest.anyone_ended());
-    EXPECT_EQ(contest.finish(board), "");
+    EXPECT_EQ(contest.finish(state), "");
     std::int64_t total = 0;
-    for (int id = 0; id < contenders; ++id) total += board.done(id);
-    std::cout << "sections: " << total << ", the least of a process: " << board.min_done(contenders)
-              << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
-              << ", unavailable: " << board.count(Board::unavailable)
-              << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
-    EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
-    EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
-    EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
-    EXPECT_LE(Millis(board.count(Board::longest_excess)), Millis(5'000)) << "an acquire did not end";
+    for (int id = 0; id < contenders; ++id) total += state.done(id);
+    std::cout << "sections: " << total << ", the least of a process: " << state.min_done(contenders)
+              << ", busy: " << state.count(ContestState::busy) << ", unknown: " << state.count(ContestState::unknown)
+              << ", unavailable: " << state.count(ContestState::unavailable)
+              << ", longest excess: " << state.count(ContestState::longest_excess) << " ms\n";
+    EXPECT_EQ(state.page().violations(), 0U) << "two holders at once";
+    EXPECT_EQ(state.count(ContestState::overlaps), 0) << "two holders at once";
+    EXPECT_EQ(state.count(ContestState::lost_early), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(state.count(ContestState::refused_in_time), 0) << "a fence was refused though its holder was in time";
+    EXPECT_LE(Millis(state.count(ContestState::longest_excess)), Millis(5'000)) << "an acquire did not end";
     EXPECT_TRUE(eventually([&] { return servers.holding(config.key, "") == servers.size(); }, Millis(10'000)))
         << "left behind";
-    witness.shut_down();
-    const History written = check_history(read_history(witness.dir()), config.key, config.resource);
+    resource_server.shut_down();
+    const History written = check_history(read_history(resource_server.dir()), config.key, config.resource);
     for (const std::string& violation : written.violations) ADD_FAILURE() << violation;
     EXPECT_GE(written.writes, static_cast<std::size_t>(total) / 2);
   }
 
   // Repeatedly applies `harm` to one or two random servers, and shortly afterwards `fix`, until `duration` has passed.
-  void storm(const Contest& contest, const std::function<void(RedisServer&)>& harm,
-             const std::function<void(RedisServer&)>& fix) {
+  void inject_faults(const Contest& contest, const std::function<void(RedisServer&)>& harm,
+                     const std::function<void(RedisServer&)>& fix) {
     std::minstd_rand random(11);
     const Deadline end = deadline_in(duration);
     while (LeaseClock::now() < end && !contest.anyone_ended()) {
@@ -80,14 +80,14 @@ class QuorumContention : public ::testing::Test {
   }
 
   QuorumServers servers{5, aof_config()};
-  RedisServer witness{aof_config()};
-  Board board;
+  RedisServer resource_server{aof_config()};
+  ContestState state;
   ContestConfig config;
 };
 
 TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
   Contest contest = start();
-  eventually([&] { return board.min_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
+  eventually([&] { return state.min_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
   expect_exclusion(contest);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i].shut_down();
@@ -101,14 +101,14 @@ TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
 
 TEST_F(QuorumContention, MutualExclusionSurvivesRollingHangs) {
   Contest contest = start();
-  storm(
+  inject_faults(
       contest, [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); });
   expect_exclusion(contest);
 }
 
 TEST_F(QuorumContention, MutualExclusionSurvivesRollingRestarts) {
   Contest contest = start();
-  storm(
+  inject_faults(
       contest, [](RedisServer& s) { s.shut_down(); }, [](RedisServer& s) { s.restart_with_data(); });
   expect_exclusion(contest);
 }
