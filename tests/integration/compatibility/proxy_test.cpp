@@ -111,8 +111,8 @@ TEST_F(Proxy, ProxyClosingOnUsernameFailsFastNamingCommand) {
 
 TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
   proxy.on_new({});
-  // The first connection is cut either before any reply, or after the five bytes of the first reply, "+OK\r\n".
-  for (const std::uint64_t answered : {0U, 5U}) {
+  // The first connection is cut before any reply, after the five bytes of the first reply, or within the second reply.
+  for (const std::uint64_t answered : {0U, 5U, 7U}) {
     const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
     Client client(proxy.url(), {.name = name});

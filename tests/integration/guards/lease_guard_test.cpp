@@ -25,7 +25,6 @@ TEST_F(LeaseGuards, GuardHoldsLeaseForItsScope) {
   {
     const LeaseGuard guard(client, key);
     EXPECT_TRUE(guard.owns());
-    EXPECT_TRUE(guard.owns());
     EXPECT_TRUE(guard.held());
     EXPECT_NO_THROW(guard.ensure_held());
     EXPECT_EQ(raw.get(key), guard.token().str());

@@ -100,9 +100,7 @@ TEST_P(FourOutcomes, ABareErrorFromWithinAScriptIsUnknown) {
   // client cannot know whether the lease was granted.
   ScriptedServer odd([](const ScriptedServer::Command& command) -> std::string {
     if (command[0] == "TIME") return "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
-    if (command[0] == "EVALSHA" && command[1] == std::string(40, '0')) return "-NOSCRIPT none\r\n";
     if (command[0] == "EVALSHA") return "-ERR something broke\r\n";
-    if (command[0] == "EVAL" && command[1] == "return 1") return ":1\r\n";
     if (command[0] == "EVAL") return ":0\r\n";
     return "+OK\r\n";
   });

@@ -36,7 +36,7 @@ class Bounds : public ::testing::Test {
  protected:
   void expect_refused(const LeaseOptions& options, const std::string& bound) {
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
-                                    refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
+                                    refusal([&] { (void)client.acquire<Lease>("k", options); }),
                                     refusal([&] { (void)LeaseGuard(client, "k", options); }),
                                     refusal([&] { (void)client.try_acquire("k", options); }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
@@ -69,7 +69,7 @@ TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
     const std::string complaint = each.first + " needs a guard";
     const LeaseOptions& options = each.second;
     for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
-                                    refusal([&] { (void)client.try_acquire<Lease>("k", options); }), refusal([&] {
+                                    refusal([&] { (void)client.acquire<Lease>("k", options); }), refusal([&] {
                                       (void)client.try_acquire<Lease>(semaphore("k", {.limit = 2}), options);
                                     }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
@@ -101,7 +101,7 @@ TEST_F(Bounds, MovedFromArgumentsAreRejected) {
   const LeaseKey moved = std::move(key);
   for (Client* of : {&client, &prefixed}) {
     for (const std::string& text :
-         {refusal([&] { (void)of->try_acquire<Lease>(key); }), refusal([&] { (void)of->try_acquire<Lease>(key); }),
+         {refusal([&] { (void)of->try_acquire<Lease>(key); }), refusal([&] { (void)of->acquire<Lease>(key); }),
           refusal([&] { (void)LeaseGuard(*of, key); }), refusal([&] { (void)of->inspect(key); }),
           refusal([&] { (void)of->break_lease(key); }), refusal([&] { (void)of->adopt(key, OwnerToken("t")); })}) {
       EXPECT_TRUE(contains(text, "moved from")) << text;
@@ -118,7 +118,7 @@ TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
   const std::string name(113, 'n');
   for (const std::string& text :
        {refusal([&] { (void)prefixed.try_acquire<Lease>(name); }),
-        refusal([&] { (void)prefixed.try_acquire<Lease>(name); }), refusal([&] { (void)prefixed.inspect(name); }),
+        refusal([&] { (void)prefixed.acquire<Lease>(name); }), refusal([&] { (void)prefixed.inspect(name); }),
         refusal([&] { (void)prefixed.break_lease(name); }),
         refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")); }),
         refusal([&] { (void)fenced_set(prefixed, name, "v", FencingToken{1}); })}) {

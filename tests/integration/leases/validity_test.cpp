@@ -59,7 +59,7 @@ TEST_P(LeaseValidity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
     const Millis mine = lease.remaining();
     const Millis theirs(raw.pttl(key));
     // Allow for some slack, because the server rounds the remaining time and was asked after the holder.
-    EXPECT_LT(mine - std::chrono::duration_cast<Millis>(margin) - 1s, theirs);
+    EXPECT_LT(mine + std::chrono::duration_cast<Millis>(margin) - 1s, theirs);
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   }
 }

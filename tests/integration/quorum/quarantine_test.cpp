@@ -230,7 +230,8 @@ TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterEmptyRestart) {
 TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
   auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
-  Lease adopted = client.adopt("job", lease->token(), {.ttl = ttl});
+  const Client other(servers.url(), {.quarantine = ttl});
+  Lease adopted = other.adopt("job", lease->token(), {.ttl = ttl});
   servers[0].restart();
   EXPECT_FALSE(eventually([&] { return adopted.renew() == RenewOutcome::lost; }, Millis(200)));
   EXPECT_EQ(adopted.release(), ReleaseOutcome::released);

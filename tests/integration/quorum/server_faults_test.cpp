@@ -202,7 +202,8 @@ TEST(QuorumOnSlowLinks, AdoptedLeaseIsRenewedDespiteSlowDecidingReply) {
   ASSERT_TRUE(servers.renew_until_all_hold(*lease));
   slow.delay(Millis(30));
   RawClient(servers[2].unix_url()).del("job");
-  Lease adopted = client.adopt("job", lease->token());
+  const Client other(url, without_quarantine());
+  Lease adopted = other.adopt("job", lease->token());
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed) << text_of(adopted.last_error());
 }
 

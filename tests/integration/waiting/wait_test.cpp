@@ -46,8 +46,7 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   hold(60s);
   const Stopwatch watch;
   EXPECT_GT(busy_of(client.try_acquire<Lease>(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
-  EXPECT_GE(watch.elapsed_ms(), 270ms);
-  EXPECT_LE(watch.elapsed_ms(), 300ms);
+  EXPECT_EQ(watch.elapsed_ms(), 300ms);
   EXPECT_EQ(raw.get(key), "another");
 }
 

@@ -22,7 +22,7 @@ class ServerClock : public ::testing::Test {
  protected:
   explicit ServerClock(std::size_t count = 1) : servers_(count) {}
   void set(std::size_t server, std::chrono::microseconds ahead) { WallClock(servers_[server].dir()).set_ahead(ahead); }
-  Millis remaining() { return Millis(RawClient(url_).pttl("job")); }
+  Millis remaining() { return Millis(RawClient(servers_[0].url()).pttl("job")); }
   void restart_empty() { servers_[0].restart(); }
   // Acquires the lease "job". The timeouts are generous, because the machine may be busy.
   static Lease acquire(Client& client, const LeaseOptions& more = {}) {
@@ -107,6 +107,7 @@ TEST_F(QuorumServerClocks, BackwardClockJumpExtendsLease) {
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 2min);
   Lease lease = acquire_everywhere();
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 0min);
+  EXPECT_GT(remaining(), 90s);
   EXPECT_EQ(outcome_of(other().try_acquire<Lease>("job", {.op_timeout = 5s})), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }

@@ -198,7 +198,7 @@ TEST_F(TimelineSvg, SvgShowsHoldersWaitersFencesAndGaps) {
   EXPECT_NE(svg.find("a:1 held it, fence 1234567890123456: 0 ms to 900 ms, when it expired"), std::string::npos) << svg;
   EXPECT_NE(svg.find("b:2 waited: 0 ms to 900 ms"), std::string::npos) << svg;
   EXPECT_NE(svg.find("Polled every 100 ms"), std::string::npos);
-  EXPECT_NE(svg.find("fill=\"#ffffff\"/>"), std::string::npos);  // the image has its own white background
+  EXPECT_NE(svg.find("fill=\"#ffffff\"/>\n"), std::string::npos);  // the image has its own white background
   EXPECT_EQ(svg, drawn());
 }
 

@@ -155,7 +155,9 @@ TEST_F(ToolInput, AFileWithoutAPasswordIsAUsageError) {
     EXPECT_NE(result.err.find(path), std::string::npos) << result.err;
   }
   // An invalid URL is a usage error at once. The tool does not wait for a password that it could not use.
-  EXPECT_EQ(run_tool({"ls", "--url", "foo", "--password-file", "/dev/fd/9"}).exit, 64);
+  const auto result = run_tool({"ls", "--url", "foo", "--password-file", file("absent")});
+  EXPECT_EQ(result.exit, 64);
+  EXPECT_NE(result.err.find("not a server URL"), std::string::npos) << result.err;
 }
 
 TEST_F(ToolInput, APasswordInAFileAndInAVariableIsAUsageError) {

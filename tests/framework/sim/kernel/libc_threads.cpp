@@ -106,14 +106,7 @@ int pthread_detach(pthread_t) noexcept { return 0; }
 pthread_t pthread_self() noexcept { return scheduler == nullptr ? 1 : static_cast<pthread_t>(scheduler->current().id); }
 
 int pthread_setname_np(pthread_t id, const char* name) noexcept {
-  Thread& thread = scheduler->thread(id);
-  thread.name = name;
-  // A thread with this name moves to the first host. Other hosts may wait for its DNS lookup, so it must keep running
-  // when the host that started it is paused or killed.
-  if (thread.name == "redlease-dns") {
-    thread.host = hosts().front();
-    thread.pid = thread.host->pid();
-  }
+  scheduler->thread(id).name = name;
   scheduler->step();
   return 0;
 }
