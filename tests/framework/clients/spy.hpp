@@ -14,8 +14,9 @@ struct Spy {
   Client client(std::string_view url, const ClientOptions& = {});
 
   std::function<void(std::string_view verb)> before{[](std::string_view) {}}, after{[](std::string_view) {}};
-  std::atomic<bool> stalls_renewals{false};  // while true, renewals wait after `before`, without blocking their loop
-  std::atomic<Deadline> limit{};             // the deadline of the latest request
+  // As long as this is set, each renewal is held back before it is sent. The Client's other requests go on meanwhile.
+  std::atomic<bool> stalls_renewals{false};
+  std::atomic<Deadline> limit{};  // the deadline of the latest request
 };
 
 }  // namespace redlease::testing_support

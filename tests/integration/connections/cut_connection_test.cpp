@@ -22,6 +22,10 @@ struct Size {
   std::uint64_t up, down;
 };
 
+// If a connection has been unused for over a millisecond, the Client checks that it is still open before it sends on
+// it. After this pause, the Client therefore knows about a cut that came before the request's first byte.
+constexpr Millis pause_before_request{2};
+
 class CutConnection : public EachTransport {
  protected:
   // Returns the cuts to try for a request and a reply of this size. There is one after every `step` bytes, and always
@@ -226,7 +230,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
       const Deadline before = lease.deadline();
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
-      std::this_thread::sleep_for(2ms);  // after a pause, the Client notices a closed connection before it sends
+      std::this_thread::sleep_for(pause_before_request);
       const RenewOutcome outcome = lease.renew();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];
@@ -266,7 +270,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       lease = lease_of(cut_off.try_acquire<Lease>(lease_name, options));
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
-      std::this_thread::sleep_for(2ms);  // after a pause, the Client notices a closed connection before it sends
+      std::this_thread::sleep_for(pause_before_request);
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];

@@ -115,7 +115,7 @@ TEST_F(Provider, LateResultServesTheNextAttempt) {
 }
 
 TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
-  if (sanitized) GTEST_SKIP() << "sanitizers do not support new threads after a fork with threads";
+  if (sanitized) GTEST_SKIP() << "ThreadSanitizer does not support new threads after a fork with threads";
   Client client(server_.url(), secrets_.options());
   secrets_->hangs = true;
   EXPECT_EQ(code_of(client.try_acquire<Lease>("job")), Errc::timed_out);

@@ -158,7 +158,7 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
 }
 
 TEST(QuorumDescriptors, DescriptorExhaustionIsTransientError) {
-  if (sanitized) GTEST_SKIP() << "sanitizers need descriptors themselves";
+  if (sanitized) GTEST_SKIP() << "UndefinedBehaviorSanitizer needs descriptors itself";
   QuorumServers servers(3);
   Client client(servers.url(), without_quarantine());
   rlimit usual{};
