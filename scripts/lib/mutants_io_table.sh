@@ -601,7 +601,7 @@ mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/s
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
   server_faults_virtual_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
-  server_faults_virtual_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
+  server_faults_virtual_test NewConnections.HangThatHasEndedDoesNotLengthenLaterAttempts
 mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
   resp_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
 mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \

@@ -233,6 +233,29 @@ TEST_F(NewConnections, SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses)
   server.host().latency = 400ms;
   record.more_ips = {sim::Host::add(subnet + "2").ip};
   expect_server_is_reached_each_time();
+  // A new Client does not know yet how long the server needs.
+  for (int i = 0; i < 10; ++i) {
+    const Client fresh("redis://" + name);
+    EXPECT_TRUE(eventually([&] { return fresh.ping().has_value(); }, 10s)) << "new Client " << i;
+  }
+}
+
+// During a hang, each attempt to connect gets more time than the last. If the Client remembered that, a silent address
+// would later get seconds instead of half a second. A lookup returns the addresses in a random order, so we try often.
+TEST_F(NewConnections, HangThatHasEndedDoesNotLengthenLaterAttempts) {
+  for (int round = 0; round < 12; ++round) {
+    record.more_ips.clear();
+    ASSERT_TRUE(reachable(client));
+    server.host().pause();
+    for (int i = 0; i < 6; ++i) EXPECT_FALSE(client.ping().has_value());
+    std::this_thread::sleep_for(20s);  // The last attempt to connect times out, so the old connection stays in use.
+    server.host().resume();
+    std::this_thread::sleep_for(1s);
+    ASSERT_TRUE(client.ping().has_value());
+
+    record.more_ips = {subnet + std::to_string(2 + round)};  // No host has this address.
+    EXPECT_LE(time_to_reconnect(), 600ms);
+  }
 }
 
 }  // namespace
