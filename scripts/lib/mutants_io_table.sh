@@ -841,14 +841,14 @@ mutant 'a renewal that the deadline cut short does not replace the reason of the
 
 # --- Rules that the library's comments state ---
 mutant 'a thread of the program does not run the Renewer' background/renewer.ipp '/< wake_at_)/s/post()/set()/' \
-  renewal_test RenewalThread.ThreadThatCreatesAGuardSendsNoRenewal
+  renewal_virtual_test RenewalThread.ThreadThatCreatesAGuardSendsNoRenewal
 mutant 'near the deadline, a reply is not judged by the cached time' background/renewer_requests.ipp \
   's/ && before - loop_.cached_now() >= near_the_end//' \
-  renewal_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
+  renewal_virtual_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
-  renewal_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
+  renewal_virtual_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
 mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/work_done_ < max_work_per_step && !due_/!due_/' \
-  renewal_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
+  renewal_virtual_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
 mutant 'the key of a lost lease remains for the drift margin' background/renewer_requests.ipp \
   's/lost_at, entry.plan.margin()/lost_at, Millis(0)/' \
   renewal_virtual_test LostLease.KeyOfALostLeaseIsNotRemovedBeforeItWouldHaveExpired
