@@ -70,7 +70,7 @@ TEST_F(ResourceExhaustion, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
   EXPECT_FALSE(raw.exists(key));
 }
 
-TEST_F(ResourceExhaustion, ErrorSaysThatNoThreadCouldBeStarted) {
+TEST_F(ResourceExhaustion, ErrorSaysThatNoThreadCanBeStarted) {
   Client client(server.unix_url());
   const NoThreads no_threads;
   try {
