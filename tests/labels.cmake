@@ -6,6 +6,7 @@ set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatche
 string(JOIN "|" label_long
   "^Safety(AmongProcesses|OnABadNetwork)\\." "^PowerCuts\\." "^HungLeader\\." "^(Quorum|Sentinel)Contention\\."
   "^ServerConformance\\." "^SimulatedReplies\\." "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
+  "^WithdrawalQueueTest\\.FullQueue" "^QueuedReleaseFarAway\\.Thousands"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster|quorum)$"
   "^Simulation\\.(quorum|sentinel)$|/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"

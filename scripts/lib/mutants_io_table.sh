@@ -656,6 +656,10 @@ mutant 'a withdrawal waits for a server that has stalled' background/withdrawals
   server_faults_virtual_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
 mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
   backend_test WithdrawalQueueTest.WithdrawalCostsOneRequestAndFewAreInFlight
+mutant 'the queue of withdrawals is bounded' backend/withdrawal_queue.ipp 's/waiting_.size() >= max_size/false/' \
+  backend_test WithdrawalQueueTest.FullQueueGivesUpNewWithdrawalsAndReportsThem
+mutant 'queued releases take turns' background/dispatcher.ipp 's/window_.size > max_releases/false/' \
+  guards_virtual_test QueuedReleaseFarAway.ThousandsAtOnceDoNotTimeOutBehindEachOther
 mutant 'withdrawals that fail are repeated one at a time' backend/withdrawal_queue.ipp 's/is_throttled = .*/is_throttled = false;/' \
   backend_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
 mutant 'a withdrawal that may have overtaken is not final' backend/withdrawal_queue.ipp 's/sent >= refused_after/true/' \
@@ -801,6 +805,8 @@ resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, 
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate ci 3
 mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/late{request.late_until/late{Deadline::min()/' \
   connections_virtual_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
+mutant "a try's withdrawal ends within its op_timeout" lease/wait.ipp 's/if (must_end_in_op_timeout)/if (false \&\& must_end_in_op_timeout)/' \
+  failover_virtual_test Acks.TryEndsInTimeIfTheNetworkFailsAfterTheGrant
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/brief > max_leave_after_stop/false/' \
   connections_virtual_test SlowLink.StopEndsAWaiterThatIsWithdrawing
 mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' \

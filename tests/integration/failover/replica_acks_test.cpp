@@ -1,6 +1,7 @@
 // Tests ClientOptions::acks, with which an acquire or a renewal succeeds only once enough replicas have confirmed it.
 #include <algorithm>
 #include <stdexcept>
+#include <thread>
 
 #include "framework/fixtures/renewal.hpp"
 
@@ -48,6 +49,25 @@ TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   expect_helpful_error(error, key, server.socket_path());
   EXPECT_TRUE(contains(error.detail, " of the 2 replicas")) << error.detail;
   EXPECT_FALSE(raw.exists(key));
+}
+
+// The network fails while the server waits for its replicas, so the try uses up its op_timeout. It must then leave the
+// release to the background. Waiting for that too would take several more round trips.
+TEST_F(Acks, TryEndsInTimeIfTheNetworkFailsAfterTheGrant) {
+  FaultProxy proxy(server.unix_url());
+  proxy.delay(50ms);
+  const Client client(proxy.url(), {.acks = 2});  // the server has only one replica
+  ASSERT_TRUE(reachable(client));
+  const std::jthread network([&] {
+    std::this_thread::sleep_for(1s);
+    EXPECT_TRUE(raw.exists(key));
+    proxy.stall();
+  });
+  const Stopwatch watch;
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, with_op_timeout(2s))), AcquireOutcome::unknown);
+  EXPECT_LE(watch.elapsed_ms(), 2'010ms);
+  proxy.heal();
+  EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 5s));
 }
 
 // WAIT confirms only the writes of its own connection, and the threads share connections. While the replica hangs, no

@@ -2,6 +2,8 @@
 // reply.
 #include <optional>
 #include <stdexcept>
+#include <string>
+#include <vector>
 
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
@@ -69,6 +71,23 @@ TEST_F(QueuedReleaseFarAway, EndOfTheClientWaitsForIt) {
     const auto guard = ending.acquire("job", not_awaited);
   }
   EXPECT_FALSE(is_on_the_server("job"));
+}
+
+// A connection keeps at most 512 requests in flight, so these releases need twelve round trips, which is longer than
+// their op_timeout. None may fail for that, since a release's timeout begins only when it is nearly its turn.
+TEST_F(QueuedReleaseFarAway, ThousandsAtOnceDoNotTimeOutBehindEachOther) {
+  constexpr std::size_t count = 6'000;
+  std::vector<LeaseKey> names;
+  for (std::size_t i = 0; i < count; ++i) names.emplace_back(std::to_string(i));
+  std::vector<MultiLeaseGuard> guards;
+  for (auto first = names.begin(); first != names.end(); first += 100) {
+    guards.push_back(client.acquire(multi_lease(std::vector(first, first + 100)), not_awaited));
+  }
+  const std::uint64_t released_before = metrics->snapshot().released;
+  guards.clear();
+  sleep_for(5s);
+  EXPECT_EQ(metrics->snapshot().release_failed, 0U);
+  EXPECT_EQ(metrics->snapshot().released - released_before, count);
 }
 
 TEST_F(QueuedReleaseFarAway, IsRefusedForALease) {

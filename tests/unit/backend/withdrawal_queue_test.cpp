@@ -104,6 +104,17 @@ TEST_F(WithdrawalQueueTest, WithdrawalIsGivenUpOnlyAfterItsTtl) {
   EXPECT_EQ(ended.at("token"), Errc::timed_out);
 }
 
+TEST_F(WithdrawalQueueTest, FullQueueGivesUpNewWithdrawalsAndReportsThem) {
+  locked([&] {
+    for (std::size_t i = 0; i < WithdrawalQueue::max_in_flight + WithdrawalQueue::max_size; ++i) {
+      queue.add({"key", "fits", 1s, {}, system_.time + 1h});
+    }
+  });
+  add("too many");
+  EXPECT_EQ(ended["too many"], Errc::overloaded);
+  EXPECT_FALSE(ended.contains("fits"));
+}
+
 TEST_F(WithdrawalQueueTest, HurryMakesAllDueAndTheFirstReplyFinal) {
   add("token", in_doubt_until(system_.time + 1min));
   advance(1s);
