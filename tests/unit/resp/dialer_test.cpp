@@ -43,9 +43,9 @@ class DialerTest : public SimulatedLoop {
     EXPECT_EQ(detail.find("s3cret"), detail.npos) << detail;
   }
 
-  static inline std::uint16_t ports_used_ = 0;
+  static inline std::uint16_t ports_used = 0;
   // The process remembers which addresses have failed, so each test uses a port of its own.
-  const std::uint16_t port_{++ports_used_};
+  const std::uint16_t port_{++ports_used};
   const std::string name_and_time_ = "+OK\r\n*2\r\n$10\r\n1700000000\r\n$6\r\n500000\r\n";
   const FakePeer silent_{.room = 0}, refusing_{.connect_error = make_error_code(std::errc::connection_refused)};
 };
