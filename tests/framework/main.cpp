@@ -48,14 +48,14 @@ bool runs_in_virtual_time(const testing::TestInfo& test) {
 std::string without_other_program(std::string filter) {
   // GoogleTest prints the filter, so keep it short if it only names single tests, as those of CTest do.
   const std::string wanted = filter;
-  const bool has_wildcards = wanted.empty() || wanted.find_first_of("*?-") != wanted.npos;
+  const bool names_single_tests = !wanted.empty() && wanted.find_first_of("*?-") == wanted.npos;
   const testing::UnitTest& all = *testing::UnitTest::GetInstance();
   for (int i = 0; i < all.total_test_suite_count(); ++i) {
     const testing::TestSuite& suite = *all.GetTestSuite(i);
     for (int j = 0; j < suite.total_test_count(); ++j) {
       const testing::TestInfo& test = *suite.GetTestInfo(j);
       if (runs_in_virtual_time(test) == is_virtual_time_program()) continue;
-      if (!has_wildcards && wanted.find(full_name(test)) == wanted.npos) continue;
+      if (names_single_tests && wanted.find(full_name(test)) == wanted.npos) continue;
       const bool has_exclusions = filter.find('-') != filter.npos;
       filter += (has_exclusions ? ":" : "-") + full_name(test);
     }

@@ -51,8 +51,8 @@ TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   EXPECT_FALSE(raw.exists(key));
 }
 
-// The network fails while the server waits for its replicas, so the try uses up its op_timeout. It must then leave the
-// release to the background. Waiting for that too would take several more round trips.
+// The network fails while the server waits for its replicas, so the try uses up its op_timeout. The try must then
+// return at once, and the lease must be released in the background.
 TEST_F(Acks, TryEndsInTimeIfTheNetworkFailsAfterTheGrant) {
   FaultProxy proxy(server.unix_url());
   proxy.delay(50ms);

@@ -6,6 +6,7 @@
 
 #include "framework/clients/any_guard.hpp"
 #include "framework/fixtures/each_backend.hpp"
+#include "many_names.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 
 namespace redlease::each_backend {
@@ -184,12 +185,6 @@ TEST(SeveralNamesFaults, NoGuardIsHeldAfterItsOnLostWasCalled) {
     EXPECT_FALSE(result && result->held()) << "with a delay at reading " << readings;
   }
   EXPECT_GT(calls_with_a_loss, 0);
-}
-
-std::vector<LeaseKey> many_names(int count) {
-  std::vector<LeaseKey> names;
-  for (int i = 0; i < count; ++i) names.emplace_back(std::to_string(i));
-  return names;
 }
 
 TEST_P(SeveralNames, NameThatIsGivenTwiceIsAcquiredOnce) {

@@ -2,11 +2,11 @@
 // reply.
 #include <optional>
 #include <stdexcept>
-#include <string>
 #include <vector>
 
 #include "framework/clients/event_loop.hpp"
 #include "framework/fixtures/each_backend.hpp"
+#include "many_names.hpp"
 
 namespace redlease::each_backend {
 namespace {
@@ -74,11 +74,11 @@ TEST_F(QueuedReleaseFarAway, EndOfTheClientWaitsForIt) {
 }
 
 // A connection keeps at most 512 requests in flight, so these releases need twelve round trips, which is longer than
-// their op_timeout. None may fail for that, since a release's timeout begins only when it is nearly its turn.
+// their op_timeout of 1 s. They must all succeed anyway, because the timeout of a release does not run while it waits
+// for its turn in the Dispatcher.
 TEST_F(QueuedReleaseFarAway, ThousandsAtOnceDoNotTimeOutBehindEachOther) {
   constexpr std::size_t count = 6'000;
-  std::vector<LeaseKey> names;
-  for (std::size_t i = 0; i < count; ++i) names.emplace_back(std::to_string(i));
+  const std::vector<LeaseKey> names = many_names(count);
   std::vector<MultiLeaseGuard> guards;
   for (auto first = names.begin(); first != names.end(); first += 100) {
     guards.push_back(client.acquire(multi_lease(std::vector(first, first + 100)), not_awaited));
