@@ -592,12 +592,16 @@ mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/
   server_faults_virtual_test ServerByHostname.ClientLeavesServerDemotedToReplica
 mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_failed_addresses_last/d' \
   connections_dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
-mutant 'a silent address is tried last' resp/connect.ipp '/if (!error) note_failed_address/d' \
-  server_faults_virtual_test NewConnections.SilentAddressDelaysNoConnectionAfterTheFirst
-mutant 'an address that refuses keeps its place' resp/connect.ipp 's/if (!error) note_failed_address/note_failed_address/' \
-  server_faults_virtual_test NewConnections.SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses
-mutant 'an address whose TLS handshake fails is tried last' resp/connect.ipp '/stop_requested()) note_failed_address/d' \
-  resp_test DialerTest.AddressWhoseTlsHandshakeHasFailedIsTriedLast
+mutant 'a silent address keeps its place' resp/connect.ipp 's/if (addresses.size() > 1) failures/if (!error) note_failed_address({addresses[i], 2}); &/' \
+  server_faults_virtual_test NewConnections.PartitionDoesNotPutTheServerBehindAHungAddress
+mutant 'an address that hangs keeps its place' resp/handshake.ipp 's/closed && answered_ == 0/answered_ == 0/' \
+  server_faults_virtual_test NewConnections.AddressThatAcceptsAndHangsKeepsItsPlace
+mutant 'an address that has replied keeps its place' resp/handshake.ipp 's/closed && answered_ == 0/closed/' \
+  resp_test DialerTest.AddressKeepsItsPlaceIfItRepliesBeforeItCloses
+mutant 'an address whose TLS handshake times out keeps its place' resp/connect.ipp 's/if (.*) note_failed_address/note_failed_address/' \
+  resp_test DialerTest.AddressKeepsItsPlaceIfTheTlsHandshakeTimesOutOrFails
+mutant 'an address that closes in the TLS handshake is tried last' resp/connect.ipp '/note_failed_address/d' \
+  resp_test DialerTest.AddressThatClosesInTheTlsHandshakeIsTriedLast
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
   server_faults_virtual_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
@@ -607,7 +611,7 @@ mutant 'a successful attempt to connect does not lengthen the next' resp/link_co
 mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \
   server_faults_virtual_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
 mutant 'an address that works again gets its place back' resp/link_connect.ipp '/^  forget_failed_address/d' \
-  server_faults_virtual_test NewConnections.AddressOfAServerThatHasHungGetsItsPlaceBack
+  server_faults_virtual_test NewConnections.AddressThatHasClosedGetsItsPlaceBackWhenItWorksAgain
 mutant 'a connection that works again is reported' resp/link_connect.ipp '/std::exchange(has_reported_failure_/d' \
   observers_virtual_test FailingCalls.OldConnectionThatWorksAgainEndsTheStreakOfItsServer
 mutant 'a job that waits for its server reports its attempts' lease/once_run.ipp 's/^      if (guard_ == nullptr)$/      if (false)/' \

@@ -110,6 +110,16 @@ class NewConnections : public ::testing::Test {
  protected:
   NewConnections() { record.ip = server.host().ip; }
 
+  // Lets each lookup return these two addresses, in this order.
+  void resolve_to(const std::string& first, const std::string& second) {
+    record = {.ip = second, .more_ips = {first}, .rotates = false};
+  }
+  // Returns whether the next connection of this process goes to `server`.
+  bool new_client_reaches_server() {
+    const std::string key = fresh_key();
+    const auto lease = Client("redis://" + name).try_acquire<Lease>(key);
+    return lease && server.redis().find(key) != nullptr;
+  }
   void close_connections() {
     for (const auto& socket : sim::connections(server.host())) socket->cut(sim::Socket::Cut::close);
     std::this_thread::sleep_for(5s);
@@ -144,17 +154,19 @@ class NewConnections : public ::testing::Test {
   Client client{"redis://" + name};
 };
 
-TEST_F(NewConnections, SilentAddressDelaysNoConnectionAfterTheFirst) {
-  record.more_ips = {subnet + "2"};  // No host has this address.
-  int delayed = 0;
-  for (int i = 0; i < 20; ++i) delayed += time_to_reconnect() > 100ms ? 1 : 0;
-  EXPECT_EQ(delayed, 1);
-
+TEST_F(NewConnections, SilentFirstAddressDelaysEachConnectionByHalfASecond) {
+  resolve_to(subnet + "2", server.host().ip);  // No host has the first address.
+  const auto expect_constant_delay = [&] {
+    for (int i = 0; i < 100; ++i) {
+      const Millis delay = time_to_reconnect();
+      ASSERT_GE(delay, 450ms) << "reconnect " << i;
+      ASSERT_LE(delay, 550ms) << "reconnect " << i;
+    }
+  };
+  expect_constant_delay();
   for (const Fault fault : {Fault::refuses, Fault::hangs, Fault::drops_packets}) {
     wait_through(fault, 5s);
-    delayed = 0;
-    for (int i = 0; i < 100; ++i) delayed += time_to_reconnect() > 100ms ? 1 : 0;
-    EXPECT_LE(delayed, 1);
+    expect_constant_delay();
   }
 }
 
@@ -171,22 +183,34 @@ TEST_F(NewConnections, AddressThatAcceptsAndClosesIsTriedOnlyOnce) {
   listener->close();
 }
 
-TEST_F(NewConnections, AddressThatAcceptsAndHangsCostsOnlyOneTry) {
-  record.more_ips = {subnet + "2"};
+// The second address leads to a server with other data, which would grant the lease a second time.
+TEST_F(NewConnections, AddressThatAcceptsAndHangsKeepsItsPlace) {
+  const sim::Node other(sim::Host::add(subnet + "2"));
+  resolve_to(server.host().ip, other.host().ip);
+  const LeaseGuard holder{client, "job", {.ttl = 1min}};
+  server.host().pause();
+  for (int i = 0; i < 25; ++i) EXPECT_NE(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
+  server.host().resume();
+  std::this_thread::sleep_for(1min);
+  EXPECT_TRUE(holder.held());
+  EXPECT_TRUE(new_client_reaches_server());
+}
+
+TEST_F(NewConnections, PartitionDoesNotPutTheServerBehindAHungAddress) {
   const sim::Node hung(sim::Host::add(subnet + "2"));
   hung.host().pause();
-  int failed = 0;
-  for (int i = 0; i < 20; ++i) {
-    close_connections();
-    if (outcome_of(client.try_acquire<Lease>(fresh_key())) != AcquireOutcome::acquired) ++failed;
-  }
-  EXPECT_EQ(failed, 1);
+  resolve_to(server.host().ip, hung.host().ip);
+  wait_through(Fault::drops_packets, 5s);
+  EXPECT_TRUE(new_client_reaches_server());
 }
 
 TEST_F(NewConnections, AddressThatHasFailedIsUsedAgainWhenTheOtherFails) {
   record.more_ips = {subnet + "2"};
+  sim::Host& host = sim::Host::add(subnet + "2");
+  const auto listener = sim::listen(host, 6379, [](const auto& socket) { socket->close(); });
   for (int i = 0; i < 10; ++i) (void)time_to_reconnect();
-  const sim::Node other(sim::Host::add(subnet + "2"));
+  listener->close();
+  const sim::Node other(host);
   server.kill();
   EXPECT_LE(time_to_reconnect(), 100ms);
 }
@@ -208,15 +232,11 @@ TEST_F(NewConnections, SlowServerCostsNoTimeoutOnceItHasBeenReached) {
   }
 }
 
-TEST_F(NewConnections, AddressOfAServerThatHasHungGetsItsPlaceBack) {
+TEST_F(NewConnections, HangDoesNotPutTheServerBehindAHungAddress) {
+  const sim::Node hung(sim::Host::add(subnet + "2"));
+  hung.host().pause();
+  resolve_to(server.host().ip, hung.host().ip);
   ASSERT_TRUE(reachable(client));
-  sim::Node other(sim::Host::add(subnet + "2"));
-  other.host().pause();
-  record.more_ips = {other.host().ip};
-  for (int i = 0; i < 10; ++i) {
-    close_connections();
-    ASSERT_TRUE(reachable(client));
-  }
 
   // The second ping tries to replace the stalled connection. That attempt to connect fails, and the Client makes no
   // further one.
@@ -225,6 +245,21 @@ TEST_F(NewConnections, AddressOfAServerThatHasHungGetsItsPlaceBack) {
   server.host().resume();
   std::this_thread::sleep_for(1s);
   EXPECT_TRUE(client.ping().has_value());
+  EXPECT_LE(time_to_reconnect(), 100ms);
+}
+
+// The server restarts behind a TCP proxy, which closes each connection meanwhile. If its address stayed last, the
+// silent address would delay every later connection.
+TEST_F(NewConnections, AddressThatHasClosedGetsItsPlaceBackWhenItWorksAgain) {
+  resolve_to(server.host().ip, subnet + "2");  // No host has the second address.
+  const std::string address = std::exchange(server.host().ip, "10.9.9.9");
+  sim::Host& proxy = sim::Host::add(address);
+  const auto listener = sim::listen(proxy, 6379, [](const auto& socket) { socket->close(); });
+  EXPECT_FALSE(client.ping().has_value());
+  listener->close();
+  std::swap(proxy.ip, server.host().ip);
+
+  EXPECT_GE(time_to_reconnect(), 450ms);
   EXPECT_LE(time_to_reconnect(), 100ms);
 }
 

@@ -15,7 +15,12 @@ class DialerTest : public SimulatedLoop {
  protected:
   // Opens a connection, including its handshake, to a fake server that sends `replies` on every connection.
   Opened open(const std::string& url, const std::string& replies, bool hangs_up = false) {
-    system_.upcoming.assign(2, {.replies = {replies}, .hung_up = hangs_up});
+    const FakePeer peer{.replies = {replies}, .hung_up = hangs_up};
+    return open_at({peer, peer}, url);
+  }
+  // Opens a connection, including its handshake. Each attempt to connect meets the next of `peers`.
+  Opened open_at(const std::deque<FakePeer>& peers, const std::string& url) {
+    system_.upcoming = peers;
     ServerConfig endpoint = parse_server(url);
     endpoint.client_name = "jobs";
     Dialer dialer(loop_, endpoint);
@@ -23,11 +28,15 @@ class DialerTest : public SimulatedLoop {
     return loop_.run([&] { return dialer.open(cancellation); });
   }
 
+  void resolve_to_addresses(std::size_t count) {
+    system_.resolved.addresses.assign(count, ip_address("127.0.0.1", port_));
+    system_.resolved.addresses.front() = ip_address("::1", port_);
+  }
+
   // Connects to a host name that resolves to one address for each of `peers`.
   Opened connect_to_any(const std::deque<FakePeer>& peers, const std::string& url = "redis://example.org") {
     system_.upcoming = peers;
-    system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", port_));
-    system_.resolved.addresses.front() = ip_address("::1", port_);
+    resolve_to_addresses(peers.size());
     ServerConfig endpoint = parse_server(url);
     if (endpoint.kind == ServerConfig::Kind::tls)
       endpoint.tls_context = load_tls_context({.verify = false}, nullptr).value();
@@ -41,6 +50,11 @@ class DialerTest : public SimulatedLoop {
     EXPECT_EQ(opened.error().code, code) << detail;
     EXPECT_NE(detail.find(part), detail.npos) << detail;
     EXPECT_EQ(detail.find("s3cret"), detail.npos) << detail;
+  }
+
+  // The error lists the addresses in the order in which they were tried.
+  void expect_unchanged_order() {
+    expect_error(connect_to_any({refusing_, refusing_}), Errc::connect_failed, "::1: Connection refused; 127.0.0.1:");
   }
 
   static inline std::uint16_t ports_used = 0;
@@ -108,9 +122,28 @@ TEST_F(DialerTest, DialErrorListsEachAddressFailure) {
   expect_error(connect_to_any({refusing_, silent_}), Errc::timed_out, "::1: Connection refused; 127.0.0.1: no answer");
 }
 
-TEST_F(DialerTest, AddressWhoseTlsHandshakeHasFailedIsTriedLast) {
+TEST_F(DialerTest, AddressThatClosesInTheTlsHandshakeIsTriedLast) {
   EXPECT_FALSE(connect_to_any({{.hung_up = true}, refusing_}, "rediss://example.org").has_value());
   expect_error(connect_to_any({refusing_, refusing_}), Errc::connect_failed, "127.0.0.1: Connection refused; ::1:");
+}
+
+TEST_F(DialerTest, AddressKeepsItsPlaceIfTheTlsHandshakeTimesOutOrFails) {
+  expect_error(connect_to_any({FakePeer{}, refusing_}, "rediss://example.org"), Errc::timed_out, "handshake");
+  expect_unchanged_order();
+  const FakePeer without_tls{.replies = {"-ERR unknown command\r\n"}};
+  expect_error(connect_to_any({without_tls, refusing_}, "rediss://example.org"), Errc::tls_failed, "speak TLS");
+  expect_unchanged_order();
+}
+
+TEST_F(DialerTest, AddressKeepsItsPlaceIfItRepliesBeforeItCloses) {
+  resolve_to_addresses(2);
+  for (const std::string reply : {"-WRONGPASS invalid", "-ERR max number of clients reached", "-LOADING wait", "+OK"}) {
+    SCOPED_TRACE(reply);
+    // A second attempt is refused, so that it cannot move the other address too.
+    const FakePeer closing{.replies = {reply + "\r\n"}, .hung_up = true};
+    EXPECT_FALSE(open_at({closing, refusing_, refusing_}, "redis://:s3cret@h").has_value());
+    expect_unchanged_order();
+  }
 }
 
 }  // namespace

@@ -1,8 +1,11 @@
 #pragma once
 // Decides in which order connect() tries the addresses of a host name. Not all of them need lead to a server that can
-// grant leases. An IPv6 address may drop all packets, a proxy may have no backend, and a headless service in Kubernetes
-// names the replicas as well as the primary. A connection goes to the first address that accepts it, so the addresses
-// that have failed must come last.
+// grant leases: a proxy may have no backend, and a headless service in Kubernetes names the replicas as well as the
+// primary. A connection goes to the first address that accepts it, so such addresses must come last.
+//
+// An address counts as failed only if it has answered as a replica, or has closed the connection in the handshake
+// without a reply. A timeout or a refused login does not count. It can happen at the right server too, and the next
+// address may lead to one that lacks our leases. A lock should rather wait than change servers.
 //
 // All threads of the process share this knowledge, so that renewals and subscriptions profit from what a call has found
 // out.
@@ -21,7 +24,7 @@ struct ChosenAddress {
   Deadline tried_at{};     // when the attempt to connect got to this address
 };
 
-// Remembers that this address gave no working connection, or that its server has answered as a replica. Thread-safe.
+// Remembers that this address has failed in one of those two ways. Thread-safe.
 void note_failed_address(const ChosenAddress&);
 // Gives the address its place back, because its server works again after an outage. Thread-safe.
 void forget_failed_address(const ChosenAddress&);

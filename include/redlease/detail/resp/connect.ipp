@@ -67,9 +67,6 @@ Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& end
       co_return std::move(connected);
     }
     if (cancellation.stop.stop_requested()) co_return cancelled(endpoint);
-    // An address that refuses keeps its place. It costs almost no time, and leaves its share to the next address. And
-    // if it is that of a server which is restarting, it should be the first choice again in a moment.
-    if (!error) note_failed_address({addresses[i], addresses.size()});
     if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
     failures += error ? error.message() : "no answer to the connection attempt in time";
   }
@@ -105,7 +102,7 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
         "port?");
     auto error = co_await start_tls(loop, stream, endpoint, cancellation);
     if (error) {
-      if (!cancellation.stop.stop_requested()) note_failed_address(connected.value().address);
+      if (error->code == Errc::connection_closed) note_failed_address(connected.value().address);
       co_return *std::move(error);
     }
   }

@@ -147,7 +147,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
       minimal_until_ = loop_.now() + minimal_handshake_for;
       continue;
     }
-    if (!cancellation.stop.stop_requested()) note_failed_address(connection.address());
+    if (handshake.closed_without_reply()) note_failed_address(connection.address());
     if (!error) co_return connection.error();
     if (attempt > 1 || error->code != Errc::connection_closed) co_return *std::move(error);
   }

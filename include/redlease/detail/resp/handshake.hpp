@@ -47,6 +47,8 @@ class Handshake {
   const std::optional<Error>& eviction_risk() const noexcept { return eviction_risk_; }
   // Returns true if the server answered at first, and then closed the connection on an optional command.
   bool closed_on_optional() const noexcept { return closed_on_optional_; }
+  // Returns true if the server closed the connection before it had sent any reply, even an error.
+  bool closed_without_reply() const noexcept { return closed_without_reply_; }
 
  private:
   enum class Step : std::uint8_t { ping, auth, select, name, time, info, slots };
@@ -68,6 +70,7 @@ class Handshake {
   // every client before it closes the connection.
   bool has_replied_{false};
   bool closed_on_optional_{false};
+  bool closed_without_reply_{false};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -136,6 +136,7 @@ std::optional<Error> Handshake::why_unsupported(Step step, const std::string& te
 Error Handshake::on_closed(Error error) {
   const Step step = steps_[answered_];
   const bool closed = error.code == Errc::connection_closed;
+  closed_without_reply_ = closed && answered_ == 0;
   if (refusal_ && (has_replied_ || !closed)) return *std::move(refusal_);
   if (error.code == Errc::timed_out) {
     error.detail += " when the connection was made; nothing was executed. Does it hang, or is the timeout too short?";

@@ -102,7 +102,8 @@ int getaddrinfo(const char* name, const char* service, const addrinfo* hints, ad
   if (record.ip.empty()) return EAI_NONAME;
   std::vector<std::string> ips = record.more_ips;
   ips.push_back(record.ip);
-  for (std::size_t i = 0, first = ips.size() > 1 ? dice().one_of(ips.size()) : 0; i < ips.size(); ++i) {
+  const std::size_t first = record.rotates && ips.size() > 1 ? dice().one_of(ips.size()) : 0;
+  for (std::size_t i = 0; i < ips.size(); ++i) {
     if (const int code = real_lookup(ips[(first + i) % ips.size()].c_str(), service, &numeric, found); code != 0)
       return code;
     while (*found != nullptr) found = &(*found)->ai_next;

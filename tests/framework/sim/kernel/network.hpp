@@ -69,7 +69,8 @@ struct DnsRecord {
   std::string ip{};  ///< if this is empty, the name does not exist
   Duration delay{0};
   bool fails{false};                    ///< makes lookups fail with EAI_AGAIN
-  std::vector<std::string> more_ips{};  ///< a lookup returns these and `ip`, starting at a random one
+  std::vector<std::string> more_ips{};  ///< a lookup returns these, and then `ip`
+  bool rotates{true};                   ///< makes each lookup start at a random one of those addresses
 };
 /// Returns the DNS record of a name, for the test to change. A change affects only lookups that begin afterwards.
 /// Initially, only localhost has an address.
