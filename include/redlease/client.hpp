@@ -140,6 +140,8 @@ class REDLEASE_EXPORT Client {
 
   /// Reports who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
+  ///
+  /// The server checks up to 512 waiters for each call. To ask often who holds a lease, use current_leader() instead.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
   /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was a holder. Takes

@@ -13,6 +13,7 @@
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/progress.hpp"
+#include "redlease/detail/lease/inspect.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -24,10 +25,11 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
   const StopOnSignal signals;
   Client client = context.client();
   const Deadline end = deadline_in(limit);
-  std::optional<Progress> progress(std::in_place, context, client, key);
+  const auto inspect = [&] { return detail::inspect_holders(client, key); };
+  std::optional<Progress> progress(std::in_place, context, key, inspect);
   // Polls faster at first, for leases that end soon, and later once a second.
   for (Millis backoff = 50ms;; backoff = std::min<Millis>(backoff * 2, 1'000ms)) {
-    const auto info = client.inspect(key);
+    const auto info = inspect();
     // Check for a signal first. A script must not continue after Ctrl-C, even if the lease has just become free.
     if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key.str()));
     if (info.has_value() && !info.value().held) break;

@@ -44,7 +44,8 @@ void AcquireReport::on_event(const Event& event) noexcept {
   if (event.kind != Event::Kind::wait_started) return;
   key_ = event.key;
   try {
-    if (reports_busy(busy_exit_)) progress_.emplace(context_, *client_, key_);
+    const auto inspect = [client = *client_, key = key_] { return client.inspect(key); };
+    if (reports_busy(busy_exit_)) progress_.emplace(context_, key_, inspect);
   } catch (const std::system_error&) {
     // The thread for progress messages could not be started. The wait works without them.
   }

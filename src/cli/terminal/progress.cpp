@@ -32,8 +32,7 @@ std::string wait_expiry_text(const LeaseInfo& info) {
   return fmt::format("for another {} unless renewed", show(*info.remaining));
 }
 
-std::string lease_wait_line(const Client& client, const LeaseKey& key, Progress::Scope scope) {
-  const auto info = client.inspect(key);
+std::string lease_wait_line(const LeaseKey& key, const Result<LeaseInfo>& info, Progress::Scope scope) {
   if (!info.has_value()) return fmt::format("waiting for {}; {}", printable(key.str()), printable(cause(info.error())));
   if (scope == Progress::Scope::errors_only) return "";
   return wait_line("waiting", key, info.value(), this_process());
@@ -72,8 +71,9 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   return info.waiters > 0 ? fmt::format("{}; {} in the queue", line, info.waiters) : line;
 }
 
-Progress::Progress(const Context& context, const Client& client, const LeaseKey& key)
-    : Progress(context, [client, key](Scope scope) { return lease_wait_line(client, key, scope); }) {}
+Progress::Progress(const Context& context, const LeaseKey& key, Inspect inspect)
+    : Progress(context,
+               [key, inspect = std::move(inspect)](Scope scope) { return lease_wait_line(key, inspect(), scope); }) {}
 
 Progress::Progress(const Context& context, Describe describe) : describe_(std::move(describe)) {
   if (context.quiet()) return;

@@ -27,10 +27,12 @@ class Progress {
   enum class Scope { everything, errors_only };
   /// A callback that returns the progress message, or an empty text to print none. It runs on the Progress's thread.
   using Describe = std::function<std::string(Scope)>;
+  /// A callback that asks the server about a lease. It runs on the Progress's thread.
+  using Inspect = std::function<Result<LeaseInfo>()>;
 
   Progress(const Context&, Describe);
   /// Reports who holds this lease.
-  Progress(const Context&, const Client&, const LeaseKey&);
+  Progress(const Context&, const LeaseKey&, Inspect);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;

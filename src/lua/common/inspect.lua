@@ -3,6 +3,9 @@
 -- The reply is "free", "held" or "shared", and then: now_us, the key's remaining ms, its value, meta, the number of
 -- waiters, the first entries of the queue with their arrivals, and the shares as list_shares returns them.
 -- Dead waiters are neither counted nor listed. The reply is too_many_shares if there are more than max_shares.
+--
+-- If `scope` is "holders" instead of "all", the script reads no entry of the queue, so that its cost does not depend on
+-- the queue's length. It then lists no waiters, and their number includes the dead ones.
 
 -- include lib/lease.lua
 -- include lib/notify.lua
@@ -28,9 +31,9 @@ end
 
 -- Returns the number of waiters, and the first of their entries, each followed by its arrival. A user who may not read
 -- the queue sees none. The waiters behind the first MAX_CHECKED_WAITERS count as alive.
-local function list_waiters(now_us)
+local function list_waiters(scope, now_us)
   local count = tonumber(redis.pcall('ZCARD', queue_key)) or 0
-  if count == 0 then return 0, {} end
+  if count == 0 or scope == 'holders' then return count, {} end
   local stored = redis.pcall('ZRANGE', queue_key, 0, MAX_CHECKED_WAITERS + MAX_LISTED_WAITERS - 1, 'WITHSCORES')
   if is_error(stored) then return count, {} end
 
@@ -48,7 +51,7 @@ local function list_waiters(now_us)
   return count, listed
 end
 
-local max_shares, request_id = unpack(ARGV)
+local max_shares, scope, request_id = unpack(ARGV)
 
 local lease = read_lease('')
 if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script with the error WRONGTYPE
@@ -63,6 +66,6 @@ end
 
 local meta = redis.call('GET', meta_key) or ''
 local remaining_ms = redis.call('PTTL', key)
-local waiters, entries = list_waiters(now_us)
+local waiters, entries = list_waiters(scope, now_us)
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}

@@ -18,7 +18,7 @@ set(rank_async 7)
 set(rank_lease 8)
 set(public_async acquire_result asio async async_guard boost_asio client fenced guard if_held leader lease lease_guard multi_guard once
   redlease share_guard target)
-set(private_tool "^src/cli/(doctor/|commands/once\\.hpp|input/server_url\\.cpp|leases/(servers|lease_scan)\\.|terminal/text\\.hpp)")
+set(private_tool "^src/cli/(doctor/|commands/(once\\.hpp|wait\\.cpp)|input/server_url\\.cpp|leases/(servers|lease_scan)\\.|terminal/text\\.hpp)")
 
 function(layer_of header out) # `header` is a path below include/
   cmake_path(GET header STEM name)

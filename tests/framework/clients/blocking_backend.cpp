@@ -40,7 +40,7 @@ Released BlockingBackend::release(const ReleaseRequest& request, const Cancellat
 }
 
 Result<LeaseInfo> BlockingBackend::inspect(std::string_view key, const Cancellation& cancellation) const {
-  return backend().loop().run([&] { return backend().inspect(key, cancellation); });
+  return backend().loop().run([&] { return backend().inspect(key, InspectScope::all, cancellation); });
 }
 
 Result<bool> BlockingBackend::break_lease(std::string_view key, const Cancellation& cancellation) const {

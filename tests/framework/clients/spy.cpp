@@ -30,8 +30,8 @@ class SpyBackend final : public Backend {
   Task<Subscribed> subscribe(Waiter& waiter, const Cancellation& cancellation) override {
     return real_->subscribe(waiter, cancellation);
   }
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation& cancellation) override {
-    return real_->inspect(key, cancellation);
+  Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope scope, const Cancellation& cancellation) override {
+    return real_->inspect(key, scope, cancellation);
   }
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                  const Cancellation& cancellation) override {

@@ -130,6 +130,14 @@ std::vector<MonitorLine> Monitor::lines() {
   return lines_;
 }
 
+std::vector<std::string> Monitor::script_commands() {
+  std::vector<std::string> names;
+  for (const MonitorLine& line : lines()) {
+    if (line.by_script()) names.push_back(line.name());
+  }
+  return names;
+}
+
 void Monitor::clear() {
   sync();
   const std::lock_guard lock(mutex_);

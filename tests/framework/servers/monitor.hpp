@@ -39,6 +39,8 @@ class Monitor {
   void sync();
   /// Calls sync(), and returns the commands that were recorded since the last clear().
   std::vector<MonitorLine> lines();
+  /// Like lines(), but returns only the names of the commands that scripts have run.
+  std::vector<std::string> script_commands();
   /// Calls sync(), and discards the recorded commands.
   void clear();
 

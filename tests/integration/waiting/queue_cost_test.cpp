@@ -5,6 +5,7 @@
 #include "framework/fixtures/queue_scripts.hpp"
 #include "framework/servers/script_result.hpp"
 #include "framework/servers/scripted_server.hpp"
+#include "redlease/leader.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -33,11 +34,7 @@ class QueueCost : public QueueTest {
     const std::string holding = holder();
     Monitor monitor(server.url());
     EXPECT_EQ(release(holding), ReleaseOutcome::released);
-    std::vector<std::string> names;
-    for (const MonitorLine& line : monitor.lines()) {
-      if (line.by_script()) names.push_back(line.name());
-    }
-    return names;
+    return monitor.script_commands();
   }
 
   RawClient listener{server.url()};
@@ -59,10 +56,7 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
     late.subscribe();
     Monitor monitor(server.url());
     EXPECT_EQ(reply_as<Queued>(late.ask()).position.ahead, size);
-    std::vector<std::string> names;
-    for (const MonitorLine& line : monitor.lines()) {
-      if (line.by_script()) names.push_back(line.name());
-    }
+    std::vector<std::string> names = monitor.script_commands();
     // The client may have run a script of its own first, to read the server's clock.
     if (names.at(0) == "TIME") names.erase(names.begin());
     EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
@@ -72,6 +66,26 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
   const auto behind_two = commands(2);
   EXPECT_EQ(behind_two, commands(2'000));
   EXPECT_LE(behind_two.size(), 9U) << ::testing::PrintToString(behind_two);
+}
+
+TEST_F(QueueCost, AskingForTheLeaderRunsSameCommandsFor2And200Waiters) {
+  const Client follower(server.url(), {.call_timeout = 10s});
+  const auto commands = [&](int size) {
+    // These waiters arrived so long ago that only their heartbeats show whether they are alive.
+    while (last < size) ask({.token = "w" + std::to_string(++last), .arrival = seconds_ago(100)});
+    Monitor monitor(server.url());
+    EXPECT_EQ(current_leader(follower, key).value().value().label, "first");
+    std::stop_source stop;
+    watch_leader(follower, key, stop.get_token(), [&](const std::optional<Leader>& leader) {
+      EXPECT_EQ(leader.value().label, "first");
+      stop.request_stop();
+    });
+    return monitor.script_commands();
+  };
+  const auto for_two = commands(2);
+  EXPECT_EQ(for_two, commands(200));
+  EXPECT_EQ(std::ranges::count(for_two, "ZRANGE"), 0) << "the cost of this command grows with the queue";
+  EXPECT_EQ(follower.inspect(key).value().waiters, 200U);
 }
 
 TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {

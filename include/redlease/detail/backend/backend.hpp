@@ -71,7 +71,7 @@ class Backend {
 
   // These implement the public functions of the same names, which client.hpp and fenced.hpp document. If `only` is set,
   // break_lease() ends only the grant that has this fence.
-  virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) = 0;
+  virtual Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) = 0;
   virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                          const Cancellation&) = 0;
   virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,

@@ -119,6 +119,14 @@ struct Released {
   std::uint64_t connection{0};       // if the request is in doubt, its connection, which a withdrawal should use
 };
 
+// How much an inspection finds out about a name.
+enum class InspectScope : std::uint8_t {
+  all,
+  // The inspection need not read the entries of the queue, so a server's work is the same for any number of waiters.
+  // LeaseInfo::waiting may then be empty, and LeaseInfo::waiters may include waiters that have died.
+  holders,
+};
+
 // Whether a release or withdrawal with this outcome leaves nothing on the server.
 constexpr bool nothing_left(ReleaseOutcome outcome) noexcept {
   return outcome == ReleaseOutcome::released || outcome == ReleaseOutcome::not_held;

@@ -8,6 +8,7 @@
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
+#include "redlease/detail/lease/inspect.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -35,6 +36,13 @@ Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name,
   const std::string key = core->full_name(name.str());
   const Cancellation cancellation = core->call_cancellation();
   return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, cancellation); });
+}
+
+Result<LeaseInfo> inspect_name(const Client& client, const LeaseKey& name, InspectScope scope) {
+  const std::shared_ptr<Core> core = Core::of(client);
+  const std::string key = core->full_name(name.str());
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.inspect(key, scope, cancellation); });
 }
 
 }  // namespace
@@ -78,11 +86,10 @@ Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOpt
   return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options));
 }
 
-Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {
-  const std::shared_ptr<Core> core = core_;
-  const std::string key = core->full_name(name.str());
-  const Cancellation cancellation = core->call_cancellation();
-  return core->run([&](Backend& backend) { return backend.inspect(key, cancellation); });
+Result<LeaseInfo> Client::inspect(const LeaseKey& name) const { return inspect_name(*this, name, InspectScope::all); }
+
+Result<LeaseInfo> detail::inspect_holders(const Client& client, const LeaseKey& name) {
+  return inspect_name(client, name, InspectScope::holders);
 }
 
 Result<bool> Client::break_lease(const LeaseKey& key, BreakMode mode) const {

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/detail/lease/inspect.hpp"
 #include "redlease/leader.hpp"
 
 namespace redlease::inline v0 {
@@ -78,7 +79,7 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
 }
 
 Result<std::optional<Leader>> current_leader(const Client& client, const LeaseKey& key) {
-  const Result<LeaseInfo> info = client.inspect(key);
+  const Result<LeaseInfo> info = inspect_holders(client, key);
   if (!info.has_value()) return info.error();
   return leader_in(info.value());
 }
@@ -95,7 +96,8 @@ void watch_leader(const Client& client, const LeaseKey& key, const std::stop_tok
   for (bool first = true;; first = false) {
     const Deadline sent = LeaseClock::now();
     const Cancellation cancellation{sent + core->call_timeout, stop};
-    const Result<LeaseInfo> info = core->run([&](Backend& backend) { return backend.inspect(full_key, cancellation); });
+    const Result<LeaseInfo> info =
+        core->run([&](Backend& backend) { return backend.inspect(full_key, InspectScope::holders, cancellation); });
     if (stop.stop_requested()) return;
     std::optional<Leader> leader = LeaseClock::now() < known_until ? known : std::nullopt;
     if (info.has_value()) {

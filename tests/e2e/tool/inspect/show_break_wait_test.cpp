@@ -9,11 +9,13 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "framework/servers/monitor.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/servers/scripted_server.hpp"
 #include "framework/servers/tls_redis_server.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/detail/backend/redis/lua_text.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -215,6 +217,27 @@ TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
   ASSERT_TRUE(eventually([&] { return tool_is_connected(raw_); }, 10s));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait().exit, 130);
+}
+
+TEST_F(ToolShow, WaitRunsSameCommandsFor2And200Waiters) {
+  raw_.command({"SET", "nightly", "someone", "PX", "600000"});
+  const auto commands = [&](int waiters, const std::string& wait) {
+    // These waiters arrived long ago, and their heartbeats are valid far into the future.
+    for (int i = 0; i < waiters; ++i) {
+      const std::string token = "w" + std::to_string(i);
+      const std::string entry = "v1 " + token + " 30000 15000 0 - host:1 label";
+      raw_.command({"ZADD", detail::helper_name("nightly", detail::queue_suffix), "1", entry});
+      raw_.command({"HSET", detail::helper_name("nightly", detail::seen_suffix), token, "9000000000000"});
+    }
+    Monitor monitor(server_.unix_url());
+    const ToolResult result = run({"wait", "nightly", "--wait", wait});
+    EXPECT_PRED_FORMAT2(IsSubstring, "; " + std::to_string(waiters) + " in the queue", result.err);
+    return monitor.script_commands();
+  };
+  const auto for_two = commands(2, "0s");
+  EXPECT_EQ(for_two, commands(200, "0s"));
+  // After a second, the progress message asks the server too.
+  EXPECT_EQ(std::ranges::count(commands(200, "1500ms"), "ZRANGE"), 0);
 }
 
 TEST_F(ToolShow, WaitSurvivesRestartButFailsFastIfDenied) {

@@ -181,8 +181,9 @@ class RedisModel {
       case 1: return out_.script(Scripts::exclusive_adopt, 2, {key, names_.meta(), channel, "50", "100"});
       case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
       case 3:
-        return seed_ % 4 == 2 ? encode_break(out_, retention, key, BreakMode::leases_only, fence)
-                              : encode_inspect(out_, key);  // not for shares, whose order varies
+        // Shares are not inspected, because their order varies.
+        if (seed_ % 4 == 2) return encode_break(out_, retention, key, BreakMode::leases_only, fence);
+        return encode_inspect(out_, key, flag ? InspectScope::holders : InspectScope::all);
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
         if (flag) return encode_fenced_set(out_, resource, token, fence);

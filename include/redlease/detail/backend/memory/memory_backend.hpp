@@ -25,7 +25,7 @@ class MemoryBackend final : public Backend {
   Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
   Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                  const Cancellation&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,

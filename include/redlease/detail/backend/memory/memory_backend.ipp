@@ -158,7 +158,7 @@ Task<Released> MemoryBackend::release(const ReleaseRequest& request, const Cance
   co_return table_.release(request.key, request.token, table_.clock.now(), request.min_hold.value_or(Millis(0)));
 }
 
-Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Cancellation&) {
+Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, InspectScope, const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   const Entry* const entry = table_.find(key);

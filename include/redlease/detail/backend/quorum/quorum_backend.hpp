@@ -36,7 +36,7 @@ class QuorumBackend final : public Backend {
   Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
   Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) override;
   struct Inspection {
     std::vector<Result<LeaseInfo>> each;  // each server's reply or error, in the order of the URL
     std::optional<Error> error;           // set if fewer than a majority of the servers have replied

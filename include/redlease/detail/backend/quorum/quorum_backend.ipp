@@ -140,7 +140,8 @@ Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key
   co_return std::move(inspection);
 }
 
-Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Cancellation& cancellation) {
+// The scope makes no difference, because a quorum's servers have no queue.
+Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, InspectScope, const Cancellation& cancellation) {
   if (auto error = reason_not_to_send(cancellation)) co_return named("inspect", key, *std::move(error));
   const Inspection inspection = co_await inspect_each(key, cancellation, VoteCount::Until::all_but_stragglers);
   if (inspection.error) co_return named("inspect", key, *inspection.error);

@@ -42,7 +42,8 @@ void encode_touch(Encoder&, std::string_view key, std::string_view token);
 void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
 // Unless `large_reply` is true, the server lists at most a few hundred holders. If the name has more, the server lists
 // none, and has_too_many_shares() recognizes that reply.
-REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, bool large_reply = false);
+REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, InspectScope = InspectScope::all,
+                                    bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
 void encode_fenced_get(Encoder&, std::string_view key, std::optional<FencingToken>);
 

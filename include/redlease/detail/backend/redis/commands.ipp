@@ -173,10 +173,11 @@ void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMod
   out.script(Scripts::break_lease, 4, {key, names.meta(), names.queue(), names.seen(), target, Decimal(retention)});
 }
 
-void encode_inspect(Encoder& out, std::string_view key, bool large_reply) {
+void encode_inspect(Encoder& out, std::string_view key, InspectScope scope, bool large_reply) {
   const HelperNames names(key);
   const Decimal max_shares(large_reply ? largest_number : shares_in_a_small_reply);
-  out.script(Scripts::inspect, 4, {key, names.meta(), names.queue(), names.seen(), max_shares});
+  const std::string_view scope_name = scope == InspectScope::holders ? "holders" : "all";
+  out.script(Scripts::inspect, 4, {key, names.meta(), names.queue(), names.seen(), max_shares, scope_name});
 }
 
 void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {

@@ -22,7 +22,7 @@ class RedisBackend final : public Backend {
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
   bool has_slots() const noexcept override { return router_->has_slots(); }
   ServerId server_of(std::string_view key) override { return router_->node_for(key); }
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                  const Cancellation&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,

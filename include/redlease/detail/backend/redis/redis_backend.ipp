@@ -216,9 +216,10 @@ bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
   return node != nullptr && node->commands.has_replied_since(time);
 }
 
-Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Cancellation& cancellation) {
+Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, InspectScope scope,
+                                              const Cancellation& cancellation) {
   bool is_large = false;
-  const auto encode = [&](Encoder& out) { encode_inspect(out, key, is_large); };
+  const auto encode = [&](Encoder& out) { encode_inspect(out, key, scope, is_large); };
   Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
