@@ -88,8 +88,6 @@ struct Event {
   /// lease was not renewed in time. The lease is still held, and is not lost if the work releases it before its
   /// deadline.
   std::optional<LossCause> stop_cause{};
-  /// For `acquired`: whether the call needs further names before it has its guard, and so may still fail.
-  bool needs_more_names{};
 };
 
 /// The enumerator's name, for logs; "?" for any other value.

@@ -620,8 +620,6 @@ mutant 'a connection that works again is reported' resp/link_connect.ipp '/std::
   observers_virtual_test FailingCalls.OldConnectionThatWorksAgainEndsTheStreakOfItsServer
 mutant 'a job that waits for its server reports its attempts' lease/once_run.ipp 's/^      if (guard_ == nullptr)$/      if (false)/' \
   observers_virtual_test FailingCalls.JobThatWaitsForTheServerWithoutALimitShowsItsAttempts
-mutant 'the grant of an earlier name ends no streak of failures' base/metrics.ipp '/event.needs_more_names/d' \
-  observers_virtual_test FailingWaits.GrantOfAnEarlierNameEndsNoStreak/memory
 mutant 'a failed withdrawal is repeated within a second' backend/withdrawal_queue.ipp 's/(pause, max_pause_after_failure)/(pause, pause)/' \
   server_faults_virtual_test Restart.ReleaseDuringTheOutageFreesTheNameSoonAfterIt
 mutant 'a call tries each address of a name once' backend/redis/execute.ipp '/++replicas_tried_;/d' \

@@ -94,6 +94,21 @@ TEST_F(FailingCalls, StandbyShowsItsAttemptsUntilItFindsTheLeaseBusyAgain) {
   EXPECT_EQ(acquires_failing(), 0);
 }
 
+TEST_F(FailingCalls, GuardWithNamesInTwoGroupsEndsTheStreaksOfBoth) {
+  const auto grouped = std::make_shared<Metrics>([](std::string_view name) { return name; });
+  const Client observed{url, {.observer = grouped}};
+  for (int restart = 0; restart < 2; ++restart) {
+    stop_server();
+    const auto caller = start([&] { (void)observed.acquire(multi_lease("a", "b"), {.wait = 1min}); });
+    sleep_for(2s);
+    start_server();
+    sleep_for(5min);
+  }
+  const std::string text = grouped->to_prometheus();
+  EXPECT_TRUE(contains(text, "redlease_acquires_failing_seconds{group=\"a\"} 0\n"));
+  EXPECT_TRUE(contains(text, "redlease_acquires_failing_seconds{group=\"b\"} 0\n"));
+}
+
 TEST_F(FailingCalls, JobThatIsSkippedEndsTheStreak) {
   const auto run = [](const Client& caller) { return run_once(caller, "job", {.period_id = "1"}, [] {}).outcome; };
   ASSERT_EQ(run(other), OnceOutcome::succeeded);
@@ -165,17 +180,15 @@ TEST_P(FailingWaits, WaitsThatTimeOutOrAreStoppedFailUntilALeaseIsAcquired) {
   EXPECT_EQ(waits_failing(), 0);
 }
 
-TEST_P(FailingWaits, GrantOfAnEarlierNameEndsNoStreak) {
-  LeaseGuard holder{other, "b"};
+// This is one of the blind spots that docs/metrics.md lists.
+TEST_P(FailingWaits, GrantOfAnEarlierNameEndsTheStreakOfItsGroup) {
   for (int i = 0; i < 3; ++i) {
-    const auto result = client.try_acquire(multi_lease("a", "b"), {.wait = 1s});
+    const auto result = client.try_acquire(multi_lease("a", "k"), {.wait = 1s});
     EXPECT_FALSE(result);
     sleep_for(5min);
   }
-  EXPECT_NEAR(waits_failing(), 600, 10);
-  (void)holder.release();
-  const auto both = client.acquire(multi_lease("a", "b"), {.wait = 1s});
   EXPECT_EQ(waits_failing(), 0);
+  EXPECT_EQ(metrics->snapshot().calls.wait_timed_out, 3U);
 }
 
 TEST_P(FailingWaits, StandbysAndTriesDoNotWaitInVain) {

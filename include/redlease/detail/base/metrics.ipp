@@ -139,7 +139,6 @@ class CallStreaks {
     using enum Event::Kind;
     switch (event.kind) {
       case acquired:
-        if (event.needs_more_names) return;
         attempts_.end();
         waits_.end();
         break;

@@ -169,7 +169,7 @@ std::optional<AcquireFailure> GuardBuilder::end_round() {
       ++index_;
     }
     // The observers hear of the grant even if its renewals could not start, since they will hear of its release.
-    name.wait.report_grant(tail->lease, /*needs_more_names=*/index_ < target_.size);
+    name.wait.report_grant(tail->lease);
     tail->renewer().announce(tail->entry);
   }
   if (exception_) std::rethrow_exception(exception_);

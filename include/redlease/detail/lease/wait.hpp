@@ -50,7 +50,7 @@ class Wait {
   // loop's lock.
   LeaseState take_lease();
   // Tells the observers about the lease from take_lease().
-  void report_grant(const LeaseState&, bool needs_more_names = false) const noexcept;
+  void report_grant(const LeaseState&) const noexcept;
   // Returns why the lease was not acquired. If a request is still in doubt, this also queues a withdrawal of the owner
   // token.
   AcquireFailure take_failure();

@@ -118,9 +118,9 @@ LeaseState Wait::take_lease() {
   return lease;
 }
 
-void Wait::report_grant(const LeaseState& lease, bool needs_more_names) const noexcept {
+void Wait::report_grant(const LeaseState& lease) const noexcept {
   if (!context_.core->observer) return;
-  Event event{.kind = Event::Kind::acquired, .elapsed = grant_took_, .needs_more_names = needs_more_names};
+  Event event{.kind = Event::Kind::acquired, .elapsed = grant_took_};
   if (!may_wait()) event.outcome = AcquireOutcome::acquired;
   lease.report(event);
 }
