@@ -872,6 +872,9 @@ mutant 'a delayed report of progress does not undo a later one' background/progr
   renewal_virtual_test ProgressFromTwoThreads.DelayedReportDoesNotUndoALaterOne
 mutant 'an acquire does not start again after on_lost' lease/guard_builder.ipp '/if (on_lost_was_called)/d' \
   guards_virtual_test SeveralNamesFaults.NoGuardIsHeldAfterItsOnLostWasCalled
+mutant "a job's result is recorded before the observers hear of it" lease/once_run.ipp \
+  's/run.exit_code = exit_code;/& report_run(Event::Kind::run_succeeded, run, elapsed);/' \
+  observers_virtual_test BlockedLog.FinishedJobIsNotRunAgain
 mutant "a stop does not drop a job's result" lease/once_run.ipp 's/only_reads ? retries.stop : std::stop_token()/retries.stop/' \
   jobs_virtual_test Jobs.StopDoesNotKeepTheResultFromBeingSent/server
 mutant 'a wait does not use a released token again' lease/wait.ipp '/^  token_ = std::move(next);/d' \

@@ -75,6 +75,13 @@ TEST_F(SlowObserverAtOneServer, LossWhileItBlocksIsReportedAfterTheGrant) {
   EXPECT_EQ(metrics->snapshot().held, 0U);
 }
 
+TEST_F(SlowObserverAtOneServer, MetricsThatComeFirstShowTheLeaseWhileItBlocks) {
+  const Client observed{url, {.observer = {metrics, std::make_shared<BlocksOnce>(Event::Kind::acquired)}}};
+  const auto holder = start([&] { (void)observed.acquire("report"); });
+  sleep_for(4s);
+  EXPECT_GE(metrics->snapshot().oldest_held, 3s);
+}
+
 TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
   auto giver = other.acquire<Lease>("report");
   giver.abandon();
@@ -146,6 +153,31 @@ TEST_F(BlockedLog, WatchedJobLosesItsLeaseAfterItsWork) {
   const Client observed = client_that_blocks_at(Event::Kind::run_succeeded);
   (void)run_once(observed, "b", {.period_id = "1"}, watched, [] {});
   expect_still_held("");
+}
+
+TEST_F(BlockedLog, FinishedJobIsNotRunAgain) {
+  const OnceOptions twice{.period_id = "1", .attempts = 2, .retry_delay = 0s};
+  int runs = 0;
+  const auto run = [&](const Client& caller) { return run_once(caller, "b", twice, watched, [&] { ++runs; }).outcome; };
+  const Client observed = client_that_blocks_at(Event::Kind::run_succeeded);
+  const auto first = start([&] { EXPECT_EQ(run(observed), OnceOutcome::succeeded); });
+  sleep_for(5s);  // By now the first caller has lost its lease, and its log still blocks.
+  EXPECT_EQ(run(other), OnceOutcome::succeeded_earlier);
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(SlowObserverAtOneServer, EventOfAJobLeavesOutTheTimeForRecordingItsResult) {
+  struct RunTime final : Observer {
+    void on_event(const Event& event) noexcept override {
+      if (event.kind == Event::Kind::run_succeeded) elapsed = event.elapsed;
+    }
+    std::chrono::nanoseconds elapsed{};
+  };
+  const auto run = std::make_shared<RunTime>();
+  servers.primary().host().latency = 100ms;
+  (void)run_once(Client(url, {.observer = run}), "job", {.period_id = "1"}, [] { sleep_for(3s); });
+  EXPECT_GE(run->elapsed, 3s);
+  EXPECT_LT(run->elapsed, 3'100ms);
 }
 
 }  // namespace

@@ -333,31 +333,35 @@ bool OnceRun::State::cancel() {
   return swap({key_, started, restored, retention_of(last_, options_)}, few_retries()).has_value();
 }
 
-StoredRun OnceRun::State::end_run(RunState state, Event::Kind kind) {
+StoredRun OnceRun::State::end_run(RunState state) {
   if (!own_) throw std::logic_error("redlease: OnceRun can end only a run that begin() has started");
   StoredRun run = *std::exchange(own_, std::nullopt);
   run.state = state;
+  return run;
+}
+
+void OnceRun::State::report_run(Event::Kind kind, const RunRecord& run, LeaseClock::duration elapsed) const {
   core_->report({.kind = kind,
                  .key = name_under(core_->prefix, key_),
                  .fence = run.fence,
                  .holder = run.holder,
                  .label = run.label,
-                 .elapsed = core_->clock.now() - begun_,
+                 .elapsed = elapsed,
                  .attempts = run.attempt});
-  return run;
 }
 
 void OnceRun::State::interrupt() {
-  result_.last_run = end_run(RunState::interrupted, Event::Kind::run_interrupted);
+  result_.last_run = end_run(RunState::interrupted);
+  report_run(Event::Kind::run_interrupted, *result_.last_run, core_->clock.now() - begun_);
   conclude(OnceOutcome::lost, "told to stop, so " + run_text(*result_.last_run), Errc::cancelled);
 }
 
 void OnceRun::State::finish(const Guard& guard, int exit_code, const std::stop_token& stop, const OnWait& on_wait) {
-  StoredRun run = exit_code == 0 ? end_run(RunState::succeeded, Event::Kind::run_succeeded)
-                                 : end_run(RunState::failed, Event::Kind::run_failed);
+  StoredRun run = end_run(exit_code == 0 ? RunState::succeeded : RunState::failed);
+  const LeaseClock::duration elapsed = core_->clock.now() - begun_;
   const std::string started = encode_record({run});
   run.exit_code = exit_code;
-  run.duration = std::chrono::floor<Millis>(core_->clock.now() - begun_);
+  run.duration = std::chrono::floor<Millis>(elapsed);
   result_.last_run = run;
   const std::string finished = encode_record({run});
   // Stop retrying two op_timeouts before the lease's deadline, which leaves time for the last try and the release.
@@ -366,6 +370,9 @@ void OnceRun::State::finish(const Guard& guard, int exit_code, const std::stop_t
   const Cancellation retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), stop};
   // This write does not require the lease. The result is valid as long as the record still shows this run's start.
   const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries, on_wait);
+  // The observers are told only now, because one that blocks can cost the job its lease. Without a recorded result,
+  // the next holder would take the run for an interrupted one, and might repeat it.
+  report_run(exit_code == 0 ? Event::Kind::run_succeeded : Event::Kind::run_failed, run, elapsed);
   Error error;
   if (!reply.has_value()) {
     error = reply.error();

@@ -44,8 +44,10 @@ struct OnceRun::State {
   bool skip(OnceOutcome);
   bool not_acquired(const Error&);
   bool not_started(const Error&);
-  // Reports the end of the run, and returns it. Throws std::logic_error if no run is in progress.
-  StoredRun end_run(RunState, Event::Kind);
+  // Ends this caller's run, and returns it. Throws std::logic_error if no run is in progress.
+  StoredRun end_run(RunState);
+  // Tells the observers how a run has ended, and how long its work took.
+  void report_run(Event::Kind, const RunRecord&, LeaseClock::duration elapsed) const;
   // Whether a run of this period has been seen.
   bool has_started() const { return next_attempt(period_, last_) > 1; }
 
