@@ -857,6 +857,8 @@ mutant 'a thread of the program does not run the Renewer' background/renewer.ipp
 mutant 'near the deadline, a reply is not judged by the cached time' background/renewer_requests.ipp \
   's/ && before - loop_.cached_now() >= near_the_end//' \
   renewal_virtual_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
+mutant 'a release by on_lost does not report the loss again' lease/guard_state.ipp '/if (released && lease.phase == /d' \
+  renewal_virtual_test LossAtRelease.OnLostMayReleaseTheGuardWhoseDestructorWaitsForIt
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
   renewal_virtual_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
 mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/work_done_ < max_work_per_step && !due_/!due_/' \

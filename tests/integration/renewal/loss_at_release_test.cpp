@@ -102,6 +102,24 @@ TEST_F(LossAtRelease, LossThatWasNoticedEarlierIsNotToldAgain) {
   expect_told_once(LossCause::deadline);
 }
 
+TEST_F(LossAtRelease, OnLostMayReleaseTheGuardWhoseDestructorWaitsForIt) {
+  for (const auto& target : {multi_lease("a"), multi_lease("a", "b")}) {
+    Guard* ending = nullptr;
+    options.on_lost = [&](LossCause cause) {
+      sleep_for(2s);
+      EXPECT_EQ(ending->release(), ReleaseOutcome::not_held);
+      called.push_back(cause);
+    };
+    {
+      Guard guard = paused.acquire(target, options);
+      ending = &guard;
+      clock.advance(1min);
+      sleep_for(1s);  // on_lost begins meanwhile
+    }
+    expect_told_once(LossCause::deadline, target.keys().size());
+  }
+}
+
 TEST_F(LossAtRelease, OnLostMayDestroyTheGuardThatIsBeingReleased) {
   std::unique_ptr<LeaseGuard> guard;
   options.on_lost = [&](LossCause cause) {

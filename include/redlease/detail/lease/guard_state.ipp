@@ -104,6 +104,9 @@ void GuardState::unregister() noexcept {
 std::optional<LeaseState::Releasing> GuardState::begin_release(ReleasedBy by) noexcept {
   // A second call of release() gets an error from the lease. A destructor needs none, and would have to allocate it.
   if (released && by == ReleasedBy::destructor) return std::nullopt;
+  // on_lost may call release() while another release waits for it in unregister(). The lease does not know yet that its
+  // loss has been reported, so leave it to that other release.
+  if (released && lease.phase == LeaseState::Phase::held) return std::nullopt;
   if (!released && !in_forked_child()) unregister();
   return lease.begin_release(by);
 }
