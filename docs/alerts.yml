@@ -31,29 +31,45 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has held a lease for {{ $value | humanizeDuration }}{{ with $labels.group }} (group {{ . }}){{ end }}. Its work may hang: see `redlease ls --sort age`. If it is a leader, set long_lived"
+      # A critical alert about calls means that they fail now, and it ends by itself within minutes. A gauge of failures keeps its
+      # value until the process calls again, so the two critical rules use it only while it changes. What is known only of a
+      # process's last calls is left to the two warnings after them.
       - alert: LeaseAcquiresFail
-        # The first half finds a busy service of whose calls only some fail. The second half finds a process whose attempts all
-        # fail, however seldom it calls, and also if it waits without a limit. A short outage raises neither.
-        # Nor does one failed call, unless it goes on trying for two minutes or more.
+        # The first half finds a busy service of whose calls only some fail. The second half finds a process whose attempts keep
+        # failing, also if it waits without a limit. A short outage raises neither.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome=~"unknown|unavailable"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
-          or max by (job, group) (redlease_acquires_failing_seconds) > 60
+          or max by (job, group) (redlease_acquires_failing_seconds and changes(redlease_acquires_failing_seconds[2m]) > 0) > 60
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "Acquires of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} fail: the server is unreachable, or refuses them. The log's lines `unavailable` and `unknown` say why"
       - alert: LeaseWaitsTimeOut
         # This rule has the same two halves as LeaseAcquiresFail. The second half stays silent while any process that has waited
-        # in the last two hours gets the lease, since replicas may compete for a task that only one of them needs to do.
+        # in the last two minutes gets the lease, since replicas may compete for a task that only one of them needs to do.
         expr: >-
           sum by (job, group) (rate(redlease_acquire_calls_total{outcome="wait_timed_out"}[2m]))
           > 0.01 * sum by (job, group) (rate(redlease_acquire_calls_total[2m]))
-          or min by (job, group) (redlease_waits_failing_seconds and changes(redlease_wait_duration_seconds_count[2h]) > 0) > 60
+          or (min by (job, group) (redlease_waits_failing_seconds and changes(redlease_wait_duration_seconds_count[2m]) > 0) > 60
+          and on (job, group) changes(redlease_waits_failing_seconds[2m]) > 0)
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "Waits of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} end without the lease. A holder may hang: see `redlease ls --sort waiters`. If the callers are standbys, set long_lived"
+      - alert: LeaseLastAcquiresFailed
+        # This rule and the next also find a process that calls seldom. They end when a call works, or two hours after the last one.
+        expr: max by (job, instance, group) (redlease_acquires_failing_seconds and changes(redlease_acquires_failing_seconds[2h]) > 0) > 60
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last acquires of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }} have failed, and none has worked since. Its log says why"
+      - alert: LeaseLastWaitsTimedOut
+        expr: min by (job, group) (redlease_waits_failing_seconds and changes(redlease_wait_duration_seconds_count[2h]) > 0) > 60
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last waits of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} have ended without the lease. To see whether it is still held, run `redlease ls --sort age`"
       - alert: LeaseWaitersStuck
         # Waits with long_lived and those of run_once are not in this gauge. Raise the limit if your holders may take longer.
         expr: max by (job, group) (redlease_oldest_wait_seconds) > 300

@@ -23,7 +23,7 @@ int main() try {
   const auto logger = std::make_shared<redlease::Logger>(write_to_spdlog);
   const auto metrics = std::make_shared<redlease::Metrics>();
   const char* url = std::getenv("REDLEASE_URL");
-  const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {logger, metrics}}};
+  const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {metrics, logger}}};
 
   const auto lease = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
   if (!lease) {

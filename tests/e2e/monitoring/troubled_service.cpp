@@ -66,6 +66,12 @@ void lose_by_deadline(const Client& client) {
   if (guard) std::this_thread::sleep_for(400ms);
 }
 
+void ignore_the_stop_request(const Client& client) {
+  const LeaseGuard guard =
+      client.acquire("archive:1", {.ttl = 3s, .wait = 1min, .progress_timeout = 100ms, .stop_before = 1s});
+  while (guard.held()) std::this_thread::sleep_for(10ms);
+}
+
 // With such a short ttl, every renewal comes less than half a second before the deadline.
 void renew_late(const Client& client) {
   auto lease = client.try_acquire<Lease>("leader:web", {.ttl = 450ms});
@@ -168,8 +174,9 @@ int main() {
   const Client behind_proxy(proxy.url(), {.observer = metrics});
   const Client without_server(no_server, {.observer = metrics});
 
-  // These two happen only once, before the first scrape. So Prometheus never sees their counters at 0.
+  // These three happen only once, before the first scrape. So Prometheus never sees their counters at 0.
   lose_by_break(client);
+  ignore_the_stop_request(client);
   stop_in_time(client, "cleanup:1", {.progress_timeout = 100ms}, hang);
   // All these holders hang. They differ in their options, and in what the other callers do.
   const LeaseGuard cart = client.acquire("cart:1", patient);
@@ -184,8 +191,11 @@ int main() {
 
   std::string line;
   for (int round = 1; std::getline(std::cin, line); ++round) {
-    // The rule for waits only considers processes that Prometheus has seen wait. It first scrapes after round 1.
-    if (round == 2) (void)client.try_acquire("export:1", briefly);
+    // The rules only consider processes that Prometheus has seen call. It first scrapes after round 1.
+    if (round == 2) {
+      (void)without_server.try_acquire("import:1");
+      (void)client.try_acquire("export:1", briefly);
+    }
     (void)client.try_acquire("cart:1", briefly);
     (void)client.try_acquire("sweep:1", patient);  // skips its work, since the lease is busy
     healthy.run_round();

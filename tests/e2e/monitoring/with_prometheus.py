@@ -27,9 +27,9 @@ ALERT_OF_GROUP = {
     "account": "LeaseHeldTooLong",
     "sweep": "LeaseHeldTooLong",
     "stock": "LeaseAcquiresFail",
-    "import": "LeaseAcquiresFail",
+    "import": "LeaseLastAcquiresFailed",
     "cart": "LeaseWaitsTimeOut",
-    "export": "LeaseWaitsTimeOut",
+    "export": "LeaseLastWaitsTimedOut",
     "upload": "LeaseWaitersStuck",
     "leader": "RenewalsComeLate",
     "payment": "LeaseOutcomesUnknown",
@@ -126,10 +126,11 @@ def find_problems(prometheus):
     for query in dashboard_queries():
         if all(series["value"][1] == "NaN" for series in prometheus.query(query)):
             problems.append(f"This query returns no number: {query}")
-    # The group "order" had its only loss before the first scrape.
-    losses = prometheus.query(dashboard_queries("Losses", "order")[0])
-    if [series["value"][1] for series in losses] != ["1"]:
-        problems.append(f"The tile Losses does not show the one loss of the group order: {losses}")
+    # Before the first scrape, "order" had one loss, "cleanup" had one stop request, and "archive" had a stop request and its loss.
+    for group in ["order", "cleanup", "archive"]:
+        losses = prometheus.query(dashboard_queries("Losses", group)[0])
+        if [series["value"][1] for series in losses] != ["1"]:
+            problems.append(f"The tile Losses does not show 1 for the group {group}: {losses}")
     return problems
 
 

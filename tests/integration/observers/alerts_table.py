@@ -21,7 +21,8 @@ SCRAPE_INTERVAL = 30
 BEGIN = HOUR + 10
 END = BEGIN + 2 * HOUR
 LAST_SCRAPE = 3 * HOUR + 20 * MINUTE
-# An alert must fire this soon after the second call that has failed, and must end this soon after calls work again.
+# An alert must fire this soon after the second call that has failed, and must end this soon after calls work again. A
+# critical alert must also end this soon after the last failure if no call follows.
 SOON = 5 * MINUTE
 
 PAUSE_BETWEEN_CALLS = {
@@ -104,6 +105,10 @@ class Process:
         self.finds_it_busy(time)
         self.is_waiting = True
 
+    def ends_a_standby_wait(self, time):
+        self.finds_it_busy(time)
+        self.calls["busy"] += 1
+
     def is_refused_and_waits_on(self, time):
         self.attempt_streak.add_failure(time)
         self.is_waiting = True
@@ -166,22 +171,31 @@ def one_in(n, failure):
 
 # A row is one scenario. Its `alerts` must fire, and all others must stay silent. None may fire before `second_call`, the time of
 # the second failed call, and all must fire within `delay` after it.
-Row = collections.namedtuple("Row", "name lives alerts second_call delay", defaults=[[], BEGIN, SOON])
+# If `calls_again` is false, no call works after the failure, so only the critical alerts must end.
+Row = collections.namedtuple("Row", "name lives alerts second_call delay calls_again", defaults=[[], BEGIN, SOON, True])
+
+CRITICAL = ["LeaseAcquiresFail", "LeaseWaitsTimeOut"]
+ACQUIRE_ALERTS = ["LeaseAcquiresFail", "LeaseLastAcquiresFailed"]
+WAIT_ALERTS = ["LeaseWaitsTimeOut", "LeaseLastWaitsTimedOut"]
+
+
+def warnings_of(alerts):
+    return [alert for alert in alerts if alert not in CRITICAL]
 
 
 def failing_rows():
     failures = [
-        ("the server is down", Process.cannot_connect, ["LeaseAcquiresFail", "LeaseServerAway"]),
-        ("the server is full", Process.is_refused, ["LeaseAcquiresFail"]),
-        ("the server does not reply", Process.gets_no_reply, ["LeaseAcquiresFail"]),
+        ("the server is down", Process.cannot_connect, [*ACQUIRE_ALERTS, "LeaseServerAway"]),
+        ("the server is full", Process.is_refused, ACQUIRE_ALERTS),
+        ("the server does not reply", Process.gets_no_reply, ACQUIRE_ALERTS),
         ("one server of a quorum is down", Process.works_without_one_server, ["LeaseServerAway"]),
-        ("the holder hangs, and waits time out", Process.times_out, ["LeaseWaitsTimeOut"]),
-        ("the holder hangs, and callers stop their waits", Process.stops_its_wait, ["LeaseWaitsTimeOut"]),
+        ("the holder hangs, and waits time out", Process.times_out, WAIT_ALERTS),
+        ("the holder hangs, and callers stop their waits", Process.stops_its_wait, WAIT_ALERTS),
     ]
     for name, failure, alerts in failures:
         for rate, pause in PAUSE_BETWEEN_CALLS.items():
             life = outage(pause, failure)
-            row = Row(f"{name}: {rate}", [life], alerts, BEGIN + pause)
+            row = Row(f"{name}: {rate}", [life], alerts if pause <= MINUTE else warnings_of(alerts), BEGIN + pause)
             if failure is Process.gets_no_reply and pause <= MINUTE:
                 # For frequent callers, LeaseOutcomesUnknown fires as well, to name the cause. It takes longer than the other
                 # alert.
@@ -190,14 +204,30 @@ def failing_rows():
             yield row._replace(name=f"{name} from the first call on: {rate}", lives=[since(BEGIN, life)])
 
     standby = outage(2, Process.is_refused_and_waits_on, otherwise=Process.stands_by)
-    yield Row("the attempts of a wait without a limit fail", [standby], ["LeaseAcquiresFail"])
-    yield Row("they fail from the first one on", [since(BEGIN, standby)], ["LeaseAcquiresFail"])
+    yield Row("the attempts of a wait without a limit fail", [standby], ACQUIRE_ALERTS)
+    yield Row("they fail from the first one on", [since(BEGIN, standby)], ACQUIRE_ALERTS)
     yield Row("a tenth of the calls fail", [one_in(10, Process.is_refused)], ["LeaseAcquiresFail"])
     yield Row("a tenth of the waits time out", [one_in(10, Process.times_out)], ["LeaseWaitsTimeOut"])
     yield Row("a rare caller fails beside a busy process that works",
-              [outage(HOUR, Process.is_refused), outage(0.1, Process.works)], ["LeaseAcquiresFail"], BEGIN + HOUR)
+              [outage(HOUR, Process.is_refused), outage(0.1, Process.works)], ["LeaseLastAcquiresFailed"], BEGIN + HOUR)
     yield Row("the waits of a rare caller time out beside a process that never calls",
-              [outage(HOUR, Process.times_out), [(0, Process.loses_the_lead)]], ["LeaseWaitsTimeOut"], BEGIN + HOUR)
+              [outage(HOUR, Process.times_out), [(0, Process.loses_the_lead)]], ["LeaseLastWaitsTimedOut"], BEGIN + HOUR)
+
+
+def rows_without_a_later_call():
+    """Yields scenarios in which a process never learns that the failure is over."""
+    for row in failing_rows():
+        yield row._replace(name=f"{row.name}, and no call follows", lives=[until(END, life) for life in row.lives], calls_again=False)
+
+    second_call = BEGIN + 65
+    standby = every(5, Process.ends_a_standby_wait, 0, LAST_SCRAPE)
+    for name, failure, others, warning in [
+        ("two calls are refused", Process.is_refused, [], "LeaseLastAcquiresFailed"),
+        ("two waits time out", Process.times_out, [], "LeaseLastWaitsTimedOut"),
+        ("two waits time out in a process that also stands by", Process.times_out, standby, "LeaseLastWaitsTimedOut"),
+    ]:
+        life = sorted([(0, Process.works), (BEGIN, failure), (second_call, failure), *others], key=lambda event: event[0])
+        yield Row(name, [life], [warning], second_call, calls_again=False)
 
 
 def healthy_rows():
@@ -284,10 +314,11 @@ def expect(row, selector, start, stop, alerts):
 def expectations(row, selector):
     if not row.alerts:
         return [expect(row, selector, 0, LAST_SCRAPE, [])]
+    must_end = selector if row.calls_again else f'{selector}, severity="critical"'
     return [
         expect(row, selector, 0, row.second_call - 1, []),
         expect(row, selector, row.second_call + row.delay, END, row.alerts),
-        expect(row, selector, END + SOON, LAST_SCRAPE, []),
+        expect(row, must_end, END + SOON, LAST_SCRAPE, []),
     ]
 
 
@@ -297,7 +328,7 @@ def series_of(row, job):
 
 def main():
     # Most rows share one promtool test, each under its own `job` label, because separate tests would take minutes.
-    rows = [*failing_rows(), *healthy_rows()]
+    rows = [*failing_rows(), *rows_without_a_later_call(), *healthy_rows()]
     tests = [{
         "input_series": [series for job, row in enumerate(rows) for series in series_of(row, job)],
         "promql_expr_test": [check for job, row in enumerate(rows) for check in expectations(row, f', job="{job}"')],

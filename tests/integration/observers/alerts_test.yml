@@ -76,6 +76,33 @@ tests:
         alertname: LeaseServerAway
         exp_alerts: []
 
+  - name: The warnings about the last calls of a process end after two hours if it never calls again.
+    interval: 1m
+    input_series:
+      - series: redlease_acquires_failing_seconds{job="shop", instance="a", group="import"}
+        values: 0x9 300x130
+      - series: redlease_waits_failing_seconds{job="shop", instance="a", group="export"}
+        values: 0x9 300x130
+      - series: redlease_wait_duration_seconds_count{job="shop", instance="a", group="export"}
+        values: 1x9 2x130
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: LeaseLastAcquiresFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, instance: a, group: import}
+            exp_annotations:
+              summary: "The last acquires of a (group import) have failed, and none has worked since. Its log says why"
+      - eval_time: 2h
+        alertname: LeaseLastWaitsTimedOut
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, group: export}
+            exp_annotations:
+              summary: "The last waits of shop (group export) have ended without the lease. To see whether it is still held, run `redlease ls --sort age`"
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 131m
+        exp_samples: []
+
   - name: A late job alerts once for all its monitors, and a server that stays unreachable does not count as fine.
     interval: 1m
     input_series:
