@@ -59,7 +59,7 @@ foreach(script IN LISTS scripts)
   # The script queue/acquire.lua gets the name queue_acquire.
   string(REGEX REPLACE "\\.lua$" "" name ${script})
   string(REPLACE "/" "_" name ${name})
-  if(whole)
+  if(CMAKE_SCRIPT_MODE_FILE AND whole)
     file(WRITE ${whole}/${name}.lua "${text}")
   endif()
   string(SHA1 sha "${text}")

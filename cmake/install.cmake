@@ -18,10 +18,12 @@ install(EXPORT redlease-targets NAMESPACE redlease:: FILE redlease-${kind}.cmake
 
 # A program that links the static library needs the fmt that it was compiled with. That fmt may be installed both as a debug and
 # as a release build, as it is under vcpkg. If there is only one build, both properties name it.
+set(fmt_debug_library "")
+set(fmt_release_library "")
 get_target_property(fmt_is_installed fmt::fmt IMPORTED)
 if(fmt_is_installed)
-  get_property(fmt_debug_library TARGET fmt::fmt PROPERTY LOCATION_DEBUG)
-  get_property(fmt_release_library TARGET fmt::fmt PROPERTY LOCATION_RELEASE)
+  redlease_get_target_property(fmt_debug_library fmt::fmt LOCATION_DEBUG)
+  redlease_get_target_property(fmt_release_library fmt::fmt LOCATION_RELEASE)
 endif()
 # A shared library hides a static hiredis that is linked into it, so the program may then have any other.
 get_target_property(hiredis_type hiredis::hiredis TYPE)
@@ -59,8 +61,9 @@ if(NOT IS_ABSOLUTE ${CMAKE_INSTALL_LIBDIR})  # then the installation can be move
   file(RELATIVE_PATH up /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
   string(REGEX REPLACE "/$" "" pc_prefix "\${pcfiledir}/${up}")
 endif()
-cmake_path(APPEND pc_libdir "\${prefix}" ${CMAKE_INSTALL_LIBDIR})
-cmake_path(APPEND pc_includedir "\${prefix}" ${CMAKE_INSTALL_INCLUDEDIR})
+set(pc_base "\${prefix}")
+cmake_path(APPEND pc_base ${CMAKE_INSTALL_LIBDIR} OUTPUT_VARIABLE pc_libdir)
+cmake_path(APPEND pc_base ${CMAKE_INSTALL_INCLUDEDIR} OUTPUT_VARIABLE pc_includedir)
 configure_file(cmake/redlease.pc.in ${PROJECT_BINARY_DIR}/redlease.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/redlease.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
 

@@ -4,9 +4,19 @@
 #
 # This is not a part of Findhiredis.cmake, because CMake does not run that file if FetchContent or CPM has taken over the package.
 
+# Sets `out` to a property of a target, or to "" if the target lacks it. get_property() would unset `out` in that case, and a
+# variable of that name in the user's cache would show through.
+function(redlease_get_target_property out target property)
+  get_target_property(value ${target} ${property})
+  if(NOT value)
+    set(value "")
+  endif()
+  set(${out} "${value}" PARENT_SCOPE)
+endfunction()
+
 # Sets `out` to the target that `name` stands for. An alias can neither be changed nor get an alias of its own.
 function(redlease_resolve_alias name out)
-  get_property(target TARGET ${name} PROPERTY ALIASED_TARGET)
+  redlease_get_target_property(target ${name} ALIASED_TARGET)
   if(NOT target)
     set(target ${name})
   endif()
@@ -19,9 +29,9 @@ endfunction()
 #   headers_need_link    whether that target lacks the folder around hiredis/, which `#include <hiredis/read.h>` needs
 function(redlease_find_hiredis_headers name)
   redlease_resolve_alias(${name} target)
-  get_property(type TARGET ${target} PROPERTY TYPE)
-  get_property(imported TARGET ${target} PROPERTY IMPORTED)
-  get_property(folders TARGET ${target} PROPERTY INTERFACE_INCLUDE_DIRECTORIES)
+  redlease_get_target_property(type ${target} TYPE)
+  redlease_get_target_property(imported ${target} IMPORTED)
+  redlease_get_target_property(folders ${target} INTERFACE_INCLUDE_DIRECTORIES)
   list(FILTER folders EXCLUDE REGEX "INSTALL_INTERFACE:")
   # This leaves only the folder of $<BUILD_INTERFACE:folder>, and of Conan's $<$<CONFIG:Release>:folder>.
   string(REGEX REPLACE "\\$<[^;]*:|>" "" folders "${folders}")
@@ -30,12 +40,11 @@ function(redlease_find_hiredis_headers name)
   # hiredis 1.0 names only its prefix.
   list(TRANSFORM folders APPEND /hiredis OUTPUT_VARIABLE nested)
   list(TRANSFORM folders APPEND /include/hiredis OUTPUT_VARIABLE in_prefix)
-  set(candidates ${folders} ${nested} ${in_prefix})
+  set(source_folder "")
   if(NOT imported)
-    get_property(source_folder TARGET ${target} PROPERTY SOURCE_DIR)
-    list(PREPEND candidates ${source_folder})
+    redlease_get_target_property(source_folder ${target} SOURCE_DIR)
   endif()
-  foreach(folder IN LISTS candidates)
+  foreach(folder IN LISTS source_folder folders nested in_prefix)
     if(EXISTS ${folder}/hiredis.h AND EXISTS ${folder}/read.h)
       set(headers ${folder} PARENT_SCOPE)
       set(headers_owner ${target} PARENT_SCOPE)
@@ -50,7 +59,7 @@ function(redlease_find_hiredis_headers name)
   # An interface library may only wrap the real target, such as PkgConfig::hiredis.
   set(headers "")
   if(type STREQUAL "INTERFACE_LIBRARY")
-    get_property(libraries TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES)
+    redlease_get_target_property(libraries ${target} INTERFACE_LINK_LIBRARIES)
     foreach(library IN LISTS libraries)
       if(TARGET "${library}" AND NOT headers)
         redlease_find_hiredis_headers(${library})
@@ -92,6 +101,9 @@ function(redlease_expect_hiredis version)
 endfunction()
 
 function(redlease_check_hiredis)
+  if(REDLEASE_SKIP_HIREDIS_CHECK)
+    return()
+  endif()
   get_property(expected GLOBAL PROPERTY redlease_hiredis_version)
   foreach(name hiredis hiredis::hiredis)
     if(NOT TARGET ${name})
@@ -103,7 +115,8 @@ function(redlease_check_hiredis)
     if(conflict)
       message(FATAL_ERROR "redlease uses hiredis ${expected}, but this project's target ${name} is hiredis ${version}, and a program "
         "cannot have both. Add your hiredis to the project before redlease. An installed redlease must also be built again with "
-        "that hiredis, unless you use its component source.")
+        "that hiredis, unless you use its component source. If no program links both redlease and that target, skip this check "
+        "with -DREDLEASE_SKIP_HIREDIS_CHECK=ON.")
     endif()
   endforeach()
 endfunction()
@@ -128,7 +141,7 @@ or add your own hiredis to the project before redlease.")
 
   if(NOT TARGET hiredis::hiredis)
     redlease_resolve_alias(hiredis target)
-    get_property(type TARGET ${target} PROPERTY TYPE)
+    redlease_get_target_property(type ${target} TYPE)
     if(NOT type MATCHES "_LIBRARY$")  # such as the target of ExternalProject_Add
       set(redlease_hiredis_error "This project's target hiredis is not a library. \
 Describe the library that it builds as an imported target hiredis::hiredis, before redlease." PARENT_SCOPE)

@@ -40,6 +40,7 @@ if(distribution STREQUAL "debian")  # these tests download Debian's source packa
 endif()
 redlease_script_test(source source)
 redlease_script_test(headers headers)
+redlease_script_test(user_variables user_variables)
 redlease_script_test(hiredis.subproject hiredis)
 if(REDLEASE_INSTALL AND NOT BUILD_SHARED_LIBS)
   redlease_script_test(hiredis.installed hiredis -DBUILD=${PROJECT_BINARY_DIR})

@@ -51,7 +51,9 @@ foreach(way add_subdirectory override override_on_demand CPM package beside_anot
   builds(${way})
 endforeach()
 is_refused(no_headers "No include directory of this project's hiredis target has hiredis.h")
-is_refused(too_late "target hiredis is hiredis 9.9.9.* before redlease")
+is_refused(too_late "target hiredis is hiredis 9.9.9.* before redlease.* -DREDLEASE_SKIP_HIREDIS_CHECK=ON")
+# That variable lets the same project go on.
+execute_process(COMMAND ${CMAKE_COMMAND} -DREDLEASE_SKIP_HIREDIS_CHECK=ON ${WORK}/too_late OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
 
 # The remaining ways run the same CMake code whether redlease is installed or a subproject, so only the subproject test tries
 # them.
