@@ -4,6 +4,7 @@
 #include <string>
 #include <tuple>
 
+#include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/simulated_servers.hpp"
 #include "framework/sim/kernel/network.hpp"
@@ -213,6 +214,17 @@ TEST_F(NewConnections, AddressThatHasFailedIsUsedAgainWhenTheOtherFails) {
   const sim::Node other(host);
   server.kill();
   EXPECT_LE(time_to_reconnect(), 100ms);
+}
+
+// ElastiCache's TLS port looks like a hung server to a client without TLS. A call with a short timeout ends before its
+// attempt to connect does, and so gets another message than a call with a long one.
+TEST_F(NewConnections, PortThatNeverRepliesGetsAHintAtTlsWithAnyTimeout) {
+  server.host().pause();
+  for (const Millis timeout : {200ms, 1'000ms, 5'000ms}) {
+    const Error error = error_of(Client("redis://:s3cret@" + name).try_acquire<Lease>("job", {.op_timeout = timeout}));
+    EXPECT_TRUE(contains(error.detail, "the URL must begin with rediss://")) << error.detail;
+    EXPECT_FALSE(contains(error.detail, "s3cret")) << error.detail;
+  }
 }
 
 // A round trip takes 0.8 s, so opening a connection takes longer than the timeout of a request.

@@ -86,6 +86,18 @@ TEST_F(DialerTest, ARefusedAuthIsDeniedAndDoesNotShowThePassword) {
   expect_error(open("redis://:s3cret@h", "-WRONGPASS invalid\r\n" + name_and_time_), Errc::denied, "WRONGPASS");
 }
 
+TEST_F(DialerTest, RefusedUserWithoutAPasswordGetsAHintAtTheColon) {
+  const std::string refusal = "-WRONGPASS invalid\r\n" + name_and_time_;
+  expect_error(open("redis://s3cret@h", refusal), Errc::denied, "A password needs a colon before it");
+  expect_error(open("redis://app:s3cret@h", refusal), Errc::denied, "Check user, password");
+}
+
+TEST_F(DialerTest, OnlyATcpPortThatNeverRepliesGetsAHintAtTls) {
+  expect_error(open_at({FakePeer{}}, "redis://:s3cret@h"), Errc::timed_out, "the URL must begin with rediss://");
+  EXPECT_TRUE(open("redis://:s3cret@h", "+OK\r\n").error().detail.ends_with("too short?"));
+  EXPECT_TRUE(open_at({FakePeer{}}, "unix:///redis.sock").error().detail.ends_with("too short?"));
+}
+
 TEST_F(DialerTest, ADeniedPasswordStaysDeniedWhenTheServerCloses) {
   expect_error(open("redis://:s3cret@h", "-WRONGPASS invalid\r\n", true), Errc::denied, "WRONGPASS");
 }

@@ -24,6 +24,14 @@ namespace {
 // again.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
+// Returns the explanation for a request that times out while the handshake is still running.
+std::string_view handshake_step(const ServerConfig& endpoint) noexcept {
+  if (endpoint.kind != ServerConfig::Kind::tcp)
+    return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short?";
+  return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short? If it speaks TLS on "
+         "this port, the URL must begin with rediss://";
+}
+
 Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
   Loop& loop = connection.loop();
   for (;;) {
@@ -118,7 +126,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
     address_count_ = connection.address().choices;
-    begin_step("the server did not reply. Does it hang, is it overloaded, or is the timeout too short?");
+    begin_step(handshake_step(endpoint));
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
     // if the server closes the connection during the handshake, the next attempt sends one command at a time. Such a
     // proxy then answers the first commands, which distinguishes it from a failing server.

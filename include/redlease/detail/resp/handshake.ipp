@@ -14,12 +14,20 @@ namespace {
 // An empty password without a user is no login. A URL gets one when it is built from a variable that is not set.
 bool has_login(const ServerConfig& to) noexcept { return !to.user.empty() || (to.password && !to.password->empty()); }
 
+constexpr std::string_view tls_hint = "If it speaks TLS on this port, the URL must begin with rediss://";
+
 // Advice for a connection that was closed before any reply came.
-std::string_view hint(const ServerConfig& to) noexcept {
-  if (to.kind == ServerConfig::Kind::tcp)
-    return ". If it is a proxy, is its server up? If it speaks TLS on this port, the URL must begin with rediss://";
+std::string hint(const ServerConfig& to) {
+  if (to.kind == ServerConfig::Kind::tcp) return fmt::format(". If it is a proxy, is its server up? {}", tls_hint);
   if (to.kind == ServerConfig::Kind::unix_socket || !to.tls.cert_file.empty()) return "";
   return ". If it wants a client certificate, TlsOptions::cert_file and TlsOptions::key_file give one";
+}
+
+// Advice for a refused login. It must not repeat the URL's user, which may be a password that lacks its colon.
+std::string_view login_advice(const ServerConfig& to) noexcept {
+  if (to.credential_cache || to.password) return "Check user, password and the user's ACL";
+  return "The URL has a user but no password. A password needs a colon before it, as in ':PASSWORD@host' or "
+         "'USER:PASSWORD@host'";
 }
 
 // Returns a warning if the reply to INFO shows that the server may evict keys. A missing maxmemory counts as a risk,
@@ -120,7 +128,7 @@ std::optional<Error> Handshake::why_unsupported(Step step, const std::string& te
     return error(Errc::denied,
                  to_.credential_cache ? "refused the login from ClientOptions::credentials"
                                       : "refused the user or password of the URL",
-                 "Check user, password and the user's ACL");
+                 login_advice(to_));
   }
   if (step == Step::select) {
     const std::string select = fmt::format("refused SELECT {}", to_.db);
@@ -140,6 +148,8 @@ Error Handshake::on_closed(Error error) {
   if (refusal_ && (has_replied_ || !closed)) return *std::move(refusal_);
   if (error.code == Errc::timed_out) {
     error.detail += " when the connection was made; nothing was executed. Does it hang, or is the timeout too short?";
+    // Some TLS ports, such as ElastiCache's, ignore a client without TLS instead of closing its connection.
+    if (to_.kind == ServerConfig::Kind::tcp && answered_ == 0) error.detail += fmt::format(" {}", tls_hint);
     return error;
   }
   // Only with one command at a time is it known which command made the server close.
