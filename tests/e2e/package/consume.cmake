@@ -43,7 +43,7 @@ if(NOT output MATCHES "^fence [1-9][0-9]*\n$")
   message(FATAL_ERROR "The consumer printed '${output}'")
 endif()
 
-run(${SOURCE}/examples/with_server ${WORK}/consumer/cpp17/cpp17)
+run(${SOURCE}/examples/common/with_server ${WORK}/consumer/cpp17/cpp17)
 
 run(${WORK}/consumer/logging)
 if(NOT output MATCHES "skipped: lease .report. at .* is held")
@@ -70,7 +70,7 @@ if(WAY STREQUAL find_package AND NOT shared)
     message(FATAL_ERROR "redlease::source was not compiled with the project's -fsanitize=thread")
   endif()
   run(${WORK}/source/consumer)  # without REDLEASE_URL, it uses the in-memory backend
-  run(${SOURCE}/examples/with_server ${WORK}/source/consumer)
+  run(${SOURCE}/examples/common/with_server ${WORK}/source/consumer)
   run(${WORK}/source/faults)
   execute_process(COMMAND ${CMAKE_COMMAND} -E env REDLEASE_URL=rediss://h ${WORK}/source/consumer
     ERROR_VARIABLE error RESULT_VARIABLE result)

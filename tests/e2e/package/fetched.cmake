@@ -49,7 +49,7 @@ run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 2)
 run(${CMAKE_COMMAND} --install ${WORK}/build --prefix ${WORK}/prefix)
 file(REMOVE_RECURSE ${WORK}/build)
 
-run(${SOURCE}/examples/with_server sh -c [["$0" "$REDLEASE_URL"]] ${WORK}/prefix/bin/report)
+run(${SOURCE}/examples/common/with_server sh -c [["$0" "$REDLEASE_URL"]] ${WORK}/prefix/bin/report)
 if(NOT output MATCHES "page 3 with fence")
   message(FATAL_ERROR "The installed program printed '${output}'")
 endif()

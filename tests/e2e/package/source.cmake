@@ -19,7 +19,7 @@ run(${compile} -DREDLEASE_NO_TLS -fno-rtti ${consumer}/src.cpp -o ${WORK}/src_no
 run(${COMPILER} ${WORK}/main.o ${WORK}/src.o -o ${WORK}/consumer -lhiredis -lfmt -lssl -lcrypto)
 run(${COMPILER} ${WORK}/main.o ${WORK}/src_no_tls.o -o ${WORK}/consumer_no_tls -lhiredis -lfmt)
 foreach(program consumer consumer_no_tls)
-  foreach(where "" ${SOURCE}/examples/with_server)
+  foreach(where "" ${SOURCE}/examples/common/with_server)
     run(${where} ${WORK}/${program})
     if(NOT output MATCHES "^fence [1-9][0-9]*\n$")
       message(FATAL_ERROR "${where} ${program} printed '${output}'")

@@ -27,7 +27,7 @@ std::vector<pid_t> server_processes() {
   std::istringstream words(pids != nullptr ? pids : "");
   std::vector<pid_t> all;
   for (pid_t pid = 0; words >> pid;) all.push_back(pid);
-  expect(all.size() == 5, "run by examples/with_server --servers 5, with servers that it may kill");
+  expect(all.size() == 5, "run by examples/common/with_server --servers 5, with servers that it may kill");
   return all;
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 pid_t server_pid() {
   const char* pid = std::getenv("REDLEASE_SERVER_PID");
-  expect(pid != nullptr, "run by examples/with_server, with a server that it may stop");
+  expect(pid != nullptr, "run by examples/common/with_server, with a server that it may stop");
   return std::atoi(pid);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// A minimal wrapper around SQLite for the examples.
+// A minimal wrapper around SQLite for the nightly_invoice example.
 #include <sqlite3.h>
 
 #include <cstdint>
