@@ -8,7 +8,7 @@ string(JOIN "|" label_long
   "^ServerConformance\\." "^SimulatedReplies\\." "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
   "^WithdrawalQueueTest\\.FullQueue" "^QueuedReleaseFarAway\\.Thousands"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster|quorum)$"
-  "^Simulation\\.(quorum|sentinel)$|/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
+  "/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
   "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")

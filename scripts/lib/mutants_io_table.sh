@@ -414,6 +414,9 @@ mutant 'a signal ends only one wait' io/signal.ipp 's/return std::exchange(set_,
   io_test SignalTest.PostBeforeWaitEndsExactlyOneWait
 
 # --- Connections ---
+mutant 'a client certificate is sent with its chain' resp/tls_context.ipp \
+  's/use_certificate_chain_file(raw, options.cert_file.c_str()/use_certificate_file(raw, options.cert_file.c_str(), SSL_FILETYPE_PEM/' \
+  tls_test Tls.ClientCertificateIsSentWithItsChain
 mutant 'a late reply is not matched to a later request' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
   resp_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
@@ -857,6 +860,8 @@ mutant 'a thread of the program does not run the Renewer' background/renewer.ipp
 mutant 'near the deadline, a reply is not judged by the cached time' background/renewer_requests.ipp \
   's/ && before - loop_.cached_now() >= near_the_end//' \
   renewal_virtual_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
+mutant "the progress timer restarts for each of a guard's names" lease/guard_state.ipp 's/name->entry.progress.start(now)/first->entry.progress.start(now)/' \
+  renewal_virtual_test Progress.WaitForALaterNameDoesNotCount/server
 mutant 'a release by on_lost does not report the loss again' lease/guard_state.ipp '/if (released && lease.phase == /d' \
   renewal_virtual_test LossAtRelease.OnLostMayReleaseTheGuardWhoseDestructorWaitsForIt
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \

@@ -79,10 +79,14 @@ TEST_P(Progress, LateReportSavesTheLeaseUntilItsDeadline) {
 }
 
 TEST_P(Progress, WaitForALaterNameDoesNotCount) {
-  auto holder = other.acquire<Lease>("b", {.ttl = 5 * timeout});
-  const auto both = client.acquire(multi_lease("a", "b"), {.ttl = ttl, .wait = 1h, .progress_timeout = timeout});
-  EXPECT_EQ(metrics->snapshot().acquired, 2U) << "the first name was not lost and acquired again";
-  expect_lost_by_hang(both);
+  for (const auto& names : {multi_lease("a", "b"), multi_lease("x", "y", "z")}) {
+    auto holder = other.acquire<Lease>(names.keys().back(), {.ttl = 5 * timeout});
+    const auto acquired_before = metrics->snapshot().acquired;
+    const auto all = client.acquire(names, {.ttl = ttl, .wait = 1h, .progress_timeout = timeout});
+    EXPECT_EQ(metrics->snapshot().acquired - acquired_before, names.keys().size()) << "no name was acquired twice";
+    expect_lost_by_hang(all);
+    for (const Guard::Grant& grant : all.grants()) EXPECT_EQ(grant.loss, LossCause::no_progress) << grant.full_key;
+  }
 }
 
 TEST_P(Progress, TimeRunsFromTheTakeOver) {

@@ -2,6 +2,7 @@
 #include <openssl/err.h>
 #include <unistd.h>
 
+#include <fstream>
 #include <memory>
 #include <string>
 
@@ -162,6 +163,20 @@ TEST_F(Tls, ClientCertificateIsSentIfRequired) {
     ASSERT_NE(connection, nullptr);
     EXPECT_EQ(echoed(*connection, "PING"), "PING");
   }
+}
+
+// The server knows only the root authority, so it needs the intermediate certificate from the client.
+TEST_F(Tls, ClientCertificateIsSentWithItsChain) {
+  const TestCertificate issuer(dir_.path() + "/issuer", {.name = "intermediate", .san = "", .authority = true}, &ca_);
+  const TestCertificate client(dir_.path() + "/client", {.name = "client", .san = ""}, &issuer);
+  std::ofstream(client.cert_file, std::ios::app) << std::ifstream(issuer.cert_file).rdbuf();
+  const TlsServer server(good_, {.client_ca = ca_.cert_file});
+  ServerConfig config = endpoint(server.url());
+  config.tls.cert_file = client.cert_file;
+  config.tls.key_file = client.key_file;
+  const auto connection = connected(config);
+  ASSERT_NE(connection, nullptr);
+  EXPECT_EQ(echoed(*connection, "PING"), "PING");
 }
 
 TEST_F(Tls, MissingClientCertificateIsReported) {
