@@ -53,6 +53,19 @@ install_without_services() { # package...
   done
 }
 
+# Without Debian's tools, we cannot tell whether a library is installed, so we leave that to CMake. But CMake does not look for
+# the server, whose absence would show only after the whole build.
+go_on_without_apt() { # " package ..."
+  echo "There is no apt-get, so nothing is installed for you. This script needs what Debian has in these packages:$1" >&2
+  local server=${REDLEASE_TEST_SERVER:-redis-server}
+  if [[ "$1 " == *" redis-server "* ]] && ! command -v "${server%% *}" >/dev/null; then
+    echo "The server ${server%% *} was not found. Install Redis, or Valkey with its commands redis-server and redis-cli." \
+      "REDLEASE_TEST_SERVER can name another server, such as valkey-server." >&2
+    return 1
+  fi
+  echo "Going on. CMake will say if a library is missing." >&2
+}
+
 install_missing() { # "package:command ..." ...
   local pair missing=""
   for pair in $*; do
@@ -60,8 +73,8 @@ install_missing() { # "package:command ..." ...
   done
   [ -n "$missing" ] || return 0
   if ! command -v apt-get >/dev/null; then
-    echo "These are missing, and there is no apt-get to install them:$missing" >&2
-    return 1
+    go_on_without_apt "$missing"
+    return
   fi
   if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
     echo "These are missing:$missing. Install them, or run this as root." >&2
