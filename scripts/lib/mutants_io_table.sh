@@ -599,8 +599,12 @@ mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/
   server_faults_virtual_test ServerByHostname.ClientLeavesServerDemotedToReplica
 mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_failed_addresses_last/d' \
   connections_dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
-mutant 'a silent address keeps its place' resp/connect.ipp 's/if (addresses.size() > 1) failures/if (!error) note_failed_address({addresses[i], 2}); &/' \
+mutant 'a silent address keeps its place' resp/connect.ipp 's/if (!is_connected) continue;/if (!is_connected) note_failed_address({addresses[i], 2}); &/' \
   server_faults_virtual_test NewConnections.PartitionDoesNotPutTheServerBehindAHungAddress
+mutant "a silent address's delay does not grow with the attempt" resp/connect.ipp 's/now + std::min(share, .*/now + share;/' \
+  server_faults_virtual_test NewConnections.SilentAddressesDoNotFailTheFirstCallAfterAnOutage
+mutant 'an attempt at a slow address stays open between its turns' resp/connect.ipp 's/if (!attempt.stream) attempt.stream =/attempt.stream =/' \
+  server_faults_virtual_test NewConnections.SlowFirstAddressIsReachedAlthoughItsTurnIsTooShort
 mutant 'an address that hangs keeps its place' resp/handshake.ipp 's/closed && answered_ == 0/answered_ == 0/' \
   server_faults_virtual_test NewConnections.AddressThatAcceptsAndHangsKeepsItsPlace
 mutant 'an address that has replied keeps its place' resp/handshake.ipp 's/closed && answered_ == 0/closed/' \
@@ -614,7 +618,7 @@ mutant 'an address that closes during the login is tried last' resp/dialer.ipp '
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
   server_faults_virtual_test NewConnections.HangThatHasEndedDoesNotLengthenLaterAttempts
 mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
-  resp_test LinkTest.HundredthReconnectIsAsQuickAsTheFirst
+  server_faults_virtual_test NewConnections.TimeAtSilentAddressesDoesNotLengthenTheNextAttempt
 mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \
   server_faults_virtual_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
 mutant 'an address that works again gets its place back' resp/link_connect.ipp '/^  forget_failed_address/d' \

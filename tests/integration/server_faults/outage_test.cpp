@@ -139,6 +139,14 @@ class NewConnections : public ::testing::Test {
     std::this_thread::sleep_for(1ms);
     EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = 5min})), AcquireOutcome::acquired);
   }
+  // A call gets the error of the handshake only if its attempt to connect ends no later than the call itself.
+  void expect_attempt_ends_with_its_call() {
+    close_connections();
+    server.host().pause();
+    const Error error = client.ping().error();
+    EXPECT_TRUE(contains(error.detail, "when the connection was made")) << error.detail;
+    server.host().resume();
+  }
   void expect_server_is_reached_each_time() {
     for (int i = 0; i < 20; ++i) {
       close_connections();
@@ -169,6 +177,40 @@ TEST_F(NewConnections, SilentFirstAddressDelaysEachConnectionByHalfASecond) {
     wait_through(fault, 5s);
     expect_constant_delay();
   }
+}
+
+// The calls that time out make the next attempt to connect much longer. That time must not go to silent addresses.
+TEST_F(NewConnections, SilentAddressesDoNotFailTheFirstCallAfterAnOutage) {
+  resolve_to(subnet + "2", server.host().ip);
+  for (const Millis limit : {550ms, 700ms}) {
+    close_connections();
+    std::jthread outage([&] { interrupt(server, Fault::drops_packets, 5min); });
+    for (int i = 0; i < 4; ++i) {
+      std::this_thread::sleep_for(1min);
+      EXPECT_FALSE(client.ping().has_value());
+    }
+    outage.join();
+    EXPECT_LE(time_to_reconnect(), limit);
+    record.more_ips.push_back(subnet + "3");  // The second round has two silent addresses.
+  }
+}
+
+TEST_F(NewConnections, SlowFirstAddressIsReachedAlthoughItsTurnIsTooShort) {
+  server.host().latency = 400ms;
+  const std::string refusing = sim::Host::add(subnet + "2").ip;
+  const std::string silent = subnet + "3";
+  for (const std::string& second : {refusing, silent}) {
+    resolve_to(server.host().ip, second);
+    EXPECT_TRUE(Client("redis://" + name, {.call_timeout = 5s}).ping().has_value()) << second;
+  }
+}
+
+TEST_F(NewConnections, RestartedServerIsReachedWhileASilentAddressKeepsTheAttemptOpen) {
+  resolve_to(subnet + "2", server.host().ip);
+  const std::jthread restart([&] { interrupt(server, Fault::refuses, 3s); });
+  const Stopwatch watch;
+  EXPECT_TRUE(Client("redis://" + name, {.call_timeout = 20s}).ping().has_value());
+  EXPECT_LE(watch.elapsed_ms(), 3'600ms);
 }
 
 // A TCP proxy whose server is down behaves like this: it accepts each connection and closes it at once.
@@ -287,22 +329,25 @@ TEST_F(NewConnections, SlowServerIsReachedEachTimeAlthoughAnotherAddressRefuses)
   }
 }
 
-// During a hang, each attempt to connect gets more time than the last. If the Client remembered that, a silent address
-// would later get seconds instead of half a second. A lookup returns the addresses in a random order, so we try often.
+// During a hang, each attempt to connect gets more time than the last. The Client must forget that afterwards.
 TEST_F(NewConnections, HangThatHasEndedDoesNotLengthenLaterAttempts) {
-  for (int round = 0; round < 12; ++round) {
-    record.more_ips.clear();
-    ASSERT_TRUE(reachable(client));
-    server.host().pause();
-    for (int i = 0; i < 6; ++i) EXPECT_FALSE(client.ping().has_value());
-    std::this_thread::sleep_for(20s);  // The last attempt to connect times out, so the old connection stays in use.
-    server.host().resume();
-    std::this_thread::sleep_for(1s);
-    ASSERT_TRUE(client.ping().has_value());
+  ASSERT_TRUE(reachable(client));
+  server.host().pause();
+  for (int i = 0; i < 6; ++i) EXPECT_FALSE(client.ping().has_value());
+  std::this_thread::sleep_for(20s);  // The last attempt to connect times out, so the old connection stays in use.
+  server.host().resume();
+  std::this_thread::sleep_for(1s);
+  ASSERT_TRUE(client.ping().has_value());
 
-    record.more_ips = {subnet + std::to_string(2 + round)};  // No host has this address.
-    EXPECT_LE(time_to_reconnect(), 600ms);
-  }
+  resolve_to(subnet + "2", server.host().ip);  // No host has the first address.
+  expect_attempt_ends_with_its_call();
+  EXPECT_LE(time_to_reconnect(), 600ms);
+}
+
+TEST_F(NewConnections, TimeAtSilentAddressesDoesNotLengthenTheNextAttempt) {
+  record = {.ip = server.host().ip, .more_ips = {subnet + "2", subnet + "3"}, .rotates = false};
+  EXPECT_GT(time_to_reconnect(), 600ms);
+  expect_attempt_ends_with_its_call();
 }
 
 }  // namespace

@@ -213,7 +213,7 @@ TEST_F(LinkTest, HungConnectIsOvertakenByASecondAttempt) {
   EXPECT_EQ(system_.peers.at(1).received, "ab");
 }
 
-// The first of two addresses never answers, so it uses up half of whatever time an attempt gets.
+// The first of two addresses never answers, and must not get more time when the attempts do.
 TEST_F(LinkTest, HundredthReconnectIsAsQuickAsTheFirst) {
   system_.resolved.addresses.resize(2);
   system_.upcoming.assign(100, {.room = 0});
@@ -227,8 +227,6 @@ TEST_F(LinkTest, HundredthReconnectIsAsQuickAsTheFirst) {
     system_.upcoming = {{.room = 0}};
     submit("a", {.timeout = 1s});
     advance(510ms);
-    const bool is_first_after_outage = i == 0;
-    if (is_first_after_outage) advance(5s);
     ASSERT_TRUE(link_->is_usable()) << "reconnect " << i;
   }
 }

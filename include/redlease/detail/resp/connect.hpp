@@ -10,7 +10,7 @@
 namespace redlease::inline v0::detail {
 
 // Resolves the host, connects to the first address that accepts, and starts TLS if the endpoint uses it. The order of
-// the addresses comes from address_order.hpp, and each gets an equal share of the time that is left. If `step` is
+// the addresses comes from address_order.hpp, and each of them is tried within the first second. If `step` is
 // given, it always holds a text that says what the function is waiting for, to be used in error messages.
 //
 // Fails with `resolve_failed`, `connect_failed`, `timed_out`, `cancelled`, or an error of start_tls().

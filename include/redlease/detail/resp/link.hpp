@@ -140,7 +140,7 @@ class Link final : private Connection::Handler {
   Error last_error_;
   ReconnectBackoff backoff_;
   // How long the last successful attempt to connect took at the address that worked. The time that it spent at silent
-  // addresses says nothing about the server, because such an address uses up its share of any timeout.
+  // addresses says nothing about the server.
   LeaseClock::duration connect_time_{};
   // The duration of the longest attempt that has timed out since the Link last had a working connection.
   LeaseClock::duration timed_out_after_{};
