@@ -757,6 +757,36 @@ mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on
 mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   's/command.behind = request.in_doubt_requests->connection_for_withdrawal()/command.node = router_->nodes().front()/' \
   cluster_virtual_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
+mutant 'replaced nodes: a node that redirects to itself gets a new connection' backend/redis/replaced_node.ipp \
+  's/if (redirects_to_itself || /if (/' \
+  cluster_virtual_test ReplacedNodes.NoCallFailsAndTheGuardIsRenewed
+mutant 'replaced nodes: a node that redirects to another keeps its connection' backend/redis/replaced_node.ipp \
+  's/ && is_same_host//' \
+  cluster_virtual_test ReplacedNodes.RedirectionToAnotherNodeReplacesNoConnection
+mutant 'replaced nodes: the connection for WAIT follows' backend/redis/ack_group.ipp \
+  '/look_for_successor(/d' \
+  cluster_virtual_test ReplacedNodes.ConnectionForAcksFollows
+mutant 'replaced nodes: a node that answers CLUSTERDOWN gets a new connection' backend/redis/replaced_node.ipp \
+  's/ || (is_down && is_old)//' \
+  cluster_virtual_test ReplacedNodes.GuardIsRenewedAfterTheFormerNodeHasLeft
+mutant 'replaced nodes: CLUSTERDOWN does not replace a young connection' backend/redis/replaced_node.ipp \
+  's/ && is_old//' \
+  cluster_virtual_test ReplacedNodes.ClusterThatIsDownGetsFewConnections
+mutant 'replaced nodes: the subscriber follows' backend/redis/subscriber.ipp \
+  '/look_for_successor(/d' \
+  cluster_virtual_test ReplacedNodes.WaiterSubscribesAtTheSuccessor
+mutant 'replaced nodes: new node IDs are learned' backend/redis/cluster_router.ipp \
+  '/has_unknown_primary(/d' \
+  cluster_virtual_test ReplacedNodes.NewNodeIdsAreLearned
+mutant 'replaced nodes: known node IDs cause no refresh' route/cluster/cluster_topology.ipp \
+  's/ && !known.contains(range.primary_id)//' \
+  cluster_virtual_test ReplacedNodes.StaleNameCostsFewConnections
+mutant 'replaced nodes: silent nodes that the URL outvotes get only one more pass' route/cluster/slot_refresher.ipp \
+  '/is_outvoted = !first_map/d' \
+  cluster_virtual_test UnknownSuccessors.AreUsedSoonIfAllKnownNodesAreSilent
+mutant 'replaced nodes: the last pass has the longest timeout' route/cluster/slot_refresher.ipp \
+  '/if (is_outvoted) timeout =/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileASlowKnownNodeAnswers
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \

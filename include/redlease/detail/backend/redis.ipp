@@ -7,6 +7,7 @@
 #include "redlease/detail/backend/redis/redis_backend.ipp"
 #include "redlease/detail/backend/redis/redis_queue.ipp"
 #include "redlease/detail/backend/redis/redis_record.ipp"
+#include "redlease/detail/backend/redis/replaced_node.ipp"
 #include "redlease/detail/backend/redis/replica_acks.ipp"
 #include "redlease/detail/backend/redis/replies.ipp"
 #include "redlease/detail/backend/redis/script_choice.ipp"

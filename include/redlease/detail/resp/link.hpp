@@ -54,6 +54,7 @@ class Link final : private Connection::Handler {
   ~Link() override { REDLEASE_ASSERT(!has_backlog()); }
 
   Loop& loop() const noexcept { return dialer_.loop(); }
+  const ServerConfig& endpoint() const noexcept { return dialer_.endpoint(); }
   const std::string& server() const noexcept { return dialer_.server(); }
 
   // Sends the request as soon as a connection can take it. If `behind` is the id of a connection that is still open,

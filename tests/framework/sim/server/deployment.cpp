@@ -8,16 +8,7 @@
 
 namespace redlease::sim {
 
-Deployment::Deployment(const Options& options) : topology_(options.topology) {
-  const auto add = [&](std::deque<Node>& list, std::uint16_t port, const std::vector<std::string>& config) {
-    Host& host = Host::add(options.subnet + std::to_string(nodes_.size() + sentinels_.size() + 1));
-    Node* const node = &list.emplace_back(host, port, config);
-    node->on_up_or_down = [this, node] {
-      install_view(*node);
-      for (Node& sentinel : sentinels_) install_view(sentinel);
-    };
-    return node;
-  };
+Deployment::Deployment(const Options& options) : topology_(options.topology), subnet_(options.subnet) {
   const bool cluster = topology_ == Topology::cluster, sentinel = topology_ == Topology::sentinel;
   shards_.resize(cluster || topology_ == Topology::quorum ? options.size : 1);
   for (std::size_t shard = 0; shard < shards(); ++shard) {
@@ -27,6 +18,16 @@ Deployment::Deployment(const Options& options) : topology_(options.topology) {
   }
   while (sentinel && sentinels_.size() < options.size) add(sentinels_, 26379, {});
   inform_all();
+}
+
+Node* Deployment::add(std::deque<Node>& list, std::uint16_t port, const std::vector<std::string>& config) {
+  Host& host = Host::add(subnet_ + std::to_string(nodes_.size() + sentinels_.size() + 1));
+  Node* const node = &list.emplace_back(host, port, config);
+  node->on_up_or_down = [this, node] {
+    install_view(*node);
+    for (Node& sentinel : sentinels_) install_view(sentinel);
+  };
+  return node;
 }
 
 std::vector<std::string> Deployment::urls(std::string_view login) const {
@@ -69,8 +70,21 @@ void Deployment::promote(Node& replica) {
   inform(replica);
 }
 
+Node& Deployment::add_replica(std::size_t shard) {
+  Node* const replica = add(nodes_, primary(shard).port(), primary(shard).config);
+  shards_[shard].push_back(replica);
+  inform(*replica);
+  return *replica;
+}
+
+void Deployment::forget(Node& replica) {
+  std::erase(shards_[shard_with(replica)], &replica);
+  views_[&replica].is_forgotten = true;
+}
+
 void Deployment::inform(Node& node) {
   NodeView& view = views_[&node];
+  if (view.is_forgotten) return;
   if (const std::size_t shard = shard_with(node); shard == shards()) {
     if (std::exchange(view.primary, &primary()) != &primary()) view.run_id.clear();
     view.epoch = epoch_;
@@ -83,7 +97,10 @@ void Deployment::inform(Node& node) {
     view.cluster = {view.id, {}, cluster_.ranges, cluster_.migration, view.cluster.down};
     for (const std::vector<Node*>& members : shards_) {
       std::vector<Peer>& peers = view.cluster.shards.emplace_back();
-      for (const Node* const member : members) peers.push_back({member->host().ip, member->port(), views_[member].id});
+      for (const Node* const member : members) {
+        const NodeView& peer = views_[member];
+        peers.push_back({peer.host_name.value_or(member->host().ip), member->port(), peer.id});
+      }
     }
   }
   install_view(node);

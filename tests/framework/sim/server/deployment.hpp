@@ -49,6 +49,14 @@ class Deployment {
   /// Makes a node reply CLUSTERDOWN, as a real one does when it has lost contact with most primaries.
   void set_cluster_down(Node&, bool);
 
+  // The other nodes of a cluster learn of the next three changes when they are informed.
+  /// Starts a further replica on a new host.
+  Node& add_replica(std::size_t shard);
+  /// Removes a replica from the cluster, like CLUSTER FORGET. It keeps running, and answers from its last view.
+  void forget(Node& replica);
+  /// Makes the cluster list the node by a host name instead of its address. This does not change the name's DNS record.
+  void announce(const Node& node, const std::string& host_name) { views_[&node].host_name = host_name; }
+
   /// Starts to migrate the key's slot to another shard. Only one slot migrates at a time. A promotion in either shard
   /// aborts the migration and leaves the keys where they are. As in real Redis, a lease can then get two holders.
   void begin_migration(std::string_view key, std::size_t target_shard);
@@ -67,11 +75,15 @@ class Deployment {
     Node* primary{nullptr};  // the server that a sentinel considers the primary
     std::uint64_t epoch{0};
     std::string run_id{};
+    std::optional<std::string> host_name{};
+    bool is_forgotten{false};
   };
+  Node* add(std::deque<Node>& list, std::uint16_t port, const std::vector<std::string>& config);
   bool can_migrate() const;
   void install_view(Node&);
 
   const Topology topology_;
+  const std::string subnet_;
   std::vector<std::vector<Node*>> shards_;
   ClusterView cluster_;
   // Each migration that has begun adds two pairs of shard and slot, one for its source and one for its target.

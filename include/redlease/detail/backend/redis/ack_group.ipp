@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/replaced_node.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
@@ -128,10 +129,12 @@ Task<void> AckGroup::commit(Link& link) {
   Reply acknowledged;
   bool demoted = false;
   bool any_missing = false;
+  std::optional<Redirection> redirection;
   const auto on_reply = [&](const Reply& reply) {
     ++replies;
     if (replies == wait_reply) acknowledged = reply;
     demoted = demoted || is_from_replica(error_text_of(reply));
+    if (!redirection) redirection = redirection_in(error_text_of(reply));
     Member* const member = untouched.front();
     if (member == nullptr || member->reply != replies) return;
     touched.push_back(*member);
@@ -146,6 +149,7 @@ Task<void> AckGroup::commit(Link& link) {
   // If a lease was missing, this connection may lead to a server that is no longer the primary. It is closed, so that
   // the next WAIT uses a new connection.
   if (any_missing) link.disconnect();
+  if (redirection) look_for_successor(link, response.connection, *redirection);
   std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
   // The last reply should come from the script that was sent after WAIT, and its request ID proves that each reply was
   // matched to the right command. If the last reply is an error, it has no ID, and that proof is missing. The error

@@ -12,8 +12,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Sends each command to the node that owns its key's slot. The slot map is refreshed after a redirection and after a
-// node has failed.
+// Sends each command to the node that owns its key's slot. The slot map is refreshed after a redirection, after a
+// node has failed, and when a new connection tells of an unknown primary.
 class ClusterRouter final : public Router {
  public:
   ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)

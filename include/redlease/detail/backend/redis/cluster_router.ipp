@@ -46,7 +46,12 @@ class MemberDialer final : public Dialer {
  private:
   Task<std::optional<Error>> verify(Connection& connection, const Cancellation& cancellation) {
     const Result<SlotMap> map = co_await read_slot_map(connection, cancellation);
-    if (map.has_value()) co_return topology_.check_member(endpoint(), map.value());
+    if (map.has_value()) {
+      // If nodes are replaced under their addresses, no slot seems to move, so nothing else makes us learn their IDs.
+      // Without those, we could not recognize the cluster once the last node that we know has gone.
+      if (topology_.has_unknown_primary(map.value())) refresher_.start();
+      co_return topology_.check_member(endpoint(), map.value());
+    }
     if (!connection.is_open() || !connection.is_idle()) co_return map.error();
     co_return Error{
         Errc::connect_failed,

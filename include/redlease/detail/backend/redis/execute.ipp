@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/backend/redis/replaced_node.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
@@ -126,6 +127,7 @@ class Attempts {
     if (const auto redirection = redirection_in(text)) {
       if (Node* const target = router_.on_redirection(node, *redirection)) {
         execution.error = redirected(execution, redirection->kind, command_.key);
+        look_for_successor(link_to(node), execution.connection, *redirection);
         return on_redirection(redirection->kind, *target);
       }
     }

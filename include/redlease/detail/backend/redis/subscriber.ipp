@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "redlease/detail/backend/redis/replaced_node.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 
@@ -66,7 +67,9 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& 
   error_ = advised(
       {code, fmt::format("{} refused SUBSCRIBE {} ({}); waiters poll for their turn", response.server, channel, text)},
       text);
-  if (code == Errc::not_ready || redirection_in(text)) co_return Subscribed::no;
+  const std::optional<Redirection> redirection = redirection_in(text);
+  if (redirection) look_for_successor(subscriber.link_, response.connection, *redirection);
+  if (code == Errc::not_ready || redirection) co_return Subscribed::no;
   co_return Subscribed::refused;
 }
 

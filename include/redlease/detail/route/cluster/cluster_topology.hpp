@@ -44,6 +44,8 @@ class ClusterTopology {
   std::stop_source primary_of(Member&);
   // Returns an error unless the server that sent this slot map is in our cluster.
   std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);
+  // Returns whether this slot map lists a primary whose node ID is not in ours.
+  bool has_unknown_primary(const SlotMap&);
 
   // Takes note of a MOVED or ASK redirection. Returns the node that it names, and whether the slot has a new owner.
   std::pair<Member&, bool> on_redirection(const ServerConfig& from, const Redirection&);

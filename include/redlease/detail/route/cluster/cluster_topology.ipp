@@ -94,6 +94,14 @@ std::optional<Error> ClusterTopology::check_member(const ServerConfig& server, c
   return membership_error(server, map);
 }
 
+bool ClusterTopology::has_unknown_primary(const SlotMap& map) {
+  const MutexLock lock(mutex_);
+  const auto& known = map_.nodes;
+  return std::ranges::any_of(map.ranges, [&known](const SlotRange& range) {
+    return !range.primary_id.empty() && !known.contains(range.primary_id);
+  });
+}
+
 std::optional<Error> ClusterTopology::membership_error(const ServerConfig& server, const SlotMap& map) const {
   if (map_.nodes.empty() || same_cluster(map_, map)) return std::nullopt;
   return Error{

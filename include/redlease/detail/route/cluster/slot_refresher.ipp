@@ -23,9 +23,9 @@ constexpr Millis max_fetch_timeout{2'400};
 // A request may go on for this long, even if the refresh has turned to other nodes. Much more would do harm: the
 // addresses of a host name share this time, so one that is dead would use up all of a caller's default op_timeout.
 constexpr Millis min_request_time{900};
-// Callers are waiting for the first slot map, and it may take the replies of several nodes (see SeedVote). So the next
-// node is asked after this time already.
-constexpr Millis first_map_stagger{100};
+// Choosing a cluster may take the replies of several nodes (see SeedVote), and callers are waiting for that. So the
+// next node is then asked after this time already.
+constexpr Millis vote_stagger{100};
 
 Error not_in_a_cluster(const Connection& connection, std::string_view command, std::string_view reply) {
   return {Errc::unsupported,
@@ -224,9 +224,13 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     Error so_far = search.error();
     if (timeout == first_timeout_ && so_far.code) error_ = std::move(so_far);
   };
+  // Whether the previous pass got no map of our cluster, while most of the URL's nodes agreed on another one. All nodes
+  // may have been replaced, and waiting ever longer for each former one in turn would take minutes. So they get one
+  // last pass, side by side and with the longest timeout.
+  bool is_outvoted = false;
   for (;;) {
     search.begin_pass(timeout);
-    const Millis timeout_per_node = first_map ? first_map_stagger : timeout;
+    const Millis timeout_per_node = first_map || is_outvoted ? vote_stagger : timeout;
     for (const ServerConfig& node : nodes) {
       co_await search.ask(node, timeout_per_node);
       if (search.success()) break;
@@ -239,7 +243,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     }
     publish_errors();
 
-    const bool last = !search.has_slow_node() || timeout >= max_timeout();
+    const bool last = is_outvoted || !search.has_slow_node() || timeout >= max_timeout();
     const SeedVote::Ballot* winner = nullptr;
     if (first_map) {
       winner = search.vote().unopposed(/*more_may_reply=*/!last);
@@ -257,6 +261,8 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     timeout *= 2;
     // Callers are waiting for the first map, so after one short pass each node gets all the time that they allow.
     if (first_map) timeout = std::max(timeout, max_timeout_.get());
+    is_outvoted = !first_map && search.vote().majority() != nullptr;
+    if (is_outvoted) timeout = max_timeout();
   }
 }
 

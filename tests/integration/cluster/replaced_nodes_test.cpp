@@ -1,0 +1,208 @@
+// Tests a Client while the nodes of its simulated cluster are replaced, as a provider does in maintenance. Each new
+// node takes over the host name of a former one, and the former node keeps its connections.
+#include <fmt/format.h>
+
+#include <atomic>
+#include <thread>
+#include <vector>
+
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/simulated_servers.hpp"
+#include "framework/sim/kernel/network.hpp"
+
+namespace redlease::testing_support::replaced_nodes {
+namespace {
+
+class ReplacedNodes : public ::testing::Test {
+ protected:
+  // The URL has a name of its own, like a provider's configuration endpoint.
+  ReplacedNodes() {
+    for (std::size_t shard = 0; shard < cluster.shards(); ++shard) {
+      cluster.announce(cluster.primary(shard), name_of(shard));
+      update_dns(shard);
+    }
+    cluster.inform_all();
+    point_url_at(cluster.primary());
+  }
+
+  static std::string name_of(std::size_t shard) { return fmt::format("shard{}.test", shard); }
+  static void point_url_at(const sim::Node& node) { sim::dns("cluster.test").ip = node.host().ip; }
+  void update_dns(std::size_t shard) const { sim::dns(name_of(shard)).ip = cluster.primary(shard).host().ip; }
+
+  // Promotes a new node that announces the primary's name. The name still leads to the former primary.
+  void promote_successor(std::size_t shard) {
+    sim::Node& successor = cluster.add_replica(shard);
+    cluster.announce(successor, name_of(shard));
+    ASSERT_TRUE(eventually([&] { return successor.is_synced(); }));
+    cluster.promote(successor);
+    cluster.inform_all();
+  }
+
+  // Replaces the shard's primary and its replica. Returns the former primary, which now answers MOVED.
+  sim::Node& replace(std::size_t shard) {
+    sim::Node& former = cluster.primary(shard);
+    promote_successor(shard);
+    update_dns(shard);
+    while (!cluster.replicas(shard).empty()) cluster.forget(*cluster.replicas(shard).front());
+    cluster.add_replica(shard);
+    cluster.inform_all();
+    return former;
+  }
+
+  void replace_all() {
+    for (std::size_t shard = 0; shard < cluster.shards(); ++shard) replace(shard);
+  }
+
+  // Returns how many connections all nodes have accepted so far.
+  std::uint64_t connections() {
+    std::uint64_t count = 0;
+    for (const sim::Node& node : cluster.nodes()) count += node.usage.connections;
+    return count;
+  }
+
+  // Lets 64 threads try to acquire the key for ten seconds, and returns how many connections that has opened.
+  std::uint64_t connections_under_load() {
+    const std::uint64_t before = connections();
+    const Stopwatch watch;
+    std::vector<std::jthread> threads(64);
+    for (std::jthread& thread : threads) {
+      thread = std::jthread([&] {
+        while (watch.elapsed() < 10s) EXPECT_NE(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::acquired);
+      });
+    }
+    threads.clear();
+    return connections() - before;
+  }
+
+  SimulatedServers cluster{sim::Topology::cluster};
+  const std::string url{"redis+cluster://cluster.test"};
+  const std::string key{cluster.key_at(0)};
+  Client client{url};
+};
+
+TEST_F(ReplacedNodes, NoCallFailsAndTheGuardIsRenewed) {
+  LeaseGuard guard(client, key);
+  ASSERT_TRUE(renewed_again(guard));
+  replace(0);
+  EXPECT_TRUE(cluster.grants(client, 1s));
+  EXPECT_TRUE(renewed_again(guard));
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+}
+
+TEST_F(ReplacedNodes, ConnectionForAcksFollows) {
+  const Client with_acks(url, {.acks = 1});
+  const LeaseGuard guard(with_acks, key);
+  ASSERT_TRUE(renewed_again(guard));
+  replace(0);
+  EXPECT_TRUE(renewed_again(guard));
+  cluster.set_cluster_down(replace(0), true);
+  EXPECT_TRUE(renewed_again(guard));
+}
+
+TEST_F(ReplacedNodes, GuardIsRenewedAfterTheFormerNodeHasLeft) {
+  LeaseGuard guard(client, key);
+  ASSERT_TRUE(renewed_again(guard));
+  cluster.set_cluster_down(replace(0), true);
+  EXPECT_TRUE(renewed_again(guard));
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+}
+
+TEST_F(ReplacedNodes, WaiterSubscribesAtTheSuccessor) {
+  LeaseGuard holder(client, key);
+  std::atomic<bool> served{false};
+  const std::jthread waiter(
+      [&] { served = outcome_of(client.try_acquire(key, {.wait = 1min})) == AcquireOutcome::acquired; });
+  ASSERT_TRUE(renewed_again(holder));
+  sim::Node& former = replace(0);
+  // A node that leaves its cluster has no slots any more, so it ends its subscriptions.
+  former.redis().set_view(sim::ClusterView{.my_id = "left", .shards = {{{}}}, .ranges = {{0, 0}}, .down = true});
+  EXPECT_TRUE(eventually([&] { return !cluster.primary().redis().channels().empty(); }, 1s));
+  holder.release();
+  EXPECT_TRUE(eventually([&] { return served.load(); }, 100ms));
+}
+
+// The URL leads nowhere, so the Client can recognize its cluster only by the IDs that it has learned along the way.
+TEST_F(ReplacedNodes, NewNodeIdsAreLearned) {
+  const LeaseGuard guard(client, key);
+  ASSERT_TRUE(renewed_again(guard));
+  sim::dns("cluster.test").ip.clear();
+  replace(0);
+  replace(1);
+  ASSERT_TRUE(renewed_again(guard));
+  std::this_thread::sleep_for(1s);
+  replace(2);
+  replace(0);
+  EXPECT_TRUE(renewed_again(guard));
+}
+
+TEST_F(ReplacedNodes, UrlIsTrustedIfAllNodesAreNew) {
+  const LeaseGuard guard(client, key);
+  ASSERT_TRUE(renewed_again(guard));
+  // The Client knows the replicas by their addresses, so it would stay with them for as long as they answer.
+  for (std::size_t shard = 0; shard < cluster.shards(); ++shard) cluster.replicas(shard).front()->kill();
+  replace_all();
+  point_url_at(cluster.primary());
+  EXPECT_TRUE(renewed_again(guard));
+}
+
+TEST_F(ReplacedNodes, StaleNameCostsFewConnections) {
+  ASSERT_TRUE(cluster.grants(client, 1s));
+  promote_successor(0);
+  EXPECT_LE(connections_under_load(), 45U);
+  update_dns(0);
+  EXPECT_TRUE(cluster.grants(client, 1s));
+}
+
+// About 35 of these connections only ask for the slot map.
+TEST_F(ReplacedNodes, ClusterThatIsDownGetsFewConnections) {
+  ASSERT_TRUE(cluster.grants(client, 1s));
+  for (sim::Node& node : cluster.nodes()) cluster.set_cluster_down(node, true);
+  EXPECT_LE(connections_under_load(), 45U);
+}
+
+TEST_F(ReplacedNodes, RedirectionToAnotherNodeReplacesNoConnection) {
+  const Lease at_target = acquire_lease(client, cluster.key_at(1));
+  Lease lease = acquire_lease(client, key);
+  EXPECT_EQ(connections(), 3U) << "one for the slot map, and one for each lease's node";
+  cluster.begin_migration(key, 1);
+  cluster.finish_migration();
+  cluster.inform_all();
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+    std::this_thread::sleep_for(20ms);
+  }
+  EXPECT_EQ(connections(), 4U) << "only the slot map is read again";
+}
+
+// In these tests the cluster lists its nodes by their addresses, and only the URL has a host name. The Client has been
+// idle while that name passed to nodes that it does not know.
+class UnknownSuccessors : public ::testing::Test {
+ protected:
+  UnknownSuccessors() {
+    sim::dns("cluster.test").ip = known.primary().host().ip;
+    EXPECT_TRUE(known.grants(client, 1s));
+    sim::dns("cluster.test").ip = unknown.primary().host().ip;
+    for (const sim::Node& node : known.nodes()) sim::block(sim::Host::current(), node.host());
+  }
+
+  bool acquires_within(Millis time) {
+    const auto acquires = [&] { return outcome_of(client.try_acquire<Lease>("job")) == AcquireOutcome::acquired; };
+    return eventually(acquires, time);
+  }
+
+  SimulatedServers known{sim::Topology::cluster};
+  sim::Deployment unknown{{.topology = sim::Topology::cluster, .subnet = "10.0.2."}};
+  Client client{"redis+cluster://cluster.test"};
+};
+
+TEST_F(UnknownSuccessors, AreUsedSoonIfAllKnownNodesAreSilent) { EXPECT_TRUE(acquires_within(10s)); }
+
+TEST_F(UnknownSuccessors, AreNotUsedWhileASlowKnownNodeAnswers) {
+  sim::Host& slow = known.replicas(2).front()->host();
+  slow.latency = 500ms;
+  sim::unblock(sim::Host::current(), slow);
+  EXPECT_FALSE(acquires_within(2min));
+}
+
+}  // namespace
+}  // namespace redlease::testing_support::replaced_nodes
