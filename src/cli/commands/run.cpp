@@ -1,6 +1,7 @@
 // The command `run`. It acquires a lease, starts the user's command as a child process, and releases the lease when
 // that command has ended. In between, the Supervisor (process/supervisor.hpp) watches both.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -105,6 +106,19 @@ struct CancelUnlessBegun {
   bool begun{false};
 };
 
+// The tool leaves other sessions alone, since that is how a daemon escapes on purpose. But `su -c` starts a session
+// too, and its user must not believe that the work has stopped. So this message is printed even with --quiet.
+void report_escaped(const Command& command, std::string_view names) {
+  std::vector<std::string> processes;
+  for (const Process& process : command.escaped()) processes.push_back(process.name_and_id());
+  if (processes.empty()) return;
+  print_error(
+      fmt::format("part of the command still runs without {}, because the tool does not stop processes in another "
+                  "session: {}. If it needs the lease, end it, and start it without setsid, `su -c` or `runuser -c`, "
+                  "as in: runuser -u USER -- COMMAND",
+                  names, fmt::join(processes, ", ")));
+}
+
 int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, ReleaseRetries& retries,
          OnceSteps& once, const Request& request, const RunInput& given) {
   CancelUnlessBegun work{guard, once, retries};
@@ -136,6 +150,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   int exit = number(Exit::lost);
   if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
+  if (supervisor.cut_short() || supervisor.stop_signal() != 0) report_escaped(command, names);
   if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);

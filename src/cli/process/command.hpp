@@ -45,6 +45,8 @@ class Command {
   bool over() const { return over_; }
   /// Once the leader has ended, returns the processes that it has left behind, without their own descendants.
   std::vector<Process> leftovers() const { return descendants_.children(); }
+  /// Once the command is over(), returns its processes that run on in other sessions, without their own descendants.
+  std::vector<Process> escaped() const { return descendants_.escaped_children(); }
   /// Returns the signal that has stopped the leader since the last call, or 0 if none has.
   int stopped_by();
 

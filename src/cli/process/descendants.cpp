@@ -1,6 +1,8 @@
 #include "cli/process/descendants.hpp"
 
+#include <fmt/format.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,12 +16,25 @@
 #include <string>
 #include <system_error>
 
+#include "cli/terminal/output.hpp"
+
 namespace redlease::cli {
 namespace {
 
-// Reads a process's name, parent and group from /proc. Returns nothing if it has ended or is in another session.
-std::optional<Process> process_of(pid_t id) {
-  if (::getsid(id) != ::getsid(0)) return std::nullopt;  // this test is much faster than reading the file
+// Selects processes by their ID alone, which is much faster than reading their files in /proc.
+using ProcessFilter = bool (*)(pid_t);
+
+bool is_in_our_session(pid_t id) { return ::getsid(id) == ::getsid(0); }
+
+bool is_running_child(pid_t id) {
+  siginfo_t ended{};
+  const bool is_child = ::waitid(P_PID, static_cast<id_t>(id), &ended, WEXITED | WNOHANG | WNOWAIT) == 0;
+  return is_child && ended.si_pid == 0;
+}
+
+// Reads a process's name, parent and group from /proc. Returns nothing if it has ended or is not wanted.
+std::optional<Process> process_of(pid_t id, ProcessFilter is_wanted) {
+  if (!is_wanted(id)) return std::nullopt;
   std::ifstream in("/proc/" + std::to_string(id) + "/stat");
   char text[512] = {};
   in.read(text, sizeof text - 1);
@@ -32,7 +47,7 @@ std::optional<Process> process_of(pid_t id) {
   return out;
 }
 
-std::vector<Process> processes_of_our_session() {
+std::vector<Process> find_processes(ProcessFilter is_wanted) {
   std::vector<Process> out;
   std::error_code error;
   // After `unshare --pid`, /proc may list the IDs of another namespace, which would refer to the wrong processes here.
@@ -40,7 +55,7 @@ std::vector<Process> processes_of_our_session() {
   for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end; entry.increment(error)) {
     const pid_t id = std::atoi(entry->path().filename().c_str());  // 0 if the entry is not a process
     if (id == 0) continue;
-    if (const auto process = process_of(id)) out.push_back(*process);
+    if (const auto process = process_of(id, is_wanted)) out.push_back(*process);
   }
   return out;
 }
@@ -74,7 +89,10 @@ class ProcessHandle {
 
 }  // namespace
 
-Descendants::Descendants() : earlier_(processes_of_our_session()) {}
+std::string Process::name_and_id() const { return fmt::format("{} (pid {})", printable(name), id); }
+
+Descendants::Descendants()
+    : earlier_(find_processes([](pid_t id) { return is_in_our_session(id) || is_running_child(id); })) {}
 
 bool Descendants::counts(const Process& process) const {
   return std::none_of(earlier_.begin(), earlier_.end(), [&](const Process& earlier) {
@@ -89,8 +107,14 @@ bool Descendants::any() const {
 }
 
 std::vector<Process> Descendants::children() const {
-  std::vector<Process> out = processes_of_our_session();
+  std::vector<Process> out = find_processes(is_in_our_session);
   std::erase_if(out, [&](const Process& process) { return process.parent != ::getpid() || !counts(process); });
+  return out;
+}
+
+std::vector<Process> Descendants::escaped_children() const {
+  std::vector<Process> out = find_processes(is_running_child);
+  std::erase_if(out, [&](const Process& process) { return is_in_our_session(process.id) || !counts(process); });
   return out;
 }
 
@@ -101,14 +125,14 @@ void Descendants::signal(int number, pid_t group) const {
   bool changed = true;
   for (int look = 0; changed && look < 10; ++look) {
     changed = false;
-    const auto all = processes_of_our_session();
+    const auto all = find_processes(is_in_our_session);
     const auto signal_children = [&](const auto& again, pid_t parent, const ProcessHandle& held_parent) -> void {
       for (const Process& process : all) {
         if (process.parent != parent || !counts(process)) continue;
         const ProcessHandle held(process.id);
         // Since we read /proc, this process or its parent may have ended, and another process may have got its ID. Now
         // that `held` refers to one fixed process, check again that it is the child that we expect.
-        const auto now = process_of(process.id);
+        const auto now = process_of(process.id, is_in_our_session);
         if (!now || now->parent != parent || !counts(*now) || !held_parent.exists()) {
           changed = true;
           continue;

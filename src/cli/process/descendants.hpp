@@ -9,8 +9,11 @@
 
 namespace redlease::cli {
 
-/// A process in the same session as the tool.
+/// A process, as /proc describes it.
 struct Process {
+  /// Returns a text such as "backup (pid 4711)", which is safe to show on a terminal.
+  std::string name_and_id() const;
+
   pid_t id, parent, group;
   std::string name;  ///< the name of its program, which the kernel cuts to 15 bytes
 };
@@ -30,6 +33,8 @@ class Descendants {
   bool any() const;
   /// Returns the descendants that are direct children of this process.
   std::vector<Process> children() const;
+  /// Returns the running children that would count if they had not left the session. The other functions ignore them.
+  std::vector<Process> escaped_children() const;
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;
@@ -37,7 +42,7 @@ class Descendants {
  private:
   bool counts(const Process&) const;
 
-  const std::vector<Process> earlier_;  // the processes that were in the session when this object was created
+  const std::vector<Process> earlier_;  // our children and the session's processes when this object was created
 };
 
 }  // namespace redlease::cli

@@ -44,7 +44,7 @@ bool is_pending(int signal) {
 std::string process_list(const std::vector<Process>& processes) {
   std::string see_all = fmt::format("see ps --ppid {}", ::getpid());
   if (processes.empty()) return see_all;
-  std::string first = fmt::format("{} (pid {})", printable(processes.front().name), processes.front().id);
+  std::string first = processes.front().name_and_id();
   if (processes.size() == 1) return first;
   return fmt::format("{} and {} more ({})", first, processes.size() - 1, see_all);
 }

@@ -1,5 +1,7 @@
 // Tests how `redlease run` treats processes in the command's session but outside its process group, such as those that
-// timeout(1) starts. It must leave alone processes that the command did not start.
+// timeout(1) starts. It must leave alone processes that the command did not start. Those in another session
+// are not stopped either, but the tool tells of them.
+#include "framework/contains.hpp"
 #include "run_fixture.hpp"
 
 namespace redlease {
@@ -92,6 +94,51 @@ TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
   EXPECT_EQ(tool.wait().exit, -SIGTERM);
   EXPECT_EQ(::kill(later, 0), 0);
   ::kill(later, SIGKILL);
+}
+
+// Like `su -c`, this command waits for a child that has a session of its own.
+constexpr auto sleep_in_own_session = "setsid sh -c 'echo $$ > $D/pid; exec sleep 60' & wait";
+
+TEST_F(ToolRun, StoppedCommandsProcessInAnotherSessionIsNamed) {
+  for (const bool is_lost : {true, false}) {
+    ::unlink(path_of("pid").c_str());
+    REDLEASE_RUNNING(tool, (Words{"--ttl", is_lost ? "3s" : "10m", "--quiet"}), sleep_in_own_session);
+    EXPECT_TRUE(eventually([&] { return read_proc_file(child, "comm") == "sleep\n"; }, 10s));
+    if (is_lost) {
+      raw_.del("nightly");
+    } else {
+      tool.signal(SIGTERM);
+    }
+    const ToolResult result = tool.wait();
+    EXPECT_EQ(result.exit, is_lost ? 79 : -SIGTERM);
+    EXPECT_TRUE(contains(result.err, "another session: sleep (pid " + std::to_string(child) + ").")) << result.err;
+    EXPECT_FALSE(raw_.exists("nightly"));
+    ASSERT_FALSE(is_gone(child));
+    ::kill(child, SIGKILL);
+  }
+}
+
+TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
+  // As in `setsid sleep 60 & exec redlease run …`.
+  const std::string note = path_of("earlier");
+  const auto start_daemon = [&note] {
+    const pid_t daemon = ::fork();
+    if (daemon == 0) {
+      ::setsid();
+      ::execlp("sleep", "sleep", "60", nullptr);
+      ::_exit(1);
+    }
+    while (::getsid(daemon) == ::getsid(0)) ::usleep(1'000);
+    std::ofstream(note) << daemon << '\n';
+  };
+  Tool tool(run_arguments({}, {"sh", "-c", "echo $$ > $D/pid; exec sleep 60"}),
+            with_server({.before_exec = start_daemon}));
+  const pid_t daemon = pid_in("earlier");
+  ASSERT_GT(daemon, 0);
+  EXPECT_GT(pid_in("pid"), 0);
+  tool.signal(SIGTERM);
+  EXPECT_EQ(tool.wait().err, "");
+  ::kill(daemon, SIGKILL);
 }
 
 }  // namespace
