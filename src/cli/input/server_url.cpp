@@ -21,6 +21,11 @@ bool names_password(const std::string& text) {
   return url && url->password;
 }
 
+std::string user_in(const std::string& text) {
+  const auto url = Url::split(text);
+  return url ? url->user : "";
+}
+
 bool is_sentinel_password(const Url::Parameter& parameter) { return parameter.key == "sentinel_password"; }
 
 // Applies `change` to the URL of each server in `url` (a quorum has several), and returns the reassembled URL.
@@ -111,6 +116,11 @@ bool has_only_sentinel_user(const std::string& url) {
 bool has_password(const std::string& url) { return std::ranges::any_of(server_urls(url), names_password); }
 
 bool lacks_password(const std::string& url) { return !std::ranges::all_of(server_urls(url), names_password); }
+
+bool has_one_user(const std::string& url) {
+  const std::vector<std::string> servers = server_urls(url);
+  return std::ranges::all_of(servers, [&](const std::string& one) { return user_in(one) == user_in(servers.front()); });
+}
 
 std::string without_password(const std::string& url) {
   return each_changed(url, [](Url& one) {

@@ -32,6 +32,9 @@ bool has_password(const std::string& url);
 /// Whether at least one server in the URL has no password.
 bool lacks_password(const std::string& url);
 
+/// Whether all servers in the URL have the same user.
+bool has_one_user(const std::string& url);
+
 /// Returns the URL of one node of a cluster. The user and the password are copied from the cluster's URL.
 std::string node_url(const std::string& cluster_url, const Endpoint& node);
 

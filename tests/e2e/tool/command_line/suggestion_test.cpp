@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "cli/terminal/shell_word.hpp"
+#include "framework/contains.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/test_kit.hpp"
 #include "framework/tool/doctor.hpp"
@@ -199,6 +200,45 @@ TEST_F(Suggestion, SuggestedAcceptKeepsOtherDoctorOptions) {
   const Ran ran = paste(line, {"REDLEASE_URL='" + url + "'"});
   EXPECT_EQ(ran.exit, 0) << line << ran.out;
   EXPECT_NE(ran.out.find(", ttl 20 s"), std::string::npos) << line << ran.out;
+}
+
+// Each server has the user "limited", who may use leases, but may not run the checks of `doctor`.
+class QuorumSuggestion : public ::testing::Test {
+ protected:
+  // Returns the quorum's URL with these logins. The user gets the ACL rule `password`.
+  std::string url_with(const std::array<std::string, 3>& logins, const std::string& password) {
+    std::string url = "quorum:";
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      RawClient raw(servers_[i].unix_url());
+      make_user(raw, "~*", lease_rules());
+      raw.command({"ACL", "SETUSER", "limited", password});
+      url += "unix://" + logins[i] + "@" + servers_[i].socket_path() + ",";
+    }
+    url.pop_back();
+    return url;
+  }
+  static std::string output_of(const Words& command, const std::string& url) {
+    const ToolResult result = run_tool(command, {.url = url, .env = {{"REDLEASE_QUARANTINE", "0ms"}}});
+    return result.out + result.err;
+  }
+
+  const std::array<RedisServer, 3> servers_;
+};
+
+TEST_F(QuorumSuggestion, PasswordThatLacksItsColonInOneUrlIsHidden) {
+  const std::string url = url_with({"hunter2", "limited:hunter2", "limited:hunter2"}, ">hunter2");
+  for (const Words& command :
+       {Words{"break", "nightly"}, Words{"doctor", "--server-only"}, Words{"run", "nightly", "./x"}}) {
+    const std::string output = output_of(command, url);
+    EXPECT_FALSE(contains(output, "hunter2")) << output;
+    EXPECT_TRUE(contains(output, "quorum:unix://USER@")) << output;
+    EXPECT_TRUE(contains(output, ",unix://limited@")) << output;
+  }
+}
+
+TEST_F(QuorumSuggestion, UserWhoNeedsNoPasswordIsKept) {
+  const std::string url = url_with({"limited", "limited", "limited"}, "nopass");
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, url, output_of({"break", "nightly"}, url));
 }
 
 }  // namespace
