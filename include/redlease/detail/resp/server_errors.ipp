@@ -22,7 +22,7 @@ constexpr std::array<Row, 20> error_table{{
     {"NOPERM", {Errc::denied, Proof::not_executed}, ""},
     {"DENIED",
      {Errc::denied, Proof::not_executed},
-     "The server runs in protected mode: set a password or bind it to loopback"},
+     "The server runs in protected mode: give it a password, and put that into the URL"},
     {"LOADING", {Errc::not_ready, Proof::not_executed}, "The server is loading its data: try again"},
     {"READONLY", {Errc::not_ready, Proof::not_executed}, "This is a replica: use the URL of its primary"},
     {"OOM", {Errc::not_ready, Proof::not_executed}, "The server's memory is used up: raise maxmemory"},
