@@ -269,6 +269,51 @@ TEST_F(NewConnections, PortThatNeverRepliesGetsAHintAtTlsWithAnyTimeout) {
   }
 }
 
+TEST_F(NewConnections, HungServerThatHasWorkedGetsNoHintAtTls) {
+  for (const Millis timeout : {200ms, 1'000ms, 5'000ms}) {
+    (void)time_to_reconnect();
+    close_connections();
+    server.host().pause();
+    const Error error = error_of(client.try_acquire<Lease>("job", {.op_timeout = timeout}));
+    EXPECT_TRUE(contains(error.detail, "Does it hang")) << error.detail;
+    EXPECT_FALSE(contains(error.detail, "rediss://")) << error.detail;
+    server.host().resume();
+  }
+}
+
+TEST_F(NewConnections, ProxyThatHasWorkedGetsNoHintAtTls) {
+  (void)time_to_reconnect();
+  server.kill();
+  const auto listener = sim::listen(server.host(), 6379, [](const auto& socket) { socket->close(); });
+  std::this_thread::sleep_for(1s);
+  const Error error = error_of(client.try_acquire<Lease>("job"));
+  EXPECT_TRUE(contains(error.detail, "is its server up?")) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "rediss://")) << error.detail;
+}
+
+// Renewals have their own connection, so only the connection for calls has worked when the servers begin to hang.
+TEST(HintAtTls, IsNotGivenForAFirstRenewalInAnyTopology) {
+  struct Errors : Observer {
+    void on_event(const Event& event) noexcept override {
+      if (event.error != nullptr) text += event.error->detail + '\n';
+    }
+    std::string text;
+  };
+  using sim::Topology;
+  for (const Topology topology : {Topology::single, Topology::sentinel, Topology::cluster, Topology::quorum}) {
+    SimulatedServers servers(topology);
+    const auto errors = std::make_shared<Errors>();
+    const Client client(servers.url(), {.observer = errors});
+    const LeaseGuard guard(client, "job", {.wait = 10min});
+    std::this_thread::sleep_for(1s);
+    for (sim::Node& node : servers.nodes()) node.host().pause();
+    std::this_thread::sleep_for(20s);
+    EXPECT_NE(errors->text, "");
+    EXPECT_FALSE(contains(errors->text, "rediss://")) << errors->text;
+    for (sim::Node& node : servers.nodes()) node.host().resume();
+  }
+}
+
 // A round trip takes 0.8 s, so opening a connection takes longer than the timeout of a request.
 TEST_F(NewConnections, ServerThatIsSlowToConnectIsReachedEachTime) {
   server.host().latency = 400ms;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <stdexcept>
@@ -136,7 +137,9 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
     server.client_name = options.name;
     server.checks_eviction = true;
     server.credential_cache = credentials;
+    server.has_connected = std::make_shared<std::atomic<bool>>(false);
     for (ServerConfig& sentinel : server.sentinels) {
+      sentinel.has_connected = std::make_shared<std::atomic<bool>>(false);
       // Sentinels have their own users, and most need no login at all, so they would refuse the primary's credentials.
       // A sentinel therefore uses the credentials provider only if the URL gives it a user but no password.
       if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;

@@ -1,6 +1,7 @@
 #pragma once
 // A ServerConfig is the parsed form of a URL. It is made when a Client is constructed, and each Dialer keeps a copy.
-// The copies share only the TLS objects and the credential cache, which are thread-safe.
+// The copies share only the objects behind their pointers, which are thread-safe.
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -33,6 +34,12 @@ struct ServerConfig : Endpoint {
   std::shared_ptr<TlsLoader> tls_loader{};              // loads the files of `tls`: see set_up_tls()
   std::shared_ptr<const TlsContext> tls_context{};      // the Dialer sets it for each connection with TLS
   std::shared_ptr<CredentialCache> credential_cache{};  // if set, provides the login instead of `user` and `password`
+  // Whether any connection of the Client has completed its handshake with this configuration. It is null if there is no
+  // Client, as in the checks of `doctor`.
+  std::shared_ptr<std::atomic<bool>> has_connected{};
+
+  // Whether a handshake may fail because the server expects TLS and the URL lacks it.
+  bool may_lack_tls() const noexcept { return kind == Kind::tcp && !(has_connected && *has_connected); }
 };
 
 // Parses the URL of a server, of sentinels or of a cluster. Throws std::invalid_argument if it is not valid.

@@ -26,7 +26,7 @@ constexpr std::chrono::seconds minimal_handshake_for{10};
 
 // Returns the explanation for a request that times out while the handshake is still running.
 std::string_view handshake_step(const ServerConfig& endpoint) noexcept {
-  if (endpoint.kind != ServerConfig::Kind::tcp)
+  if (!endpoint.may_lack_tls())
     return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short?";
   return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short? If it speaks TLS on "
          "this port, the URL must begin with rediss://";
@@ -147,6 +147,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});
 
     if (!error && connection.is_open()) {
+      if (endpoint.has_connected) *endpoint.has_connected = true;
       if (endpoint.asks_for_slots) connection.reader().restore_size_limits();
       co_return std::move(opened);
     }

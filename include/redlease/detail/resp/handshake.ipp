@@ -14,11 +14,13 @@ namespace {
 // An empty password without a user is no login. A URL gets one when it is built from a variable that is not set.
 bool has_login(const ServerConfig& to) noexcept { return !to.user.empty() || (to.password && !to.password->empty()); }
 
-constexpr std::string_view tls_hint = "If it speaks TLS on this port, the URL must begin with rediss://";
+std::string_view tls_hint(const ServerConfig& to) noexcept {
+  return to.may_lack_tls() ? " If it speaks TLS on this port, the URL must begin with rediss://" : "";
+}
 
 // Advice for a connection that was closed before any reply came.
 std::string hint(const ServerConfig& to) {
-  if (to.kind == ServerConfig::Kind::tcp) return fmt::format(". If it is a proxy, is its server up? {}", tls_hint);
+  if (to.kind == ServerConfig::Kind::tcp) return fmt::format(". If it is a proxy, is its server up?{}", tls_hint(to));
   if (to.kind == ServerConfig::Kind::unix_socket || !to.tls.cert_file.empty()) return "";
   return ". If it wants a client certificate, TlsOptions::cert_file and TlsOptions::key_file give one";
 }
@@ -149,7 +151,7 @@ Error Handshake::on_closed(Error error) {
   if (error.code == Errc::timed_out) {
     error.detail += " when the connection was made; nothing was executed. Does it hang, or is the timeout too short?";
     // Some TLS ports, such as ElastiCache's, ignore a client without TLS instead of closing its connection.
-    if (to_.kind == ServerConfig::Kind::tcp && answered_ == 0) error.detail += fmt::format(" {}", tls_hint);
+    if (answered_ == 0) error.detail += tls_hint(to_);
     return error;
   }
   // Only with one command at a time is it known which command made the server close.
