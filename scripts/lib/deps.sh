@@ -47,7 +47,8 @@ install_without_services() { # package...
   for service in redis-server prometheus postgresql; do
     systemctl cat "$service" >/dev/null 2>&1 || new+=" $service"
   done
-  apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@" >/dev/null || return
+  # Without Pattern-Only, apt-get reads an unknown name such as g++-11 as a regular expression, and installs all that matches.
+  apt-get update -qq && apt-get install -y -qq --no-install-recommends -o APT::Cmd::Pattern-Only=true "$@" >/dev/null || return
   for service in $new; do
     if systemctl cat "$service" >/dev/null 2>&1; then systemctl disable -q "$service"; fi
   done

@@ -58,7 +58,7 @@ private_apt() { # folder, arguments of apt-get
   apt-get -qq -o Dir::Etc::sourcelist=/dev/null -o Dir::Etc::sourceparts="$1/parts" -o Dir::State::lists="$1/lists" \
     -o Dir::State::status="$1/status" -o Dir::Cache::archives="$1/archives" -o Dir::Cache::pkgcache= \
     -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User= -o Acquire::Languages=none -o Debug::NoLocking=1 \
-    -o APT::Architecture="$architecture" -o APT::Architectures="$architecture" "${@:2}"
+    -o APT::Architecture="$architecture" -o APT::Architectures="$architecture" -o APT::Cmd::Pattern-Only=true "${@:2}"
 }
 
 # Unpacks packages of a suite, and all that they need, into a folder. The folder exists only when it is complete.
