@@ -61,11 +61,15 @@ CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
   if (!reply.starts_with('*')) report_violation("if_held", name, "has the reply " + reply);
 
   // If the counter is lower than the value that we read, the server has lost writes, which if_held cannot prevent. If
-  // it is higher, we have overwritten another holder's update. That is excused only for a lease without a fence after a
-  // fault, because a delayed acquire can then restore the old token unnoticed (docs/guarantees.md).
-  const bool is_excused = !is_fenced && world.checker.availability.applies_since(requested);
-  if (before > read && !is_excused)
+  // it is higher, we have overwritten another holder's update. That is excused in two cases (docs/guarantees.md).
+  // If the update is older than our read, then we have read at a primary that had lost it, and a later failover has
+  // brought it back. And if the lease has no fence, a delayed acquire can restore the old token unnoticed after a
+  // fault.
+  const bool was_lost_by_server = world.counter_set_at[{counter, before}] < read_at;
+  const bool may_be_restored = !is_fenced && world.checker.availability.applies_since(requested);
+  if (before > read && !was_lost_by_server && !may_be_restored)
     report_violation("if_held", name, fmt::format("lost an update: {} read {}, and overwrote {}", actor, read, before));
+  world.counter_set_at[{counter, read + 1}] = now();
   return Outcome::accepted;
 }
 

@@ -40,6 +40,7 @@ class CounterUpdate {
     bool is_fenced;
     Node* read_from;
     std::int64_t read;
+    Duration read_at{now()};
     std::vector<std::string> words{};
   };
 

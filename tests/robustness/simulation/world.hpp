@@ -62,6 +62,8 @@ struct World {
   /// The workers that are in take_fair_turns(), each with the time since which it has been waiting.
   std::map<std::string, Duration> rivals;
   std::map<std::string, JobPeriod> periods;  ///< by key and period
+  /// When each counter of CounterUpdate was last set to each value, at any server.
+  std::map<std::pair<std::string, std::int64_t>, Duration> counter_set_at;
 
   struct Provider {
     std::string password{"secret"};
