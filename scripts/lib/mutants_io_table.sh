@@ -785,8 +785,17 @@ mutant 'replaced nodes: silent nodes that the URL outvotes get only one more pas
   '/is_outvoted = !first_map/d' \
   cluster_virtual_test UnknownSuccessors.AreUsedSoonIfAllKnownNodesAreSilent
 mutant 'replaced nodes: the last pass has the longest timeout' route/cluster/slot_refresher.ipp \
-  '/if (is_outvoted) timeout =/d' \
+  '/ timeout = max_timeout();/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileASlowKnownNodeAnswers
+mutant 'replaced nodes: idle connections are tried before the cluster is given up' route/cluster/slot_refresher.ipp \
+  '/ping_nodes_(loop_.now()/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionWorks
+mutant 'replaced nodes: a reply on the other loop keeps the cluster' backend/redis/execute.ipp \
+  '/router_.on_reply(/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWork
+mutant 'replaced nodes: a node whose address has a successor does not keep the cluster' route/cluster/slot_refresher.ipp \
+  's/return is_slow && /return /' \
+  cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAReplacedNodeKeepsItsConnection
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \

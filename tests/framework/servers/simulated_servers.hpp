@@ -10,6 +10,7 @@ namespace redlease::testing_support {
 
 /// Simulated servers in the given topology. Use them only in programs that run entirely in virtual time.
 struct SimulatedServers : sim::Deployment {
+  using Deployment::Deployment;
   explicit SimulatedServers(sim::Topology topology, std::size_t size = 3) : Deployment({topology, size}) {}
 
   std::string url() const {

@@ -185,13 +185,29 @@ class UnknownSuccessors : public ::testing::Test {
     for (const sim::Node& node : known.nodes()) sim::block(sim::Host::current(), node.host());
   }
 
+  // Returns whether the Client gets a lease in a shard to which it has had no connection.
   bool acquires_within(Millis time) {
-    const auto acquires = [&] { return outcome_of(client.try_acquire<Lease>("job")) == AcquireOutcome::acquired; };
+    const auto acquires = [&] {
+      return outcome_of(client.try_acquire<Lease>(known.key_at(1))) == AcquireOutcome::acquired;
+    };
     return eventually(acquires, time);
   }
 
-  SimulatedServers known{sim::Topology::cluster};
-  sim::Deployment unknown{{.topology = sim::Topology::cluster, .subnet = "10.0.2."}};
+  // Lets the node's open connections work again. New ones still get no answer, because no host has its address any
+  // more.
+  static void drop_only_new_connections(const sim::Node& node) {
+    sim::unblock(sim::Host::current(), node.host());
+    node.host().ip = fresh_subnet() + "1";
+  }
+
+  // Simulated hosts are never destroyed, so those of an earlier test would answer at an address that should be silent.
+  static std::string fresh_subnet() {
+    static int count = 0;
+    return fmt::format("10.9.{}.", ++count);
+  }
+
+  SimulatedServers known{{.topology = sim::Topology::cluster, .subnet = fresh_subnet()}};
+  sim::Deployment unknown{{.topology = sim::Topology::cluster, .subnet = fresh_subnet()}};
   Client client{"redis+cluster://cluster.test"};
 };
 
@@ -202,6 +218,28 @@ TEST_F(UnknownSuccessors, AreNotUsedWhileASlowKnownNodeAnswers) {
   slow.latency = 500ms;
   sim::unblock(sim::Host::current(), slow);
   EXPECT_FALSE(acquires_within(2min));
+}
+
+TEST_F(UnknownSuccessors, AreNotUsedWhileAnIdleConnectionWorks) {
+  drop_only_new_connections(known.primary());
+  EXPECT_FALSE(acquires_within(2min));
+}
+
+TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWork) {
+  sim::unblock(sim::Host::current(), known.primary().host());
+  const LeaseGuard guard(client, known.key_at(0), {.ttl = 6s});
+  ASSERT_TRUE(renewed_again(guard));
+  sim::connections(known.primary().host()).front()->cut(sim::Socket::Cut::close);  // the connection for calls
+  drop_only_new_connections(known.primary());
+  EXPECT_FALSE(acquires_within(2min));
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(UnknownSuccessors, AreUsedAlthoughAReplacedNodeKeepsItsConnection) {
+  const std::string address = known.primary().host().ip;
+  drop_only_new_connections(known.primary());
+  unknown.replicas().front()->host().ip = address;
+  EXPECT_TRUE(acquires_within(10s));
 }
 
 }  // namespace

@@ -17,7 +17,9 @@ namespace redlease::inline v0::detail {
 class ClusterRouter final : public Router {
  public:
   ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)
-      : Router(loop, config), topology_(std::move(topology)), refresher_(loop, *topology_) {}
+      : Router(loop, config),
+        topology_(std::move(topology)),
+        refresher_(loop, *topology_, [this](Deadline deadline) { ping_connected_nodes(deadline); }) {}
 
   bool has_slots() const noexcept override { return true; }
   Node* node_for(std::string_view key) override;
@@ -26,13 +28,17 @@ class ClusterRouter final : public Router {
   std::optional<Error> validate(std::string_view key) const override;
   Node* on_redirection(Node& from, const Redirection&) override;
   bool on_failure(Node&) override;
+  void on_reply(Node&) noexcept override;
 
  private:
   Node& node_of(ClusterTopology::Member&);
+  void ping_connected_nodes(Deadline);
+  Task<void> ping(Node&, Deadline);
 
   const std::shared_ptr<ClusterTopology> topology_;
   SlotRefresher refresher_;
   std::vector<std::unique_ptr<Node>> nodes_;  // indexed by Member::number; an element is null until it is needed
+  TaskGroup pings_;                           // declared last, because its tasks use the nodes
 };
 
 }  // namespace redlease::inline v0::detail

@@ -126,4 +126,21 @@ bool ClusterRouter::on_failure(Node& node) {
   return true;
 }
 
+void ClusterRouter::on_reply(Node& node) noexcept {
+  static_cast<const MemberDialer&>(*node.dialer).member.replied_at = loop().cached_now();
+}
+
+void ClusterRouter::ping_connected_nodes(Deadline deadline) {
+  for (const std::unique_ptr<Node>& node : nodes_) {
+    if (node && node->commands.is_usable()) pings_.spawn(ping(*node, deadline));
+  }
+}
+
+Task<void> ClusterRouter::ping(Node& node, Deadline deadline) {
+  const auto encode = [](Encoder& out) { out.command({"PING"}); };
+  const Cancellation cancellation{deadline, {}};
+  const Response response = co_await node.commands.call(encode, Link::Priority::release, cancellation);
+  if (response.has_reply()) on_reply(node);
+}
+
 }  // namespace redlease::inline v0::detail

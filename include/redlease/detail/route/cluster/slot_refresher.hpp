@@ -1,6 +1,7 @@
 #pragma once
 // SlotRefresher asks a cluster's nodes for the slot map, and stores it in the ClusterTopology. Each ClusterRouter has
 // one, which runs as a task on the router's loop and is used under that loop's lock.
+#include <functional>
 #include <optional>
 
 #include "redlease/detail/resp/background_timeout.hpp"
@@ -18,7 +19,10 @@ Task<Result<SlotMap>> read_slot_map(Connection&, const Cancellation&);
 // so that neither loop waits for the other.
 class SlotRefresher {
  public:
-  SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept;
+  // Starts to send PING on the loop's open connections. Replies that come before the deadline set Member::replied_at.
+  using PingNodes = std::function<void(Deadline)>;
+
+  SlotRefresher(Loop&, ClusterTopology&, PingNodes) noexcept;
 
   // Starts a refresh, unless one is running.
   void start();
@@ -38,6 +42,7 @@ class SlotRefresher {
 
   Loop& loop_;
   ClusterTopology& topology_;
+  const PingNodes ping_nodes_;
   BackgroundTimeout max_timeout_;
   Millis first_timeout_;  // how long each node is waited for in the first pass over the nodes
   ReconnectBackoff backoff_;

@@ -118,6 +118,15 @@ class SlotRefresher::Search {
     return std::ranges::any_of(pass_, [this](const Attempt* each) { return error_of(*each).code == Errc::timed_out; });
   }
 
+  // Returns whether a slow node has replied on another connection during this search. A firewall may drop only new
+  // connections, and the node is then still in use.
+  bool has_slow_node_in_use() const {
+    return std::ranges::any_of(pass_, [this](const Attempt* each) {
+      const bool is_slow = error_of(*each).code == Errc::timed_out;
+      return is_slow && topology_.has_replied_since(each->dialer.endpoint(), attempts_.front().begun);
+    });
+  }
+
   // Combines the errors of this pass so far. The result has no code if there are none.
   Error error() const {
     Error all;
@@ -177,8 +186,8 @@ class SlotRefresher::Search {
   TaskGroup requests_;  // declared last, because its tasks use the other members
 };
 
-SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept
-    : loop_(loop), topology_(topology), first_timeout_(min_fetch_timeout) {}
+SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology, PingNodes ping_nodes) noexcept
+    : loop_(loop), topology_(topology), ping_nodes_(std::move(ping_nodes)), first_timeout_(min_fetch_timeout) {}
 
 void SlotRefresher::start() {
   if (task_.empty()) task_.spawn(run());
@@ -247,7 +256,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     const SeedVote::Ballot* winner = nullptr;
     if (first_map) {
       winner = search.vote().unopposed(/*more_may_reply=*/!last);
-    } else if (last) {
+    } else if (last && !search.has_slow_node_in_use()) {
       // No node of the cluster that we knew has sent a map. If most of the URL's nodes agree on another cluster, then
       // the cluster was set up anew. A new process would use the new cluster, so this process must use it too.
       winner = search.vote().majority();
@@ -262,7 +271,10 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     // Callers are waiting for the first map, so after one short pass each node gets all the time that they allow.
     if (first_map) timeout = std::max(timeout, max_timeout_.get());
     is_outvoted = !first_map && search.vote().majority() != nullptr;
-    if (is_outvoted) timeout = max_timeout();
+    if (is_outvoted) {
+      timeout = max_timeout();
+      ping_nodes_(loop_.now() + timeout);
+    }
   }
 }
 
