@@ -9,6 +9,7 @@
 #include <csignal>
 #include <map>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -110,13 +111,16 @@ struct CancelUnlessBegun {
 // too, and its user must not believe that the work has stopped. So this message is printed even with --quiet.
 void report_escaped(const Command& command, std::string_view names) {
   std::vector<std::string> processes;
-  for (const Process& process : command.escaped()) processes.push_back(process.name_and_id());
+  std::set<pid_t> sessions;
+  for (const Process& process : command.escaped()) {
+    processes.push_back(process.name_and_id());
+    sessions.insert(::getsid(process.id));
+  }
   if (processes.empty()) return;
-  print_error(
-      fmt::format("part of the command still runs without {}, because the tool does not stop processes in another "
-                  "session: {}. If it needs the lease, end it, and start it without setsid, `su -c` or `runuser -c`, "
-                  "as in: runuser -u USER -- COMMAND",
-                  names, fmt::join(processes, ", ")));
+  print_error(fmt::format(
+      "part of the command still runs without the lease {}, because the tool does not stop processes in another "
+      "session: {}. To stop that work, run `pkill -s {}`. Instead of `su -c`, use: runuser -u USER -- COMMAND",
+      names, fmt::join(processes, ", "), fmt::join(sessions, ",")));
 }
 
 int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, ReleaseRetries& retries,
@@ -143,6 +147,8 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   }
   // At a terminal, Ctrl-C reaches only the user's command, so the tool learns of it from how that command ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
+  // If the tool was suspended beyond the lease's deadline, the Supervisor has found the command killed already.
+  const bool was_killed_by_watchdog = command.killed_by() == SIGKILL && !guard.held();
   const bool must_stop = supervisor.was_told_to_stop() || is_interrupted;
   // If the server is unreachable, the release is retried until `give_up`, unless the user has told the tool to stop.
   // The deadline is fixed now, so that the time spent on recording a job's result counts towards it.
@@ -150,7 +156,8 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   int exit = number(Exit::lost);
   if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
-  if (supervisor.cut_short() || supervisor.stop_signal() != 0) report_escaped(command, names);
+  const bool was_signalled = supervisor.stop_signal() != 0 || is_interrupted;
+  if (supervisor.cut_short() || was_killed_by_watchdog || was_signalled) report_escaped(command, names);
   if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);

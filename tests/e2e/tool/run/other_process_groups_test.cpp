@@ -118,6 +118,17 @@ TEST_F(ToolRun, StoppedCommandsProcessInAnotherSessionIsNamed) {
   }
 }
 
+TEST_F(ToolRun, OtherSessionIsNamedIfTheWatchdogHasKilledTheCommand) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), sleep_in_own_session);
+  tool.signal(SIGSTOP);
+  EXPECT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 20s));
+  tool.signal(SIGCONT);
+  const ToolResult result = tool.wait();
+  EXPECT_TRUE(contains(result.err, "`pkill -s " + std::to_string(child) + "`")) << result.err;
+  ASSERT_FALSE(is_gone(child));
+  ::kill(child, SIGKILL);
+}
+
 TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
   // As in `setsid sleep 60 & exec redlease run …`.
   const std::string note = path_of("earlier");
