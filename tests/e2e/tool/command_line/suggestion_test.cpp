@@ -222,7 +222,7 @@ class QuorumSuggestion : public ::testing::Test {
     return result.out + result.err;
   }
 
-  const std::array<RedisServer, 3> servers_;
+  std::array<RedisServer, 3> servers_;
 };
 
 TEST_F(QuorumSuggestion, PasswordThatLacksItsColonInOneUrlIsHidden) {
