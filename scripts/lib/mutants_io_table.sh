@@ -782,17 +782,35 @@ mutant 'replaced nodes: known node IDs cause no refresh' route/cluster/cluster_t
   's/ && !known.contains(range.primary_id)//' \
   cluster_virtual_test ReplacedNodes.StaleNameCostsFewConnections
 mutant 'replaced nodes: silent nodes that the URL outvotes get only one more pass' route/cluster/slot_refresher.ipp \
-  '/is_outvoted = !first_map/d' \
+  's/has_rival = !first_map/has_rival = false/' \
   cluster_virtual_test UnknownSuccessors.AreUsedSoonIfAllKnownNodesAreSilent
 mutant 'replaced nodes: the last pass has the longest timeout' route/cluster/slot_refresher.ipp \
   '/ timeout = max_timeout();/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileASlowKnownNodeAnswers
 mutant 'replaced nodes: idle connections are tried before the cluster is given up' route/cluster/slot_refresher.ipp \
-  '/ping_nodes_(loop_.now()/d' \
+  '/start_probes_(loop_.now()/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionWorks
-mutant 'replaced nodes: a reply on the other loop keeps the cluster' backend/redis/execute.ipp \
-  '/router_.on_reply(/d' \
+mutant 'replaced nodes: idle connections are tried although the name changes late' route/cluster/slot_refresher.ipp \
+  's/= has_rival || /= /' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedIfTheNameChangesLateInASearch
+mutant 'replaced nodes: an idle connection may send a large map' route/cluster/slot_refresher.ipp \
+  '/raise_size_limits/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionSendsALargeMap
+mutant 'replaced nodes: the connections for renewals are tried too' backend/redis/cluster_router.ipp \
+  '/renewals_->probe_open_connections/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWork
+mutant 'replaced nodes: a renewal through the call loop keeps the cluster' backend/redis/execute.ipp \
+  '/router_.on_served(/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWorkOnTheConnectionForCalls
+mutant 'replaced nodes: CLUSTERDOWN does not keep the cluster' backend/redis/execute.ipp \
+  's/if (error.empty()) router_.on_served/router_.on_served/' \
+  cluster_virtual_test UnknownSuccessors.AreUsedAlthoughANodeThatHasLeftKeepsItsConnection
+mutant 'replaced nodes: a node that has joined another cluster does not keep ours' route/cluster/slot_refresher.ipp \
+  's/ || topology.check_member(member.endpoint, \*map)//' \
+  cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster
+mutant 'replaced nodes: the map of a former node introduces its successors' route/cluster/slot_refresher.ipp \
+  '/topology.adopt(member.endpoint/d' \
+  cluster_virtual_test UnknownSuccessors.AreUsedIfAFormerNodeListsThem
 mutant 'replaced nodes: a node whose address has a successor does not keep the cluster' route/cluster/slot_refresher.ipp \
   's/return is_slow && /return /' \
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAReplacedNodeKeepsItsConnection

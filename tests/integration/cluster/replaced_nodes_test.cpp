@@ -13,6 +13,9 @@
 namespace redlease::testing_support::replaced_nodes {
 namespace {
 
+// Imitates CLUSTER RESET. The node knows no slots any more, so it ends its subscriptions and answers CLUSTERDOWN.
+void leave_cluster(sim::Node& node) { node.redis().set_view(sim::ClusterView{.my_id = "left", .down = true}); }
+
 class ReplacedNodes : public ::testing::Test {
  protected:
   // The URL has a name of its own, like a provider's configuration endpoint.
@@ -113,9 +116,7 @@ TEST_F(ReplacedNodes, WaiterSubscribesAtTheSuccessor) {
   const std::jthread waiter(
       [&] { served = outcome_of(client.try_acquire(key, {.wait = 1min})) == AcquireOutcome::acquired; });
   ASSERT_TRUE(renewed_again(holder));
-  sim::Node& former = replace(0);
-  // A node that leaves its cluster has no slots any more, so it ends its subscriptions.
-  former.redis().set_view(sim::ClusterView{.my_id = "left", .shards = {{{}}}, .ranges = {{0, 0}}, .down = true});
+  leave_cluster(replace(0));
   EXPECT_TRUE(eventually([&] { return !cluster.primary().redis().channels().empty(); }, 1s));
   holder.release();
   EXPECT_TRUE(eventually([&] { return served.load(); }, 100ms));
@@ -207,7 +208,7 @@ class UnknownSuccessors : public ::testing::Test {
   }
 
   SimulatedServers known{{.topology = sim::Topology::cluster, .subnet = fresh_subnet()}};
-  sim::Deployment unknown{{.topology = sim::Topology::cluster, .subnet = fresh_subnet()}};
+  SimulatedServers unknown{{.topology = sim::Topology::cluster, .subnet = fresh_subnet()}};
   Client client{"redis+cluster://cluster.test"};
 };
 
@@ -225,14 +226,77 @@ TEST_F(UnknownSuccessors, AreNotUsedWhileAnIdleConnectionWorks) {
   EXPECT_FALSE(acquires_within(2min));
 }
 
+// A failed try makes the Client search for its nodes for half a minute. The name changes just before the last pass.
+TEST_F(UnknownSuccessors, AreNotUsedIfTheNameChangesLateInASearch) {
+  sim::dns("cluster.test").ip = known.primary(1).host().ip;
+  drop_only_new_connections(known.primary());
+  EXPECT_FALSE(acquires_within(1ms));
+  std::this_thread::sleep_for(15s);
+  sim::dns("cluster.test").ip = unknown.primary().host().ip;
+  std::this_thread::sleep_for(1min);
+  EXPECT_FALSE(acquires_within(1ms));
+}
+
+// This slot map exceeds the size that replies on the connection for calls may normally have.
+TEST_F(UnknownSuccessors, AreNotUsedWhileAnIdleConnectionSendsALargeMap) {
+  for (int i = 0; i < 300; ++i) {
+    known.begin_migration(known.key_at(2), 0);
+    known.finish_migration();
+  }
+  drop_only_new_connections(known.primary());
+  EXPECT_FALSE(acquires_within(2min));
+}
+
 TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWork) {
   sim::unblock(sim::Host::current(), known.primary().host());
-  const LeaseGuard guard(client, known.key_at(0), {.ttl = 6s});
+  const LeaseGuard guard(client, known.key_at(0));
   ASSERT_TRUE(renewed_again(guard));
   sim::connections(known.primary().host()).front()->cut(sim::Socket::Cut::close);  // the connection for calls
   drop_only_new_connections(known.primary());
   EXPECT_FALSE(acquires_within(2min));
   EXPECT_TRUE(guard.held());
+}
+
+// The guard has not been renewed yet, so renewals have no connection of their own, and use the one for calls.
+TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWorkOnTheConnectionForCalls) {
+  sim::unblock(sim::Host::current(), known.primary().host());
+  const LeaseGuard guard(client, known.key_at(0));
+  drop_only_new_connections(known.primary());
+  std::this_thread::sleep_for(2min);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(UnknownSuccessors, AreUsedAlthoughANodeThatHasLeftKeepsItsConnection) {
+  drop_only_new_connections(known.primary());
+  leave_cluster(known.primary());
+  EXPECT_TRUE(eventually([&] { return unknown.grants(client, 1s); }, 10s));
+}
+
+TEST_F(UnknownSuccessors, AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster) {
+  sim::Node& former = known.primary();
+  drop_only_new_connections(former);
+  const sim::Peer after_hard_reset{former.host().ip, former.port(), "new-id"};
+  former.redis().set_view(sim::ClusterView{.my_id = "new-id", .shards = {{after_hard_reset}}, .ranges = {{0, 0}}});
+  EXPECT_TRUE(acquires_within(10s));
+  EXPECT_TRUE(unknown.grants(client, 1s));
+}
+
+// The successors have forgotten the former primary, so only its own slot map shows that they are the same cluster.
+TEST_F(UnknownSuccessors, AreUsedIfAFormerNodeListsThem) {
+  sim::Node& former = known.primary();
+  for (std::size_t shard = 0; shard < known.shards(); ++shard) {
+    sim::Node& successor = known.add_replica(shard);
+    ASSERT_TRUE(eventually([&] { return successor.is_synced(); }));
+    known.promote(successor);
+  }
+  known.inform_all();
+  for (std::size_t shard = 0; shard < known.shards(); ++shard) {
+    while (!known.replicas(shard).empty()) known.forget(*known.replicas(shard).front());
+  }
+  known.inform_all();
+  sim::dns("cluster.test").ip = known.primary().host().ip;
+  drop_only_new_connections(former);
+  EXPECT_TRUE(acquires_within(10s));
 }
 
 TEST_F(UnknownSuccessors, AreUsedAlthoughAReplacedNodeKeepsItsConnection) {

@@ -58,15 +58,24 @@ BackendFactory quorum_factory(const std::vector<ServerConfig>& servers, Millis q
   return {name, add_backends};
 }
 
-// Makes the factory for a single server, for Sentinel or for a cluster. The Client's two loops share the slot map, or
-// what the sentinels have reported.
+// Makes the factory for a cluster. The Client's two loops share the slot map.
+BackendFactory cluster_factory(const ServerConfig& seeds, const NodeConfig& config) {
+  const auto add_backends = [seeds, config](Engine& engine) {
+    const auto topology = std::make_shared<ClusterTopology>(seeds);
+    auto renewals = std::make_unique<ClusterRouter>(engine.renewal_loop, topology, config.for_renewals(), nullptr);
+    auto calls = std::make_unique<ClusterRouter>(engine.call_loop, topology, config, renewals.get());
+    engine.calls = std::make_unique<RedisBackend>(std::move(calls), seeds.display);
+    engine.renewals = std::make_unique<RedisBackend>(std::move(renewals), seeds.display);
+  };
+  return {seeds.display, add_backends};
+}
+
+// Makes the factory for a single server or for Sentinel. The Client's two loops share what the sentinels have reported.
 BackendFactory redis_factory(const ServerConfig& server, const NodeConfig& config) {
   const auto add_backends = [server, config](Engine& engine) {
-    const auto topology = server.cluster.empty() ? nullptr : std::make_shared<ClusterTopology>(server);
     const auto sentinels =
         server.sentinels.empty() ? nullptr : std::make_shared<Sentinels>(engine.renewal_loop, server);
     const auto router = [&](Loop& loop, const NodeConfig& with) -> std::unique_ptr<Router> {
-      if (topology) return std::make_unique<ClusterRouter>(loop, topology, with);
       if (sentinels) return std::make_unique<SingleRouter>(std::make_unique<PrimaryDialer>(loop, sentinels), with);
       return std::make_unique<SingleRouter>(std::make_unique<Dialer>(loop, server), with);
     };
@@ -146,7 +155,9 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
     }
   }
   set_up_tls(servers, options.tls);
-  return is_quorum(url) ? quorum_factory(servers, options.quarantine, config) : redis_factory(servers.front(), config);
+  if (is_quorum(url)) return quorum_factory(servers, options.quarantine, config);
+  const ServerConfig& server = servers.front();
+  return server.cluster.empty() ? redis_factory(server, config) : cluster_factory(server, config);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -25,9 +25,13 @@ void ServerState::unsubscribe(Session& session, const std::string& channel) {
 }
 
 void ServerState::end_moved_subscriptions() {
-  for (const std::string& channel : std::set(shard_channels)) {
+  const auto serves = [this](const std::string& channel) {
+    if (cluster->ranges.empty()) return false;
     const auto& shard = cluster->shards[cluster->shard_of(detail::slot_of(channel))];
-    if (std::ranges::find(shard, cluster->my_id, &Peer::id) != shard.end()) continue;
+    return std::ranges::find(shard, cluster->my_id, &Peer::id) != shard.end();
+  };
+  for (const std::string& channel : std::set(shard_channels)) {
+    if (serves(channel)) continue;
     for (const ClientId id : std::set(subscribers.at(channel))) {
       Session& session = sessions.at(id);
       unsubscribe(session, channel);

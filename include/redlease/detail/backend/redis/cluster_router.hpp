@@ -16,10 +16,13 @@ namespace redlease::inline v0::detail {
 // node has failed, and when a new connection tells of an unknown primary.
 class ClusterRouter final : public Router {
  public:
-  ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)
+  // The router of the call loop gets that of the renewal loop as `renewals`. For the latter, it is null.
+  ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config,
+                ClusterRouter* renewals)
       : Router(loop, config),
         topology_(std::move(topology)),
-        refresher_(loop, *topology_, [this](Deadline deadline) { ping_connected_nodes(deadline); }) {}
+        renewals_(renewals),
+        refresher_(loop, *topology_, [this](Deadline deadline) { probe_open_connections(deadline); }) {}
 
   bool has_slots() const noexcept override { return true; }
   Node* node_for(std::string_view key) override;
@@ -28,17 +31,17 @@ class ClusterRouter final : public Router {
   std::optional<Error> validate(std::string_view key) const override;
   Node* on_redirection(Node& from, const Redirection&) override;
   bool on_failure(Node&) override;
-  void on_reply(Node&) noexcept override;
+  void on_served(Node&) noexcept override;
 
  private:
   Node& node_of(ClusterTopology::Member&);
-  void ping_connected_nodes(Deadline);
-  Task<void> ping(Node&, Deadline);
+  void probe_open_connections(Deadline);
 
   const std::shared_ptr<ClusterTopology> topology_;
+  ClusterRouter* const renewals_;
   SlotRefresher refresher_;
   std::vector<std::unique_ptr<Node>> nodes_;  // indexed by Member::number; an element is null until it is needed
-  TaskGroup pings_;                           // declared last, because its tasks use the nodes
+  TaskGroup probes_;                          // declared last, because its tasks use the nodes
 };
 
 }  // namespace redlease::inline v0::detail

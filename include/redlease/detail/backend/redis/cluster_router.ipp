@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <mutex>
 #include <stop_token>
 
 #include "redlease/detail/resp/server_errors.hpp"
@@ -78,6 +79,10 @@ class MemberDialer final : public Dialer {
   SlotRefresher& refresher_;
 };
 
+ClusterTopology::Member& member_of(const Node& node) noexcept {
+  return static_cast<const MemberDialer&>(*node.dialer).member;
+}
+
 }  // namespace
 
 Node& ClusterRouter::node_of(ClusterTopology::Member& member) {
@@ -121,26 +126,22 @@ Node* ClusterRouter::on_redirection(Node& from, const Redirection& redirection) 
 }
 
 bool ClusterRouter::on_failure(Node& node) {
-  topology_->on_failure(static_cast<const MemberDialer&>(*node.dialer).member);
+  topology_->on_failure(member_of(node));
   refresher_.start();
   return true;
 }
 
-void ClusterRouter::on_reply(Node& node) noexcept {
-  static_cast<const MemberDialer&>(*node.dialer).member.replied_at = loop().cached_now();
-}
+void ClusterRouter::on_served(Node& node) noexcept { member_of(node).confirmed_at = loop().cached_now(); }
 
-void ClusterRouter::ping_connected_nodes(Deadline deadline) {
+// The renewal loop's connections are probed too, because the next renewal may be minutes away. The renewal loop must
+// not lock the call loop, and need not: if a renewal finds no connection, the next one is sent through the call loop.
+void ClusterRouter::probe_open_connections(Deadline deadline) {
   for (const std::unique_ptr<Node>& node : nodes_) {
-    if (node && node->commands.is_usable()) pings_.spawn(ping(*node, deadline));
+    if (node) probes_.spawn(probe_member(node->commands, *topology_, member_of(*node), deadline));
   }
-}
-
-Task<void> ClusterRouter::ping(Node& node, Deadline deadline) {
-  const auto encode = [](Encoder& out) { out.command({"PING"}); };
-  const Cancellation cancellation{deadline, {}};
-  const Response response = co_await node.commands.call(encode, Link::Priority::release, cancellation);
-  if (response.has_reply()) on_reply(node);
+  if (renewals_ == nullptr) return;
+  const std::scoped_lock lock(renewals_->loop());
+  renewals_->probe_open_connections(deadline);
 }
 
 }  // namespace redlease::inline v0::detail

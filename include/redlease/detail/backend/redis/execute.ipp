@@ -85,8 +85,8 @@ class Attempts {
 
   Next on_response(Execution& execution) {
     if (!execution.has_reply()) return on_failure(execution);
-    router_.on_reply(*execution.node);
     const std::string_view error = error_text_of(execution.reply);
+    if (error.empty()) router_.on_served(*execution.node);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
     if (!reading_time_) return next;
 

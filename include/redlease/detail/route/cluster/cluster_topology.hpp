@@ -25,8 +25,9 @@ class ClusterTopology {
     const std::uint16_t number;
     const ServerConfig endpoint;        // if the node has no usable address, the port is 0 and the host is its node ID
     std::atomic<bool> verified{false};  // some connection to this address has proved that it reached our cluster
-    // When the node last replied to a command of either loop.
-    std::atomic<Deadline> replied_at{Deadline::min()};
+    // When the node last showed on an open connection that it is still in our cluster, either by executing a command
+    // or by sending our cluster's slot map.
+    std::atomic<Deadline> confirmed_at{Deadline::min()};
     // This is stopped when the node is no longer a primary. The topology's mutex guards it, so get it through
     // primary_of().
     std::stop_source primary;
@@ -41,8 +42,8 @@ class ClusterTopology {
   bool is_known() { return owner(0) != nullptr; }
   std::vector<Member*> owners();
   bool has_slots(const Member&);
-  // Returns whether the node at this address has replied to a command after this time.
-  bool has_replied_since(const ServerConfig& node, Deadline);
+  // Returns whether Member::confirmed_at of the node at this address is after this time.
+  bool is_confirmed_since(const ServerConfig& node, Deadline);
   // Returns a stop source that is stopped when the node is no longer a primary. The node's connections watch this
   // source, and close themselves when it is stopped.
   std::stop_source primary_of(Member&);

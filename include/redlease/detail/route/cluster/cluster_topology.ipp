@@ -58,10 +58,10 @@ bool ClusterTopology::has_slots(const Member& member) {
   return is_among(owners_, member);
 }
 
-bool ClusterTopology::has_replied_since(const ServerConfig& node, Deadline time) {
+bool ClusterTopology::is_confirmed_since(const ServerConfig& node, Deadline time) {
   const MutexLock lock(mutex_);
   return std::ranges::any_of(members_, [&](const Member& member) {
-    return same_address(member.endpoint, node) && member.replied_at.load() > time;
+    return same_address(member.endpoint, node) && member.confirmed_at.load() > time;
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "redlease/detail/resp/background_timeout.hpp"
 #include "redlease/detail/resp/dialer.hpp"
+#include "redlease/detail/resp/link.hpp"
 #include "redlease/detail/resp/reconnect_backoff.hpp"
 #include "redlease/detail/route/cluster/cluster_topology.hpp"
 
@@ -15,14 +16,18 @@ namespace redlease::inline v0::detail {
 // permission for CLUSTER SLOTS. It fails if the server is not in a cluster.
 Task<Result<SlotMap>> read_slot_map(Connection&, const Cancellation&);
 
+// Asks a node for its slot map on the Link's open connection, if it has one. If the map is our cluster's, this adopts
+// it and sets Member::confirmed_at. A PING would not do, because a node that has left the cluster answers that too.
+Task<void> probe_member(Link&, ClusterTopology&, ClusterTopology::Member&, Deadline);
+
 // Fetches the slot map in the background, while callers go on using the previous one. Each loop has its own refresher,
 // so that neither loop waits for the other.
 class SlotRefresher {
  public:
-  // Starts to send PING on the loop's open connections. Replies that come before the deadline set Member::replied_at.
-  using PingNodes = std::function<void(Deadline)>;
+  // Starts probe_member() for the open connections, and does not wait for the replies.
+  using StartProbes = std::function<void(Deadline)>;
 
-  SlotRefresher(Loop&, ClusterTopology&, PingNodes) noexcept;
+  SlotRefresher(Loop&, ClusterTopology&, StartProbes) noexcept;
 
   // Starts a refresh, unless one is running.
   void start();
@@ -42,7 +47,7 @@ class SlotRefresher {
 
   Loop& loop_;
   ClusterTopology& topology_;
-  const PingNodes ping_nodes_;
+  const StartProbes start_probes_;
   BackgroundTimeout max_timeout_;
   Millis first_timeout_;  // how long each node is waited for in the first pass over the nodes
   ReconnectBackoff backoff_;

@@ -47,15 +47,19 @@ Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Cancellat
                               connection.server())};
 }
 
+// A node may list an empty host, which stands for the host at which we have reached that node.
+void fill_in_hosts(SlotMap& map, const ServerConfig& from) {
+  for (auto& listed : map.nodes) {
+    if (listed.second.host.empty()) listed.second.host = from.host;
+  }
+}
+
 Task<Result<SlotMap>> fetch_map(Dialer& dialer, Deadline deadline) {
   const Cancellation cancellation{deadline, {}};
   const Opened opened = co_await dialer.open(cancellation);
   if (!opened.has_value()) co_return opened.error();
   Result<SlotMap> map = co_await read_slot_map(*opened.value(), cancellation);
-  if (!map.has_value()) co_return std::move(map);
-  for (auto& listed : map.value().nodes) {
-    if (listed.second.host.empty()) listed.second.host = dialer.endpoint().host;
-  }
+  if (map.has_value()) fill_in_hosts(map.value(), dialer.endpoint());
   co_return std::move(map);
 }
 
@@ -78,6 +82,21 @@ Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& 
     co_return Error{code, fmt::format("{} answered {}; nothing was executed", server, refusal)};
   if (code != Errc::denied) co_return not_in_a_cluster(connection, "CLUSTER SLOTS", refusal);
   co_return co_await check_cluster_mode(connection, cancellation);
+}
+
+Task<void> probe_member(Link& link, ClusterTopology& topology, ClusterTopology::Member& member, Deadline deadline) {
+  Connection* const connection = link.connection(/*for_idempotent_request=*/true);
+  if (connection == nullptr) co_return;
+  connection->reader().raise_size_limits();
+  const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
+  const Cancellation cancellation{deadline, {}};
+  const Response response = co_await link.call(encode, Link::Priority::release, cancellation);
+  std::optional<SlotMap> map = slot_map(response.reply);
+  if (!map || map->ranges.empty() || topology.check_member(member.endpoint, *map)) co_return;
+  member.confirmed_at = link.loop().cached_now();
+  // If the node was replaced, its map may be our only way to learn that its successors are in our cluster.
+  fill_in_hosts(*map, member.endpoint);
+  topology.adopt(member.endpoint, *std::move(map));
 }
 
 // The requests of one refresh. They are hedged: a request goes on after the refresh has turned to the next node, and
@@ -118,12 +137,12 @@ class SlotRefresher::Search {
     return std::ranges::any_of(pass_, [this](const Attempt* each) { return error_of(*each).code == Errc::timed_out; });
   }
 
-  // Returns whether a slow node has replied on another connection during this search. A firewall may drop only new
-  // connections, and the node is then still in use.
+  // Returns whether a slow node has shown on another connection during this search that it is in our cluster. A
+  // firewall may drop only new connections, and the node is then still in use.
   bool has_slow_node_in_use() const {
     return std::ranges::any_of(pass_, [this](const Attempt* each) {
       const bool is_slow = error_of(*each).code == Errc::timed_out;
-      return is_slow && topology_.has_replied_since(each->dialer.endpoint(), attempts_.front().begun);
+      return is_slow && topology_.is_confirmed_since(each->dialer.endpoint(), attempts_.front().begun);
     });
   }
 
@@ -186,8 +205,8 @@ class SlotRefresher::Search {
   TaskGroup requests_;  // declared last, because its tasks use the other members
 };
 
-SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology, PingNodes ping_nodes) noexcept
-    : loop_(loop), topology_(topology), ping_nodes_(std::move(ping_nodes)), first_timeout_(min_fetch_timeout) {}
+SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology, StartProbes start_probes) noexcept
+    : loop_(loop), topology_(topology), start_probes_(std::move(start_probes)), first_timeout_(min_fetch_timeout) {}
 
 void SlotRefresher::start() {
   if (task_.empty()) task_.spawn(run());
@@ -235,7 +254,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   };
   // Whether the previous pass got no map of our cluster, while most of the URL's nodes agreed on another one. All nodes
   // may have been replaced, and waiting ever longer for each former one in turn would take minutes. So they get one
-  // last pass, side by side and with the longest timeout.
+  // last pass, side by side and with the longest timeout, while the open connections are probed.
   bool is_outvoted = false;
   for (;;) {
     search.begin_pass(timeout);
@@ -252,7 +271,9 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     }
     publish_errors();
 
-    const bool last = is_outvoted || !search.has_slow_node() || timeout >= max_timeout();
+    const bool has_rival = !first_map && search.vote().majority() != nullptr;
+    const bool may_wait_longer = has_rival || timeout < max_timeout();
+    const bool last = is_outvoted || !search.has_slow_node() || !may_wait_longer;
     const SeedVote::Ballot* winner = nullptr;
     if (first_map) {
       winner = search.vote().unopposed(/*more_may_reply=*/!last);
@@ -270,10 +291,10 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     timeout *= 2;
     // Callers are waiting for the first map, so after one short pass each node gets all the time that they allow.
     if (first_map) timeout = std::max(timeout, max_timeout_.get());
-    is_outvoted = !first_map && search.vote().majority() != nullptr;
+    is_outvoted = has_rival;
     if (is_outvoted) {
       timeout = max_timeout();
-      ping_nodes_(loop_.now() + timeout);
+      start_probes_(loop_.now() + timeout);
     }
   }
 }
