@@ -23,7 +23,9 @@ while True:
     asked = time.monotonic_ns()
     if client.set(key, "mine", nx=True, px=ttl_ms):
         log_event("in", os.getpid(), time.monotonic_ns(), asked + int(ttl_ms * 0.99e6) - 2_000_000)
-        time.sleep(random.uniform(0, 0.0005))
+        # The bug shows only if the test pauses this process while it holds the lock. With a hold as short as those of the
+        # other contenders, that could take the test over half a minute.
+        time.sleep(0.02)
         log_event("out", os.getpid(), time.monotonic_ns())
         client.delete(key)
     else:
