@@ -140,6 +140,7 @@ std::string Context::url_for_password_file() const {
 
 // Returns REDLEASE_URL if it is the URL in use, or if --url differs from it only by lacking the passwords. The second
 // case exists because the command lines that the tool suggests contain no password, and must still work when pasted.
+// Such a line may also have a placeholder for a user who could be a mistyped password.
 //
 // The second case does not apply if REDLEASE_URL has a password for every server, and the user also gives one in a file
 // or in REDLEASE_PASSWORD. The tool then uses that separate password, rather than complaining that a password is given
@@ -149,7 +150,7 @@ std::optional<std::string> Context::url_from_environment() const {
   if (url == nullptr) return std::nullopt;
   if (url_ == url) return url;
   const bool separate = !password_file_.empty() || !from_environment("REDLEASE_PASSWORD").empty();
-  if (url_ != without_password(url)) return std::nullopt;
+  if (url_ != without_password(url) && url_ != without_possible_password(url)) return std::nullopt;
   if (separate && !lacks_password(url)) return std::nullopt;
   return url;
 }

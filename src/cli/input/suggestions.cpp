@@ -33,10 +33,10 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   };
   // server() throws if the URL is invalid. Such a URL must not be printed, as its password cannot be reliably removed.
   (void)server();
+  const std::string url = url_from_environment().value_or(url_);
   const bool has_separate_password = !password_file_.empty() || is_exported("REDLEASE_PASSWORD");
   // A quorum works although some of its servers refuse the login. So that confirms only a user whom all servers share.
-  const bool trusts_user = has_separate_password || (login == Login::confirmed && has_one_user(url_));
-  const std::string url = url_from_environment().value_or(url_);
+  const bool trusts_user = has_separate_password || (login == Login::confirmed && has_one_user(url));
   append_option("--url", trusts_user ? without_password(url) : without_possible_password(url));
   const bool typed_password = has_password(url_) && !url_from_environment();
   const bool can_name_file =

@@ -236,6 +236,19 @@ TEST_F(QuorumSuggestion, PasswordThatLacksItsColonInOneUrlIsHidden) {
   }
 }
 
+// The pasted command makes a suggestion of its own, which must hide the password too.
+TEST_F(QuorumSuggestion, LineWithHiddenUsersWorksInTheSameShell) {
+  const std::string url = url_with({"hunter2", "limited", "limited"}, "nopass");
+  output_of({"acquire", "nightly", "--ttl", "10m"}, url);
+  const std::string line = suggested(output_of({"break", "nightly"}, url), "show nightly", '`');
+  const Words same_shell{"REDLEASE_URL=" + url};
+  const Ran shown = paste(line, same_shell);
+  EXPECT_EQ(shown.exit, 0) << line << shown.out;
+  const Ran refused = paste(line.substr(0, line.rfind("show")) + "break nightly", same_shell);
+  EXPECT_TRUE(contains(refused.out, "quorum:unix://USER@")) << refused.out;
+  EXPECT_FALSE(contains(refused.out, "hunter2")) << refused.out;
+}
+
 TEST_F(QuorumSuggestion, UserWhoNeedsNoPasswordIsKept) {
   const std::string url = url_with({"limited", "limited", "limited"}, "nopass");
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, url, output_of({"break", "nightly"}, url));
