@@ -157,7 +157,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
   const bool was_signalled = supervisor.stop_signal() != 0 || is_interrupted;
-  if (supervisor.cut_short() || was_killed_by_watchdog || was_signalled) report_escaped(command, names);
+  if (supervisor.stopped_any_process() || was_killed_by_watchdog || was_signalled) report_escaped(command, names);
   if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);

@@ -66,6 +66,8 @@ class Supervisor {
   bool cut_short() const { return cut_short_; }
   /// Whether any process of the command was stopped because of an ending or lost lease.
   bool stopped_for_lease() const { return stopped_for_lease_; }
+  /// Whether any process of the command was stopped because of an ending or lost lease, or because of --max-hold.
+  bool stopped_any_process() const { return is_stopping_; }
   /// The first signal to this process that was passed on to end the command's first process, or 0.
   int stop_signal() const { return stop_signal_; }
   /// Whether this process got SIGINT, SIGTERM, SIGHUP or SIGQUIT, even if only after the first process had ended.

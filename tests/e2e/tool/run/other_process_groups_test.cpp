@@ -129,6 +129,18 @@ TEST_F(ToolRun, OtherSessionIsNamedIfTheWatchdogHasKilledTheCommand) {
   ::kill(child, SIGKILL);
 }
 
+// As after `su -c ./backup &`, the command's first process has ended, and the tool kills the one that it left behind.
+TEST_F(ToolRun, OtherSessionIsNamedIfLeftoversWereKilled) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), std::string("echo $$ > $D/first; (") + sleep_in_own_session + ") &");
+  EXPECT_TRUE(eventually([&] { return is_gone(pid_in("first")); }, 10s));
+  raw_.del("nightly");
+  const ToolResult result = tool.wait();
+  EXPECT_EQ(result.exit, 79);
+  EXPECT_TRUE(contains(result.err, "`pkill -s " + std::to_string(child) + "`")) << result.err;
+  ASSERT_FALSE(is_gone(child));
+  ::kill(child, SIGKILL);
+}
+
 TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
   // As in `setsid sleep 60 & exec redlease run …`.
   const std::string note = path_of("earlier");
