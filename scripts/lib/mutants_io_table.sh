@@ -615,6 +615,8 @@ mutant 'an address that closes in the TLS handshake is tried last' resp/connect.
   resp_test DialerTest.AddressThatClosesInTheTlsHandshakeIsTriedLast
 mutant 'an address that closes during the login is tried last' resp/dialer.ipp '/note_failed_address/d' \
   server_faults_virtual_test NewConnections.AddressThatAcceptsAndClosesIsTriedOnlyOnce
+mutant 'a server that has worked gets no hint at TLS' resp/dialer.ipp '/has_connected = true/d' \
+  server_faults_virtual_test NewConnections.HungServerThatHasWorkedGetsNoHintAtTls
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
   server_faults_virtual_test NewConnections.HangThatHasEndedDoesNotLengthenLaterAttempts
 mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
