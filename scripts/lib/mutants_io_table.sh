@@ -799,14 +799,14 @@ mutant 'replaced nodes: an idle connection may send a large map' route/cluster/s
   '/raise_size_limits/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionSendsALargeMap
 mutant 'replaced nodes: the connections for renewals are tried too' backend/redis/cluster_router.ipp \
-  '/renewals_->probe_open_connections/d' \
+  '/renewals_->lock_and_probe/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWork
-mutant 'replaced nodes: a renewal through the call loop keeps the cluster' backend/redis/execute.ipp \
-  '/router_.on_served(/d' \
-  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWorkOnTheConnectionForCalls
-mutant 'replaced nodes: CLUSTERDOWN does not keep the cluster' backend/redis/execute.ipp \
-  's/if (error.empty()) router_.on_served/router_.on_served/' \
-  cluster_virtual_test UnknownSuccessors.AreUsedAlthoughANodeThatHasLeftKeepsItsConnection
+mutant 'replaced nodes: a search of the renewal loop tries the connections for calls too' backend/redis/cluster_router.ipp \
+  '/calls_->lock_and_probe/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks
+mutant 'replaced nodes: each later search of the renewal loop does so again' backend/redis/cluster_router.ipp \
+  '/^      is_probe_starter_busy_ = false/d' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks
 mutant 'replaced nodes: a node that has joined another cluster does not keep ours' route/cluster/slot_refresher.ipp \
   's/ || topology.check_member(member.endpoint, \*map)//' \
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster

@@ -266,6 +266,19 @@ TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWorkOnTheConnectionForCalls) {
   EXPECT_TRUE(guard.held());
 }
 
+// The guard's node falls silent and the program makes no calls, so only the failing renewals search for the cluster.
+TEST_F(UnknownSuccessors, AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks) {
+  sim::Host& guards_node = known.primary(1).host();
+  sim::unblock(sim::Host::current(), guards_node);
+  const LeaseGuard guard(client, known.key_at(1), {.ttl = 5min});
+  sim::block(sim::Host::current(), guards_node);
+  drop_only_new_connections(known.primary());
+  std::this_thread::sleep_for(3min);
+  sim::unblock(sim::Host::current(), guards_node);
+  std::this_thread::sleep_for(3min);
+  EXPECT_TRUE(guard.held());
+}
+
 TEST_F(UnknownSuccessors, AreUsedAlthoughANodeThatHasLeftKeepsItsConnection) {
   drop_only_new_connections(known.primary());
   leave_cluster(known.primary());

@@ -62,8 +62,9 @@ BackendFactory quorum_factory(const std::vector<ServerConfig>& servers, Millis q
 BackendFactory cluster_factory(const ServerConfig& seeds, const NodeConfig& config) {
   const auto add_backends = [seeds, config](Engine& engine) {
     const auto topology = std::make_shared<ClusterTopology>(seeds);
-    auto renewals = std::make_unique<ClusterRouter>(engine.renewal_loop, topology, config.for_renewals(), nullptr);
-    auto calls = std::make_unique<ClusterRouter>(engine.call_loop, topology, config, renewals.get());
+    auto renewals = std::make_unique<ClusterRouter>(engine.renewal_loop, topology, config.for_renewals());
+    auto calls = std::make_unique<ClusterRouter>(engine.call_loop, topology, config);
+    ClusterRouter::pair(*calls, *renewals);
     engine.calls = std::make_unique<RedisBackend>(std::move(calls), seeds.display);
     engine.renewals = std::make_unique<RedisBackend>(std::move(renewals), seeds.display);
   };

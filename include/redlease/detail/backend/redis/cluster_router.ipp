@@ -5,7 +5,9 @@
 #include <cstddef>
 #include <mutex>
 #include <stop_token>
+#include <system_error>
 
+#include "redlease/detail/os/thread.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -131,17 +133,36 @@ bool ClusterRouter::on_failure(Node& node) {
   return true;
 }
 
-void ClusterRouter::on_served(Node& node) noexcept { member_of(node).confirmed_at = loop().cached_now(); }
+// Either loop may have the only connection that still works, and its next request may be minutes away.
+void ClusterRouter::probe_both_loops(Deadline deadline) {
+  probe_open_connections(deadline);
+  if (renewals_ != nullptr) {
+    renewals_->lock_and_probe(deadline);
+    return;
+  }
+  // The renewal loop must never wait for the call loop's lock, so a short-lived thread takes that lock. If the previous
+  // such thread is still waiting for it, we must not wait for that thread either.
+  if (is_probe_starter_busy_.exchange(true)) return;
+  try {
+    probe_starter_ = start_thread("redlease-helper", [this, deadline] {
+      calls_->lock_and_probe(deadline);
+      is_probe_starter_busy_ = false;
+    });
+  } catch (const std::system_error&) {
+    // Without a thread, only this loop's connections are probed.
+    is_probe_starter_busy_ = false;
+  }
+}
 
-// The renewal loop's connections are probed too, because the next renewal may be minutes away. The renewal loop must
-// not lock the call loop, and need not: if a renewal finds no connection, the next one is sent through the call loop.
+void ClusterRouter::lock_and_probe(Deadline deadline) {
+  const std::scoped_lock lock(loop());
+  probe_open_connections(deadline);
+}
+
 void ClusterRouter::probe_open_connections(Deadline deadline) {
   for (const std::unique_ptr<Node>& node : nodes_) {
     if (node) probes_.spawn(probe_member(node->commands, *topology_, member_of(*node), deadline));
   }
-  if (renewals_ == nullptr) return;
-  const std::scoped_lock lock(renewals_->loop());
-  renewals_->probe_open_connections(deadline);
 }
 
 }  // namespace redlease::inline v0::detail

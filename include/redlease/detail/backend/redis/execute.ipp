@@ -86,7 +86,6 @@ class Attempts {
   Next on_response(Execution& execution) {
     if (!execution.has_reply()) return on_failure(execution);
     const std::string_view error = error_text_of(execution.reply);
-    if (error.empty()) router_.on_served(*execution.node);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
     if (!reading_time_) return next;
 

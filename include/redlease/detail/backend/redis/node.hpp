@@ -85,8 +85,6 @@ class Router {
   virtual Node* on_redirection(Node& /*from*/, const Redirection&) { return nullptr; }
   // Is called when a node cannot be reached or does not reply. Returns whether another node may take over its keys.
   virtual bool on_failure(Node&) { return false; }
-  // Is called when a node has executed a command without an error.
-  virtual void on_served(Node&) noexcept {}
 
  private:
   Loop& loop_;

@@ -25,8 +25,7 @@ class ClusterTopology {
     const std::uint16_t number;
     const ServerConfig endpoint;        // if the node has no usable address, the port is 0 and the host is its node ID
     std::atomic<bool> verified{false};  // some connection to this address has proved that it reached our cluster
-    // When the node last showed on an open connection that it is still in our cluster, either by executing a command
-    // or by sending our cluster's slot map.
+    // When the node last answered a probe on an open connection with our cluster's slot map.
     std::atomic<Deadline> confirmed_at{Deadline::min()};
     // This is stopped when the node is no longer a primary. The topology's mutex guards it, so get it through
     // primary_of().
