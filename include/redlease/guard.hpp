@@ -1,6 +1,7 @@
 #pragma once
 // Guard, the base class of all guards. It has the members for checking that the leases are held, and for releasing
 // them.
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -36,14 +37,23 @@ struct GuardState;
 /// lease, as long as fewer than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a
 /// callback calls fork(), the child must end in exec or _exit.
 ///
-/// If a guard was lost before its release or its destructor began, on_lost has run when that returns, and it never runs
-/// later. The release waits for a call that is running on another thread, and otherwise makes the call itself. So
-/// on_lost must not wait for the releasing thread, lock a mutex that this thread holds, or destroy a guard whose
-/// destructor is running. A loss that only the server's reply to the release shows does not call on_lost. The observers
-/// are told of it, and release() returns `not_held`.
+/// A guard ends with release(), cancel(), an asynchronous release, an assignment to it, or its destructor. If it was
+/// lost before such a call began, on_lost has run when that returns, and it never runs later. The call waits for an
+/// on_lost that is running on another thread, even one that has released the guard, and otherwise calls on_lost itself.
+/// So on_lost must not wait for the thread that ends the guard, or lock a mutex that this thread holds. A loss that
+/// only the server's reply to the release shows does not call on_lost. The observers are told of it, and release()
+/// returns `not_held`.
 ///
-/// **Threads.** All const members may be called from several threads at once. Moving, releasing and destroying must not
-/// overlap with any other call. In a forked child nothing is held.
+/// **Threads.** All const members may be called from several threads at once. The guard's own on_lost and stop
+/// callbacks may call them too, and release() or cancel(), while the work uses the guard or its owner ends it. These
+/// rules remain:
+///
+/// - The owner must not move or end the guard while another thread uses it, except in those callbacks.
+/// - A callback must not move, assign or destroy the guard while another thread uses it, or while its destructor runs.
+/// - last_error() must not be used while another thread may be releasing the guard.
+/// - A std::stop_callback that uses the guard must be destroyed before the guard is moved, assigned or destroyed.
+///
+/// In a forked child nothing is held.
 class [[nodiscard]] REDLEASE_EXPORT Guard {
  public:
   /// Acquires the target, and waits for up to LeaseOptions::wait or until `stop`.
@@ -151,7 +161,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   friend struct detail::GuardState;
   explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;
 
-  std::unique_ptr<detail::GuardState> first_;  // a list, with one state for each name
+  // The guard owns this list, which has one state for each name. The pointer is atomic because on_lost may use the
+  // guard while the owner moves it into an asynchronous release.
+  std::atomic<detail::GuardState*> first_{nullptr};
 };
 
 }  // namespace redlease::inline v0

@@ -113,7 +113,8 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 /// longer than the guard's LeaseOptions::progress_timeout. If the observer is slow to get to the `acquired` event, the
 /// guard's first renewals may be reported before that event. `lost` always comes after `acquired`.
 ///
-/// on_event may destroy guards and Clients, but not the lease or guard whose call has caused the event.
+/// on_event may destroy guards and Clients, but not the lease or guard whose call has caused the event. A guard
+/// does not wait for observers as it does for its on_lost, so on_event must not end one that another thread is using.
 class REDLEASE_EXPORT Observer {
  public:
   virtual ~Observer() = default;

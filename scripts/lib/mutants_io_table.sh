@@ -563,6 +563,16 @@ mutant 'a reply is judged by the time when it is read' background/renewer_reques
 mutant 'a queued renewal is not sent once its lease is lost' background/renewer_step.ipp '/entry.renewals.cancel();/d' \
   renewal_test RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
+# --- The end of a guard ---
+mutant 'the end of a guard waits for an on_lost that has released it' lease/guard_end.ipp 's/loss_callback->cancel();/if (!name->released) &/' \
+  renewal_test Ends/OwnerAndOnLost.OnLostReleasesFirst/destructor1
+mutant 'the end of a guard waits for the on_lost of each name' lease/guard_end.ipp 's/loss_callback->cancel();/shared_->cancel();/' \
+  renewal_test ReleaseByCallback.WorkMayUseTheGuardMeanwhileAndIsToldOfTheNameThatWasLost
+mutant 'the end of a guard waits for the release of a stop callback' lease/guard_end.ipp '/lock_ = std::unique_lock/d' \
+  renewal_test ReleaseByCallback.ReleaseWaitsForThatOfAStopCallback
+mutant 'the end of a guard comes before the new lease is assigned' lease/guard.ipp 's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/' \
+  renewal_test Ends/OwnerAndOnLost.OwnerEndsFirstWhileOnLostRuns/assignment1
+
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
@@ -1078,7 +1088,7 @@ simulated 'completion: a call completes only once' lease/async.hpp 's/std::move(
 simulated 'loss: on_lost is called' background/loss_callback.hpp 's/on_lost_(cause);//'
 simulated 'loss: on_lost is called only once' background/loss_callback.hpp 's/on_lost_(cause);/& &/'
 simulated 'loss: on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
-simulated 'loss: on_lost has run when the release returns' lease/guard_state.ipp '/loss_callback_ = name->entry/d'
+simulated 'loss: on_lost has run when the release returns' lease/guard_end.ipp '/missed_ = name->entry/d'
 simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
 simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
 simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, /std::max(Deadline::min(), /'

@@ -7,6 +7,7 @@
 #include "redlease/detail/lease/fenced.ipp"
 #include "redlease/detail/lease/guard.ipp"
 #include "redlease/detail/lease/guard_builder.ipp"
+#include "redlease/detail/lease/guard_end.ipp"
 #include "redlease/detail/lease/guard_kinds.ipp"
 #include "redlease/detail/lease/guard_state.ipp"
 #include "redlease/detail/lease/if_held.ipp"

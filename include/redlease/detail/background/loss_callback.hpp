@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <stop_token>
 #include <thread>
 #include <utility>
@@ -56,15 +57,6 @@ class LossCallback {
     stop_.request_stop();
   }
 
-  // Stops the guard's stop token because the guard is about to release its lease. Returns false if one of the program's
-  // stop callbacks has itself released or destroyed the guard, which the caller must then leave alone. Such a callback
-  // is detected because it makes a nested call of this function.
-  bool stop_for_release() noexcept {
-    const unsigned this_call = ++releases_begun_;
-    stop();
-    return releases_begun_ == this_call;
-  }
-
   // Stops the guard's stop token, and then calls on_lost unless cancel() came first. The Notifier calls this once,
   // after the Renewer has called set_loss().
   void lose() noexcept {
@@ -85,9 +77,8 @@ class LossCallback {
     if (runner != std::thread::id{} && runner != std::this_thread::get_id()) runner_.wait(runner);
   }
 
-  // Calls on_lost on this thread, which releases the guard, unless it has been called before.
+  // Calls on_lost on this thread, which releases the guard, unless it has been called before. Call cancel() first.
   void lose_at_release(LossCause cause) noexcept {
-    cancel();
     if (change(State::cancelled, State::called)) call_on_lost(cause);
   }
 
@@ -109,9 +100,6 @@ class LossCallback {
   std::stop_source stop_{std::nostopstate};
   std::atomic<std::thread::id> runner_{};  // the Notifier's thread that runs on_lost
   std::atomic<State> state_{State::pending};
-  // Counts the calls of stop_for_release(). It need not be atomic, because only the thread that releases the guard uses
-  // it.
-  unsigned releases_begun_{0};
   // What has_stop() returned at the time of the loss. lose() runs without the lock, and so cannot call has_stop()
   // itself.
   bool stop_first_{false};
@@ -120,6 +108,14 @@ class LossCallback {
  public:
   // The next element in the StopQueue and in the LossQueue that this object is in.
   std::shared_ptr<LossCallback> next_stop, next_loss;
+
+  // What the threads that end the guard have in common: see GuardEnd. It is kept here because it must outlive a guard
+  // that a callback destroys. A guard with several names uses that of its first name.
+  struct {
+    std::recursive_mutex mutex;
+    bool has_begun{false};           // whether a thread has begun to end the guard; the mutex protects it
+    std::atomic<unsigned> moves{0};  // how often the leases have been taken out of a Guard, also by its destructor
+  } guard_end;
 };
 
 // A first-in, first-out queue of LossCallbacks. They are linked through their own member `next`, so queueing a loss

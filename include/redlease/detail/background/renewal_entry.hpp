@@ -96,7 +96,7 @@ struct RenewalEntry {
   // Since when renewals have been withheld because `progress` had expired, or max() if the latest one was sent.
   std::atomic<Deadline> withheld_since{Deadline::max()};
   const bool long_lived;
-  // The Renewer sets this when it finds that the lease is lost.
+  // The Renewer sets this when it finds that the lease is lost. After unregister(), the guard's release does so.
   AtomicLoss loss;
   // Once this is true, loss_callback has a stop source that never changes, and the guard may use it without a lock.
   std::atomic<bool> has_stop_source{false};

@@ -58,9 +58,8 @@ class Renewer {
   // hearing of the grant before the loss.
   void announce(RenewalEntry&) noexcept;
 
-  // Stops renewing and watching the lease. After this call no renewal is sent and the Notifier does not call on_lost,
-  // though a loss that was noticed earlier may still stop the guard's stop token. If on_lost is running on another
-  // thread, this waits for it to return.
+  // Stops renewing and watching the lease. After this call no renewal is sent. A loss that was noticed earlier may
+  // still reach the lease's LossCallback, so cancel that first.
   void unregister(RenewalEntry&) noexcept;
 
   // Returns the source of the guard's stop token, which is stopped when the lease is lost or about to be lost. Only the

@@ -84,13 +84,10 @@ void Renewer::announce(RenewalEntry& entry) noexcept {
 }
 
 void Renewer::unregister(RenewalEntry& entry) noexcept {
-  {
-    const std::scoped_lock lock(loop_);
-    free_slot(entry);
-    busy_until_ = loop_.cached_now();
-    entry.plan.end();
-  }
-  if (entry.loss_callback) entry.loss_callback->cancel();
+  const std::scoped_lock lock(loop_);
+  free_slot(entry);
+  busy_until_ = loop_.cached_now();
+  entry.plan.end();
 }
 
 const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {

@@ -12,6 +12,9 @@
 
 namespace redlease::inline v0::detail {
 
+// Why a lease that was never lost is no longer held.
+inline constexpr std::string_view released_reason = "it was released or abandoned";
+
 // Describes the cause of a loss. `last_failure` is the error of the latest renewal, or empty if that one succeeded.
 inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view last_failure) {
   std::string reason;

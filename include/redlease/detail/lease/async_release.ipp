@@ -9,6 +9,7 @@
 
 #include "redlease/detail/background/exit_delay.hpp"
 #include "redlease/detail/lease/async.hpp"
+#include "redlease/detail/lease/guard_end.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -102,9 +103,9 @@ void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<Relea
 
 void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation) const {
   const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
-  if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
-  stop_work(guard);
-  MissedOnLost(guard).call();
+  GuardState* const first = GuardState::of(guard);
+  if (first == nullptr || first->in_forked_child()) return;
+  GuardEnd(*first).call_missed_on_lost();
   std::unique_ptr<GuardState> name = GuardState::take(guard);
   while (name) {
     std::unique_ptr<GuardState> next = std::move(name->next);

@@ -1,4 +1,5 @@
 // The members of the public class Guard. Most of them walk its list of GuardState, which has one element for each name.
+// A callback may call them while the owner moves the guard, so each reads `first_` only once.
 #include "redlease/guard.hpp"
 
 #include <fmt/format.h>
@@ -10,39 +11,49 @@
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
+#include "redlease/detail/lease/guard_end.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
+namespace {
 
-Guard::Guard(const Client& client, TargetView target, const LeaseOptions& options, const std::stop_token& stop) {
-  check_request(*Core::of(client), target, options);
-  auto result =
-      GuardBuilder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking).block();
-  first_ = std::move(result->first_);
+// Returns the state of a guard's first name. Throws LeaseLost if it has none.
+const GuardState& first_name_of(const Guard& guard) {
+  const GuardState* const first = GuardState::of(guard);
+  if (first == nullptr) throw LeaseLost({Errc::lost, "this guard has no lease, since it was moved from"});
+  return *first;
 }
 
-Guard::Guard(std::unique_ptr<GuardState> first) noexcept : first_(std::move(first)) {}
-Guard::Guard(Guard&&) noexcept = default;
-
-Guard& Guard::operator=(Guard&& other) noexcept {
-  if (&other == this) return *this;
-  // The work is stopped before the move, so that stop callbacks still find the old lease in this guard.
-  stop_work(*this);
-  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
-  first_ = std::move(other.first_);
-  return *this;
+bool are_all_held(const GuardState& first) noexcept {
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
+    if (!name->held()) return false;
+  }
+  return true;
 }
 
-Guard::~Guard() {
-  if (!first_) return;
-  stop_work(*this);
-  const MissedOnLost missed_on_lost(*this);
-  if (first_ && !first_->queues_release && !first_->in_forked_child())
-    (void)release_all(*first_, ReleasedBy::destructor);
-  missed_on_lost.call();
-  while (first_) {
-    std::unique_ptr<GuardState> name = std::move(first_);
-    first_ = std::move(name->next);
+// Returns the name that best explains why a guard is not held. After a release, that is still the one that was lost.
+const GuardState& name_to_blame(const GuardState& first) noexcept {
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
+    if (name->loss()) return *name;
+  }
+  return first;
+}
+
+// Ends a guard for its destructor, and returns its state. Returns null if a callback has taken that state away.
+std::unique_ptr<GuardState> end_for_destructor(Guard& guard, GuardState& first) noexcept {
+  const GuardEnd end(first);
+  if (end.is_state_gone()) return nullptr;
+  if (!first.queues_release && !first.in_forked_child()) (void)release_all(first, ReleasedBy::destructor);
+  end.call_missed_on_lost();
+  if (end.is_state_gone()) return nullptr;
+  return GuardState::take(guard);
+}
+
+// Destroys the state of a guard that has ended, or queues the releases that are still to be sent.
+void dispose_of_names(std::unique_ptr<GuardState> rest) noexcept {
+  while (rest) {
+    std::unique_ptr<GuardState> name = std::move(rest);
+    rest = std::move(name->next);
     if (name->in_forked_child()) {
       LeaseContext& context = name->lease.context;
       leak_inherited(std::move(name), context);
@@ -52,65 +63,109 @@ Guard::~Guard() {
   }
 }
 
-bool Guard::owns() const& noexcept { return first_ && !first_->released; }
+}  // namespace
+
+Guard::Guard(const Client& client, TargetView target, const LeaseOptions& options, const std::stop_token& stop) {
+  check_request(*Core::of(client), target, options);
+  auto result =
+      GuardBuilder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking).block();
+  first_ = GuardState::take(*result).release();
+}
+
+Guard::Guard(std::unique_ptr<GuardState> first) noexcept : first_(first.release()) {}
+Guard::Guard(Guard&& other) noexcept : Guard(GuardState::take(other)) {}
+
+// The callbacks of the old leases run before the new ones move in. Otherwise a callback that releases this guard would
+// release the new leases.
+Guard& Guard::operator=(Guard&& other) noexcept {
+  if (&other == this) return *this;
+  if (const GuardState* const first = first_) stop_work(*first);
+  Guard incoming(std::move(other));
+  if (GuardState* const first = first_) {
+    const GuardEnd end(*first);
+    end.call_missed_on_lost();
+    if (end.is_state_gone()) return *this;  // on_lost may have destroyed this guard, so `incoming` is released
+  }
+  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
+  first_ = GuardState::take(incoming).release();
+  return *this;
+}
+
+Guard::~Guard() {
+  // This is a loop because a callback may assign new leases to this guard.
+  while (GuardState* const first = first_) dispose_of_names(end_for_destructor(*this, *first));
+}
+
+bool Guard::owns() const& noexcept {
+  const GuardState* const first = first_;
+  return first != nullptr && !first->released;
+}
 
 bool Guard::held() const& noexcept {
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
-    if (!name->held()) return false;
-  }
-  return first_ != nullptr;
+  const GuardState* const first = first_;
+  return first != nullptr && are_all_held(*first);
 }
 
 void Guard::ensure_held() const& {
-  if (!first_) (void)fence_of(nullptr);  // throws a LeaseLost that says why this guard has no lease
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
-    if (!name->held()) throw LeaseLost({Errc::lost, with_sentence(name->not_held_error().detail, "Stop the work")});
-  }
+  const GuardState& first = first_name_of(*this);
+  if (are_all_held(first)) return;
+  throw LeaseLost({Errc::lost, with_sentence(name_to_blame(first).not_held_error().detail, "Stop the work")});
 }
 
 void Guard::report_progress() const noexcept {
-  if (!first_ || !first_->entry.progress.has_timeout()) return;
-  const Deadline now = first_->lease.now();
-  for (GuardState* name = first_.get(); name != nullptr; name = name->next.get()) name->entry.progress.report(now);
+  GuardState* const first = first_;
+  if (first == nullptr || !first->entry.progress.has_timeout()) return;
+  const Deadline now = first->lease.now();
+  for (GuardState* name = first; name != nullptr; name = name->next.get()) name->entry.progress.report(now);
 }
 
 std::stop_token Guard::stop_token() const& noexcept {
-  if (owns() && !first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
+  GuardState* const first = first_;
+  if (first != nullptr && !first->released && !first->in_forked_child())
+    return first->renewer().stop_source(first->entry).get_token();
   std::stop_source stopped;
   stopped.request_stop();
   return stopped.get_token();
 }
 
 Deadline Guard::deadline() const& noexcept {
-  Deadline earliest = first_ ? Deadline::max() : Deadline::min();
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get())
+  const GuardState* const first = first_;
+  Deadline earliest = first != nullptr ? Deadline::max() : Deadline::min();
+  for (const GuardState* name = first; name != nullptr; name = name->next.get())
     earliest = std::min(earliest, name->entry.deadline.load());
   return earliest;
 }
 
 std::optional<LossCause> Guard::loss() const& noexcept {
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+  for (const GuardState* name = first_; name != nullptr; name = name->next.get()) {
     if (const auto cause = name->loss()) return cause;
   }
   return std::nullopt;
 }
 
-const LeaseKey& Guard::key() const noexcept { return first_ ? first_->lease.context.key : no_key(); }
-
-const std::string& Guard::full_key() const noexcept {
-  return first_ ? first_->lease.context.full_key() : no_key().str();
+const LeaseKey& Guard::key() const noexcept {
+  const GuardState* const first = first_;
+  return first != nullptr ? first->lease.context.key : no_key();
 }
 
-const OwnerToken& Guard::token() const& noexcept { return first_ ? first_->lease.token : no_token(); }
+const std::string& Guard::full_key() const noexcept {
+  const GuardState* const first = first_;
+  return first != nullptr ? first->lease.context.full_key() : no_key().str();
+}
+
+const OwnerToken& Guard::token() const& noexcept {
+  const GuardState* const first = first_;
+  return first != nullptr ? first->lease.token : no_token();
+}
 
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
-  if (!first_) throw LeaseLost({Errc::lost, "this guard has no lease, since it was moved from"});
-  if (!first_->lease.fenced) {
+  const GuardState& first = first_name_of(*this);
+  if (!first.lease.fenced) {
     throw std::logic_error(
         fmt::format("redlease: lease {} has no fencing token, since it was acquired with fenced = false",
-                    in_quotes(first_->lease.context.key.str())));
+                    in_quotes(first.lease.context.key.str())));
   }
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
     if (key == nullptr || name->lease.context.key == *key) return to_integer(name->lease.fence);
   }
   throw std::invalid_argument(fmt::format("redlease: {} is none of this guard's names", in_quotes(key->str())));
@@ -118,7 +173,7 @@ std::uint64_t Guard::fence_of(const LeaseKey* key) const {
 
 std::vector<Guard::Grant> Guard::grants() const& {
   std::vector<Grant> all;
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+  for (const GuardState* name = first_; name != nullptr; name = name->next.get()) {
     const LeaseState& lease = name->lease;
     all.push_back(
         {.key = lease.context.key,
@@ -133,12 +188,15 @@ std::vector<Guard::Grant> Guard::grants() const& {
 }
 
 ReleaseOutcome Guard::release() noexcept {
-  if (!first_) return ReleaseOutcome::not_held;
-  const bool released_by_callback = !stop_work(*this);
-  if (released_by_callback) return ReleaseOutcome::not_held;
-  const MissedOnLost missed_on_lost(*this);
-  const ReleaseOutcome outcome = release_all(*first_, ReleasedBy::call);
-  missed_on_lost.call();
+  GuardState* const first = first_;
+  if (first == nullptr) return ReleaseOutcome::not_held;
+  const bool was_owned = !first->released;
+  const GuardEnd end(*first);
+  if (end.is_state_gone()) return ReleaseOutcome::not_held;
+  // If a callback has made the release meanwhile, last_error() keeps the result of that one.
+  if (was_owned && first->released) return ReleaseOutcome::not_held;
+  const ReleaseOutcome outcome = release_all(*first, ReleasedBy::call);
+  end.call_missed_on_lost();
   return outcome;
 }
 
@@ -148,7 +206,7 @@ ReleaseOutcome Guard::cancel() noexcept {
 }
 
 const Error& Guard::last_error() const& noexcept {
-  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+  for (const GuardState* name = first_; name != nullptr; name = name->next.get()) {
     if (name->lease.error().code) return name->lease.error();
   }
   return no_error();

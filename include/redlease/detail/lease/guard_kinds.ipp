@@ -109,9 +109,10 @@ Target<SemaphoreGuard> semaphore(const LeaseKey& key, SemaphoreOptions options) 
 }
 
 std::optional<SemaphoreGuard::Slot> SemaphoreGuard::slot() const& {
-  const FencingToken fence{fence_of(nullptr)};
-  if (!has_slot(share_of(token().str()))) return std::nullopt;
-  return Slot{GuardState::of(*this)->lease.slot, fence};
+  const GuardState* const first = GuardState::of(*this);
+  const FencingToken fence{fence_of(nullptr)};  // throws if this guard was moved from
+  if (!has_slot(share_of(first->lease.token.str()))) return std::nullopt;
+  return Slot{first->lease.slot, fence};
 }
 
 Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {

@@ -1,6 +1,7 @@
 #pragma once
 // The state behind a Guard: a linked list with one GuardState for each of its names. GuardBuilder makes the list, and
 // the members of Guard use it on the program's threads. The Renewer's thread updates only `entry`.
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,8 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// One lease of a Guard. While the Renewer renews it, the current deadline and loss are in `entry`, and those in `lease`
-// are out of date.
+// One lease of a Guard. Its current deadline and loss are in `entry`, where any thread may read them. Those in `lease`
+// are out of date until the release, and a callback may be making that release while the work asks for them.
 struct GuardState {
   // `loss_callback` may be null if the guard has no on_lost. Call start_renewals() next.
   GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<LossCallback> loss_callback) noexcept;
@@ -22,8 +23,13 @@ struct GuardState {
 
   static Guard make_guard(std::unique_ptr<GuardState> first) noexcept { return Guard(std::move(first)); }
   // Returns the state of the guard's first name, or null if the guard has no leases.
-  static GuardState* of(const Guard& guard) noexcept { return guard.first_.get(); }
-  static std::unique_ptr<GuardState> take(Guard& guard) noexcept { return std::move(guard.first_); }
+  static GuardState* of(const Guard& guard) noexcept { return guard.first_; }
+  // Leaves the guard without leases, and returns their state.
+  static std::unique_ptr<GuardState> take(Guard& guard) noexcept {
+    std::unique_ptr<GuardState> first(guard.first_.exchange(nullptr));
+    if (first && first->entry.loss_callback) ++first->entry.loss_callback->guard_end.moves;
+    return first;
+  }
 
   Renewer& renewer() const { return lease.core().services.get().renewer; }
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
@@ -41,41 +47,22 @@ struct GuardState {
   // Ends the renewals, and begins the release. Returns nothing if there is nothing to release.
   std::optional<LeaseState::Releasing> begin_release(ReleasedBy) noexcept;
   ReleaseOutcome release(ReleasedBy) noexcept;
+  // If a step of the release has found the lease lost, lets loss() tell that.
+  void publish_loss() noexcept {
+    if (lease.cause) entry.loss.store(*lease.cause);
+  }
 
   LeaseState lease;
   RenewalEntry entry;
   std::unique_ptr<GuardState> next;  // the guard's next name
-  bool released{false};
-  bool queues_release{false};  // the guard's destructor does not wait for the server: see queue_release()
+  std::atomic<bool> released{false};
+  std::atomic<bool> waives_min_hold{false};  // see waive_min_hold()
+  bool queues_release{false};                // the guard's destructor does not wait for the server: see queue_release()
 
  private:
   // Ends the renewals, and copies the current deadline and loss from `entry` into `lease`.
   void unregister() noexcept;
   bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
-};
-
-// Requests a stop on the stop tokens that the guard has handed out. Call it before the release, so that the work is
-// told to stop before anybody else can have the lease. Returns false if a stop callback has released the guard, and may
-// have destroyed it.
-bool stop_work(const Guard&) noexcept;
-
-// The call of on_lost that a release owes to a guard which was lost before the release began. After a pause of the
-// process, the work often notices a loss and releases the guard before any background thread has run.
-//
-// A loss that only the release's reply shows gets no such call. The work is over by then, and its owner may be holding
-// a lock that on_lost takes, or may already have destroyed what on_lost uses.
-class MissedOnLost {
- public:
-  // Finds out whether the guard is lost. Construct this object before the release.
-  explicit MissedOnLost(const Guard&) noexcept;
-  // If the guard was lost, calls on_lost on this thread, unless it has been called before. It may destroy the guard.
-  void call() const noexcept {
-    if (loss_callback_) loss_callback_->lose_at_release(cause_);
-  }
-
- private:
-  std::shared_ptr<LossCallback> loss_callback_;
-  LossCause cause_{};
 };
 
 // These functions pause LeaseOptions::progress_timeout, and let it run anew from now.

@@ -29,12 +29,12 @@ RenewalPlan first_plan(const LeaseState& lease, const LeaseOptions& options) noe
 }
 
 struct PendingRelease {
-  LeaseState* lease;
+  GuardState* name;
   LeaseState::Releasing releasing;
 };
 
 Task<void> send_pending(PendingRelease& pending, Signal& ended) {
-  pending.releasing.result = co_await pending.lease->send_release(pending.releasing);
+  pending.releasing.result = co_await pending.name->lease.send_release(pending.releasing);
   ended.set();
 }
 
@@ -64,14 +64,16 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
             first_plan(lease, options), std::move(loss_callback)) {}
 
 bool GuardState::held() const noexcept {
-  if (released || in_forked_child()) return false;
+  if (in_forked_child()) return false;
   // in_time() takes no lock, and is almost always true. If it is false, loss() decides, because it first waits for any
   // renewal reply that the Renewer is handling at this moment.
-  return in_time() || !loss();
+  if (!in_time() && loss()) return false;
+  return !released;
 }
 
 std::optional<LossCause> GuardState::loss() const noexcept {
-  if (released || in_forked_child()) return lease.loss();
+  if (in_forked_child()) return std::nullopt;
+  if (released) return entry.loss.load();
   if (const auto signalled = entry.loss.load()) return signalled;
   if (lease.now() < entry.deadline.load()) return std::nullopt;
   // The deadline seems to have passed, but the Renewer may be handling a successful renewal right now. Wait for that
@@ -82,14 +84,16 @@ std::optional<LossCause> GuardState::loss() const noexcept {
 }
 
 Error GuardState::not_held_error() const {
-  if (released || in_forked_child()) return lease.not_held_error();
-  const std::shared_ptr<const std::string> failure = renewer().last_failure(entry);
-  return no_longer_held(lease.context.key.str(), lease.core().server,
-                        loss_reason(loss().value_or(LossCause::deadline), lease.context.ttl, failure ? *failure : ""));
+  if (in_forked_child()) return lease.not_held_error();
+  std::string reason(released_reason);
+  if (const std::optional<LossCause> cause = loss()) {
+    const std::shared_ptr<const std::string> failure = renewer().last_failure(entry);
+    reason = loss_reason(*cause, lease.context.ttl, failure ? *failure : "");
+  }
+  return no_longer_held(lease.context.key.str(), lease.core().server, reason);
 }
 
 void GuardState::unregister() noexcept {
-  released = true;
   renewer().unregister(entry);
   const auto signalled = entry.loss.load();
   // The guard's deadline can be earlier than the one that its lease began with only because of max_hold.
@@ -104,17 +108,22 @@ void GuardState::unregister() noexcept {
 std::optional<LeaseState::Releasing> GuardState::begin_release(ReleasedBy by) noexcept {
   // A second call of release() gets an error from the lease. A destructor needs none, and would have to allocate it.
   if (released && by == ReleasedBy::destructor) return std::nullopt;
-  // on_lost may call release() while another release waits for it in unregister(). The lease does not know yet that its
-  // loss has been reported, so leave it to that other release.
-  if (released && lease.phase == LeaseState::Phase::held) return std::nullopt;
-  if (!released && !in_forked_child()) unregister();
-  return lease.begin_release(by);
+  if (in_forked_child()) return lease.begin_release(by);
+  if (lease.phase == LeaseState::Phase::held) unregister();
+  if (waives_min_hold) lease.context.min_hold = {};
+  std::optional<LeaseState::Releasing> releasing = lease.begin_release(by);
+  // The loss is published first, because loss() no longer looks at the deadline once the lease counts as released.
+  publish_loss();
+  released = true;
+  return releasing;
 }
 
 ReleaseOutcome GuardState::release(ReleasedBy by) noexcept {
   std::optional<LeaseState::Releasing> releasing = begin_release(by);
   if (!releasing) return ReleaseOutcome::not_held;
-  return lease.await_release(*releasing, by);
+  const ReleaseOutcome outcome = lease.await_release(*releasing, by);
+  publish_loss();
+  return outcome;
 }
 
 ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
@@ -124,7 +133,7 @@ ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
   for (GuardState* name = &first; name != nullptr; name = name->next.get()) {
     std::optional<LeaseState::Releasing> releasing = name->begin_release(by);
     if (releasing) {
-      releases.push_back({&name->lease, *std::move(releasing)});
+      releases.push_back({name, *std::move(releasing)});
     } else {
       outcome = ReleaseOutcome::not_held;
     }
@@ -137,33 +146,14 @@ ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
   bool any_failed = false;
   for (PendingRelease& pending : releases) {
     if (!nothing_left(pending.releasing.result.outcome)) any_failed = true;
-    outcome = worse(outcome, pending.lease->end_release(pending.releasing));
+    outcome = worse(outcome, pending.name->lease.end_release(pending.releasing));
+    pending.name->publish_loss();
   }
   if (by == ReleasedBy::destructor && any_failed) {
     for (GuardState* name = &first; name != nullptr; name = name->next.get())
       name->lease.context.drop_handle(timeout_ends);
   }
   return outcome;
-}
-
-bool stop_work(const Guard& guard) noexcept {
-  const GuardState* const first = GuardState::of(guard);
-  if (first == nullptr || first->in_forked_child() || !first->entry.has_stop_source) return true;
-  // The pointer is copied because a stop callback may destroy the guard.
-  const std::shared_ptr<LossCallback> loss_callback = first->entry.loss_callback;
-  return loss_callback->stop_for_release();
-}
-
-MissedOnLost::MissedOnLost(const Guard& guard) noexcept {
-  if (!guard.owns()) return;
-  for (const GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get()) {
-    if (!name->entry.loss_callback || !name->entry.loss_callback->has_on_lost()) return;
-    const std::optional<LossCause> cause = name->loss();
-    if (!cause) continue;
-    loss_callback_ = name->entry.loss_callback;
-    cause_ = *cause;
-    return;
-  }
 }
 
 void pause_progress_timer(const Guard& guard) noexcept {
@@ -180,8 +170,7 @@ void start_progress_timer(const Guard& guard) noexcept {
 }
 
 void waive_min_hold(const Guard& guard) noexcept {
-  for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get())
-    name->lease.context.min_hold = {};
+  for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get()) name->waives_min_hold = true;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,6 +1,7 @@
 #pragma once
 // What the client knows about one lease, and the code that renews it by hand and releases it. A Lease owns one
-// LeaseState, and a guard owns one for each of its names. Only one thread at a time may use it.
+// LeaseState, and a guard owns one for each of its names. Only one thread at a time may change it. While a
+// callback releases a guard, the work may still read the members that a release leaves alone, such as the fence.
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -121,8 +122,12 @@ struct LeaseState {
   LeaseContext context;
   OwnerToken token;
   std::uint32_t slot{0};  // the slot number, if the lease is a single permit of a semaphore
-  Phase phase{Phase::adopted};
+  Phase phase : 2 {Phase::adopted};
   bool loss_reported : 1 {false};
+  // How the lease was lost. In the phase `held`, it is the cause to report once the deadline has passed.
+  std::optional<LossCause> cause{};
+  // A release does not change the following bits. Keep them apart from those above: adjacent bit-fields are one memory
+  // location, so reading `fenced` would race with a release on another thread.
   bool contended : 1 {false};   // we waited for the lease, so others may be waiting too
   bool partial : 1 {false};     // some servers of a quorum lack the lease, so a guard renews it early
   bool fenced : 1 {true};       // false if the program has asked for a lease without a fencing token
@@ -130,8 +135,6 @@ struct LeaseState {
   // True if the lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so
   // that the server need not look them up.
   bool knows_grant : 1 {false};
-  // How the lease was lost. In the phase `held`, it is the cause to report once the deadline has passed.
-  std::optional<LossCause> cause{};
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   MetaCoverage meta{};

@@ -82,7 +82,7 @@ std::optional<LossCause> LeaseState::loss() const noexcept {
 }
 
 Error LeaseState::not_held_error() const {
-  std::string reason = "it was released or abandoned";
+  std::string reason(released_reason);
   if (phase == Phase::adopted) reason = "it was adopted, and counts as held only after renew()";
   if (context.in_forked_child()) reason = "it belongs to the parent of this process";
   if (const auto known = loss()) reason = loss_reason(*known, context.ttl, extras ? extras->last_failure : "");

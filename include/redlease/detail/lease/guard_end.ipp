@@ -1,0 +1,47 @@
+// The functions in this file copy the pointer to a LossCallback before they call it or wait for it, because the
+// program's callback may destroy the guard meanwhile.
+#include "redlease/detail/lease/guard_end.hpp"
+
+#include <optional>
+#include <utility>
+
+namespace redlease::inline v0::detail {
+
+void stop_work(const GuardState& first) noexcept {
+  if (first.in_forked_child() || !first.entry.has_stop_source) return;
+  const std::shared_ptr<LossCallback> loss_callback = first.entry.loss_callback;
+  loss_callback->stop();
+}
+
+// The order of the steps matters. on_lost is cancelled only after the stop callbacks, because one of them may wait for
+// work that hangs until on_lost ends it. And the mutex is locked only after on_lost has returned, because on_lost needs
+// it to release the guard.
+void GuardEnd::wait_for_callbacks(GuardState& first) noexcept {
+  shared_ = first.entry.loss_callback;
+  moves_before_ = shared_->guard_end.moves;
+  stop_work(first);
+  if (is_state_gone()) return;
+
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
+    const std::shared_ptr<LossCallback> loss_callback = name->entry.loss_callback;
+    loss_callback->cancel();
+    if (is_state_gone()) return;
+  }
+
+  lock_ = std::unique_lock(shared_->guard_end.mutex);
+  if (is_state_gone()) return;
+  const bool had_begun = std::exchange(shared_->guard_end.has_begun, true);
+  if (!had_begun && shared_->has_on_lost()) find_missed_loss(first);
+}
+
+void GuardEnd::find_missed_loss(const GuardState& first) noexcept {
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
+    const std::optional<LossCause> cause = name->loss();
+    if (!cause) continue;
+    missed_ = name->entry.loss_callback;
+    cause_ = *cause;
+    return;
+  }
+}
+
+}  // namespace redlease::inline v0::detail
