@@ -757,7 +757,7 @@ mutant 'the first sentinel that replies is not trusted at once' route/sentinel/s
   sentinel_virtual_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
 mutant 'a replica is not taken for the primary' route/sentinel/sentinel_query.ipp 's/role.items\[0\].text != "master"/false/' \
   sentinel_virtual_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
-mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
+mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^      primary_->given_up.request_stop();$/d' \
   failover_virtual_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
 
 # --- Clusters ---
@@ -800,32 +800,79 @@ mutant 'replaced nodes: the last pass has the longest timeout' route/cluster/slo
   '/ timeout = max_timeout();/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileASlowKnownNodeAnswers
 mutant 'replaced nodes: idle connections are tried before the cluster is given up' route/cluster/slot_refresher.ipp \
-  '/start_probes_(loop_.now()/d' \
+  '/uses_new_connections_ && was_slow/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionWorks
 mutant 'replaced nodes: idle connections are tried although the name changes late' route/cluster/slot_refresher.ipp \
   's/= has_rival || /= /' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedIfTheNameChangesLateInASearch
-mutant 'replaced nodes: an idle connection may send a large map' route/cluster/slot_refresher.ipp \
+mutant 'replaced nodes: an idle connection may send a large map' route/cluster/slot_query.ipp \
   '/raise_size_limits/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionSendsALargeMap
-mutant 'replaced nodes: the connections for renewals are tried too' backend/redis/cluster_router.ipp \
-  '/renewals_->lock_and_probe/d' \
-  cluster_virtual_test UnknownSuccessors.AreNotUsedWhileRenewalsWork
-mutant 'replaced nodes: a search of the renewal loop tries the connections for calls too' backend/redis/cluster_router.ipp \
-  '/calls_->lock_and_probe/d' \
-  cluster_virtual_test UnknownSuccessors.AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks
-mutant 'replaced nodes: each later search of the renewal loop does so again' backend/redis/cluster_router.ipp \
-  '/^      is_probe_starter_busy_ = false/d' \
-  cluster_virtual_test UnknownSuccessors.AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks
-mutant 'replaced nodes: a node that has joined another cluster does not keep ours' route/cluster/slot_refresher.ipp \
-  's/ || topology.check_member(member.endpoint, \*map)//' \
+mutant 'replaced nodes: a node that has joined another cluster does not keep ours' route/cluster/cluster_topology.ipp \
+  's/if (map_.nodes.empty() || same_cluster(map_, map))/if (true)/' \
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster
 mutant 'replaced nodes: the map of a former node introduces its successors' route/cluster/slot_refresher.ipp \
-  '/topology.adopt(member.endpoint/d' \
+  '/on_result(attempt, .std::move(map));/d' \
   cluster_virtual_test UnknownSuccessors.AreUsedIfAFormerNodeListsThem
 mutant 'replaced nodes: a node whose address has a successor does not keep the cluster' route/cluster/slot_refresher.ipp \
-  's/return is_slow && /return /' \
+  's/ && was_slow//' \
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAReplacedNodeKeepsItsConnection
+mutant 'replaced nodes: the connection to a node that has left is given up' route/cluster/map_connections.ipp \
+  '/connection->retire();/d' \
+  cluster_virtual_test ReplacedNodes.IdleConnectionToANodeThatHasLeftIsGivenUp
+
+# --- Connections in an outage ---
+mutant 'storms: a sentinel is asked on the open connection' route/sentinel/sentinels.ipp \
+  's/home_.now() >= replace_at ||/true ||/' \
+  server_faults_virtual_test Storm/FailedPrimary.IsDead/Sentinel
+mutant 'storms: so is a sentinel behind one address' route/sentinel/sentinels.ipp \
+  's/return !has_accepted_ && /return /' \
+  server_faults_virtual_test Storm/FailedPrimary.IsDead/SentinelsBehindOneAddress
+mutant 'storms: an outdated sentinel is left' route/sentinel/sentinels.ipp \
+  '/if (!has_majority()) replace_at/d' \
+  server_faults_virtual_test OpenSentinelConnection.IsLeftIfItsSentinelIsOutdated
+mutant 'storms: one open connection confirms no new server' route/sentinel/sentinels.ipp \
+  's/return !has_accepted_ && /return false \&\& /' \
+  sentinel_test SentinelPrimaryAddress.AddressReusedAfterMissedFailoverGrantsNothing
+mutant 'storms: the slot map is read on an open connection' route/cluster/slot_refresher.ipp \
+  '/if (!uses_new_connections_) co_await/d' \
+  server_faults_virtual_test Storm/FailedPrimary.IsSilent/Cluster
+mutant 'storms: a connection for the slot map is kept' route/cluster/map_connections.ipp \
+  '/^      keep(node/d' \
+  server_faults_virtual_test Storm/FailedPrimary.IsDead/ClusterOfOneShard
+mutant 'storms: connected nodes are asked first' route/cluster/slot_refresher.ipp \
+  '/put_connected_first/d' \
+  server_faults_virtual_test Storm/FailedPrimary.IsDead/OneShardOfMany
+mutant 'storms: connected nodes take turns' route/cluster/map_connections.ipp \
+  '/turn_ = (turn_/d' \
+  server_faults_virtual_test SlotMapConnections.NodeWithAnOutdatedMapDoesNotDelayAFailover
+mutant 'storms: the slot map is confirmed on a new connection' route/cluster/slot_refresher.ipp \
+  '/confirmation_.spawn/d' \
+  server_faults_virtual_test RefusingServer.SecondOfClusterDownReplacesNoConnection
+mutant 'storms: failed connections do not lengthen a refresh' backend/redis/cluster_router.ipp \
+  's/const UntilReplaced attempt/refresher_.allow(cancellation); &/' \
+  server_faults_virtual_test ClusterAtNewAddresses.IsFoundSoonAfterALongOutage
+mutant 'storms: a short refusal is waited out' backend/redis/execute.ipp \
+  's/return !has_lasted;/return false;/' \
+  server_faults_virtual_test RefusingServer.SecondOfClusterDownReplacesNoConnection
+mutant 'storms: Clients wait out a refusal for different times' resp/replacement_pace.hpp \
+  's/ + loop.random_below(min_refusal)//' \
+  server_faults_virtual_test RefusingServer.ClientsReplaceTheirConnectionsAtDifferentTimes
+mutant 'storms: a slow handshake may finish' resp/slow_handshake.hpp \
+  's/std::max(attempt.deadline, until)/attempt.deadline/' \
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+mutant 'storms: no handshake starts beside a slow one' resp/link_connect.ipp \
+  '/dialer_.is_shaking_hands()) return;/d' \
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+mutant 'storms: a slow handshake is not repeated soon' resp/link_connect.ipp \
+  's/while (is_replacement_paused())/while (false)/' \
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+mutant 'storms: a refresh joins a slow handshake' route/cluster/map_connections.ipp \
+  '/is_shaking_hands()) return running/d' \
+  tls_test SlowHandshake.FinishesForTheSlotMap
+mutant 'storms: handshakes at a new primary take turns' route/sentinel/primary_dialer.ipp \
+  '/extension.spawn/d' \
+  tls_test SlowHandshake.CallsAndRenewalsTakeTurnsAtAPrimaryThatHasFailed
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
@@ -935,7 +982,7 @@ mutant 'near the deadline, a reply is not judged by the cached time' background/
   renewal_virtual_test RenewalThread.ReplyThatIsAppliedJustAfterTheDeadlineExtendsNothing
 mutant "the progress timer restarts for each of a guard's names" lease/guard_state.ipp 's/name->entry.progress.start(now)/first->entry.progress.start(now)/' \
   renewal_virtual_test Progress.WaitForALaterNameDoesNotCount/server
-mutant 'a release by on_lost does not report the loss again' lease/guard_state.ipp '/if (released && lease.phase == /d' \
+mutant 'a release by on_lost does not report the loss again' lease/guard_state.ipp '/lease.loss_reported = signalled/d' \
   renewal_virtual_test LossAtRelease.OnLostMayReleaseTheGuardWhoseDestructorWaitsForIt
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
   renewal_virtual_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain

@@ -122,6 +122,16 @@ TEST_F(ReplacedNodes, WaiterSubscribesAtTheSuccessor) {
   EXPECT_TRUE(eventually([&] { return served.load(); }, 100ms));
 }
 
+// Otherwise each later refresh would ask there in vain, and then open a new connection.
+TEST_F(ReplacedNodes, IdleConnectionToANodeThatHasLeftIsGivenUp) {
+  ASSERT_TRUE(cluster.grants(client, 1s));
+  sim::Node& former = replace(0);
+  leave_cluster(former);
+  cluster.primary(1).kill();
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>(cluster.key_at(1), {.wait = 3s})), AcquireOutcome::acquired);
+  EXPECT_EQ(former.redis().connections(), 0U);
+}
+
 // The URL leads nowhere, so the Client can recognize its cluster only by the IDs that it has learned along the way.
 TEST_F(ReplacedNodes, NewNodeIdsAreLearned) {
   const LeaseGuard guard(client, key);
@@ -154,11 +164,10 @@ TEST_F(ReplacedNodes, StaleNameCostsFewConnections) {
   EXPECT_TRUE(cluster.grants(client, 1s));
 }
 
-// About 35 of these connections only ask for the slot map.
 TEST_F(ReplacedNodes, ClusterThatIsDownGetsFewConnections) {
   ASSERT_TRUE(cluster.grants(client, 1s));
   for (sim::Node& node : cluster.nodes()) cluster.set_cluster_down(node, true);
-  EXPECT_LE(connections_under_load(), 45U);
+  EXPECT_LE(connections_under_load(), 6U);
 }
 
 TEST_F(ReplacedNodes, RedirectionToAnotherNodeReplacesNoConnection) {
@@ -172,7 +181,7 @@ TEST_F(ReplacedNodes, RedirectionToAnotherNodeReplacesNoConnection) {
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
     std::this_thread::sleep_for(20ms);
   }
-  EXPECT_EQ(connections(), 4U) << "only the slot map is read again";
+  EXPECT_EQ(connections(), 3U) << "the slot map is read again on an open connection";
 }
 
 // In these tests the cluster lists its nodes by their addresses, and only the URL has a host name. The Client has been
@@ -247,35 +256,32 @@ TEST_F(UnknownSuccessors, AreNotUsedWhileAnIdleConnectionSendsALargeMap) {
   EXPECT_FALSE(acquires_within(2min));
 }
 
-TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWork) {
+// One guard's node falls silent and the program makes no calls, so only the failing renewals search for the cluster.
+// A search asks on the connections of its own loop, here that of the other guard's renewals.
+TEST_F(UnknownSuccessors, AreNotUsedForRenewalsWhileOtherRenewalsWork) {
+  sim::Host& silent = known.primary(1).host();
+  sim::unblock(sim::Host::current(), silent);
   sim::unblock(sim::Host::current(), known.primary().host());
-  const LeaseGuard guard(client, known.key_at(0));
-  ASSERT_TRUE(renewed_again(guard));
-  sim::connections(known.primary().host()).front()->cut(sim::Socket::Cut::close);  // the connection for calls
+  const LeaseGuard working(client, known.key_at(0));
+  const LeaseGuard failing(client, known.key_at(1), {.ttl = 5min});
+  ASSERT_TRUE(renewed_again(working));
+  sim::block(sim::Host::current(), silent);
   drop_only_new_connections(known.primary());
-  EXPECT_FALSE(acquires_within(2min));
-  EXPECT_TRUE(guard.held());
+  std::this_thread::sleep_for(3min);
+  sim::unblock(sim::Host::current(), silent);
+  std::this_thread::sleep_for(3min);
+  EXPECT_TRUE(working.held());
+  EXPECT_TRUE(failing.held());
 }
 
-// The guard has not been renewed yet, so renewals have no connection of their own, and use the one for calls.
+// The guard has not been renewed yet, so renewals have no connection of their own, and use the one for calls. Their
+// search finds no open connection, so it takes a known node that accepts a new one.
 TEST_F(UnknownSuccessors, AreNotUsedWhileRenewalsWorkOnTheConnectionForCalls) {
   sim::unblock(sim::Host::current(), known.primary().host());
+  sim::unblock(sim::Host::current(), known.replicas(2).front()->host());
   const LeaseGuard guard(client, known.key_at(0));
   drop_only_new_connections(known.primary());
   std::this_thread::sleep_for(2min);
-  EXPECT_TRUE(guard.held());
-}
-
-// The guard's node falls silent and the program makes no calls, so only the failing renewals search for the cluster.
-TEST_F(UnknownSuccessors, AreNotUsedForRenewalsWhileAnIdleConnectionForCallsWorks) {
-  sim::Host& guards_node = known.primary(1).host();
-  sim::unblock(sim::Host::current(), guards_node);
-  const LeaseGuard guard(client, known.key_at(1), {.ttl = 5min});
-  sim::block(sim::Host::current(), guards_node);
-  drop_only_new_connections(known.primary());
-  std::this_thread::sleep_for(3min);
-  sim::unblock(sim::Host::current(), guards_node);
-  std::this_thread::sleep_for(3min);
   EXPECT_TRUE(guard.held());
 }
 
@@ -316,7 +322,8 @@ TEST_F(UnknownSuccessors, AreUsedAlthoughAReplacedNodeKeepsItsConnection) {
   const std::string address = known.primary().host().ip;
   drop_only_new_connections(known.primary());
   unknown.replicas().front()->host().ip = address;
-  EXPECT_TRUE(acquires_within(10s));
+  // The open connection is believed until its map is to be confirmed on a new one.
+  EXPECT_TRUE(acquires_within(15s));
 }
 
 }  // namespace

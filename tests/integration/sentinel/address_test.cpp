@@ -181,6 +181,22 @@ TEST_F(SentinelPrimaryAddress, RestartedPrimaryKeepsItsLeases) {
   EXPECT_TRUE(acquires_at(newcomer, server));
 }
 
+TEST_F(SentinelPrimaryAddress, OutageOpensNewConnectionsOnlyForAUserWithoutUnsubscribe) {
+  const LoneSentinel second(server, 1);
+  RawClient raw(sentinel.unix_url());
+  Client both(fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/mymaster", network.port(), second.port()));
+  ASSERT_TRUE(acquires_at(both, server, 30s));
+  server.kill();
+  const std::size_t before = network.connections();
+  EXPECT_FALSE(acquires_at(both, server, 1s));
+  EXPECT_EQ(network.connections(), before);
+
+  if (raw.command({"ACL", "SETUSER", "default", "-unsubscribe"}).text != "OK") GTEST_SKIP() << "needs Sentinel 6.2";
+  server.restart();
+  EXPECT_TRUE(acquires_at(both, server, 10s));
+  EXPECT_GT(network.connections(), before);
+}
+
 TEST_F(SentinelPrimaryAddress, UserWithoutInfoStillConnects) {
   RawClient(server.unix_url()).command({"ACL", "SETUSER", "app", "on", ">word", "~*", "+@all", "-info"});
   Client restricted(fmt::format("redis+sentinel://app:word@127.0.0.1:{}/mymaster", sentinel.port()));

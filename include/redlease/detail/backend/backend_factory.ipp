@@ -64,7 +64,6 @@ BackendFactory cluster_factory(const ServerConfig& seeds, const NodeConfig& conf
     const auto topology = std::make_shared<ClusterTopology>(seeds);
     auto renewals = std::make_unique<ClusterRouter>(engine.renewal_loop, topology, config.for_renewals());
     auto calls = std::make_unique<ClusterRouter>(engine.call_loop, topology, config);
-    ClusterRouter::pair(*calls, *renewals);
     engine.calls = std::make_unique<RedisBackend>(std::move(calls), seeds.display);
     engine.renewals = std::make_unique<RedisBackend>(std::move(renewals), seeds.display);
   };
@@ -146,9 +145,11 @@ BackendFactory make_backend_factory(std::string_view url, const ClientOptions& o
   for (ServerConfig& server : servers) {
     server.client_name = options.name;
     server.checks_eviction = true;
+    server.connects_in_background = true;
     server.credential_cache = credentials;
     server.has_connected = std::make_shared<std::atomic<bool>>(false);
     for (ServerConfig& sentinel : server.sentinels) {
+      sentinel.connects_in_background = true;
       sentinel.has_connected = std::make_shared<std::atomic<bool>>(false);
       // Sentinels have their own users, and most need no login at all, so they would refuse the primary's credentials.
       // A sentinel therefore uses the credentials provider only if the URL gives it a user but no password.

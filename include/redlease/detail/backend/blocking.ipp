@@ -19,7 +19,8 @@ std::unique_ptr<Dialer> make_dialer(Loop& loop, const ServerConfig& server) {
 }
 
 Task<std::optional<Error>> refresh_once(Loop& loop, ClusterTopology& topology, const Cancellation& cancellation) {
-  SlotRefresher refresher(loop, topology, [](Deadline) {});  // there are no open connections to probe
+  const auto no_connection = [](const ServerConfig&) -> Connection* { return nullptr; };
+  SlotRefresher refresher(loop, topology, no_connection);
   co_return co_await refresher.refresh(cancellation);
 }
 

@@ -28,7 +28,7 @@ struct Engine {
 
   Loop call_loop, renewal_loop;
   Sleepers sleepers{call_loop};
-  std::unique_ptr<Backend> calls, renewals;  // in this order, because a cluster's `renewals` uses `calls`
+  std::unique_ptr<Backend> calls, renewals;
 };
 
 // Creates the backends for a Client's URL. The Client keeps it, because a forked child needs new backends.

@@ -30,6 +30,9 @@ struct ServerConfig : Endpoint {
   // Whether the handshake includes CLUSTER SLOTS. Each connection to a cluster's node begins with that command, and
   // sending it separately would cost a round trip.
   bool asks_for_slots{false};
+  // Whether an attempt to connect may outlast the call that needs it. That is so in a Client, but not in the checks of
+  // `doctor`, which wait for the attempt itself.
+  bool connects_in_background{false};
   TlsOptions tls{};
   std::shared_ptr<TlsLoader> tls_loader{};              // loads the files of `tls`: see set_up_tls()
   std::shared_ptr<const TlsContext> tls_context{};      // the Dialer sets it for each connection with TLS

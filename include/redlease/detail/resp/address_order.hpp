@@ -22,6 +22,7 @@ struct ChosenAddress {
   SocketAddress address{};
   std::size_t choices{1};  // how many addresses the host name had in all
   Deadline tried_at{};     // when the attempt to connect got to this address
+  Deadline accepted_at{};  // when the address accepted the connection
 };
 
 // Remembers that this address has failed in one of those two ways. Thread-safe.

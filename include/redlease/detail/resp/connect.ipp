@@ -87,7 +87,8 @@ Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& end
     const Cancellation limit{end_of_turn(turn, addresses.size(), loop.now(), cancellation.deadline), cancellation.stop};
     const bool is_connected = co_await connect_to(loop, addresses[i], limit, attempts[i]);
     if (!is_connected) continue;
-    ConnectedStream connected{std::move(attempts[i].stream), {addresses[i], addresses.size(), attempts[i].begun}};
+    ConnectedStream connected{std::move(attempts[i].stream),
+                              {addresses[i], addresses.size(), attempts[i].begun, loop.now()}};
     co_return std::move(connected);
   }
   if (cancellation.stop.stop_requested()) co_return cancelled(endpoint);
@@ -107,9 +108,9 @@ Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& end
 }  // namespace
 
 Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig& endpoint,
-                                                  const Cancellation& cancellation, std::string_view* step) {
-  const auto begin_step = [step](std::string_view text) {
-    if (step != nullptr) *step = text;
+                                                  const Cancellation& cancellation, ConnectProgress* progress) {
+  const auto begin_step = [progress](std::string_view text) {
+    if (progress != nullptr) progress->step = text;
   };
   Resolved host;
   if (endpoint.kind == ServerConfig::Kind::unix_socket) {
@@ -129,7 +130,8 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
     begin_step(
         "the TLS handshake has not ended. Does the server hang, is the timeout too short, or is this not its TLS "
         "port?");
-    auto error = co_await start_tls(loop, stream, endpoint, cancellation);
+    const HandshakeStep step(progress, loop.now() + handshake_patience(endpoint, {}), cancellation);
+    auto error = co_await start_tls(loop, stream, endpoint, step.limit);
     if (error) {
       if (error->code == Errc::connection_closed) note_failed_address(connected.value().address);
       co_return *std::move(error);

@@ -142,6 +142,7 @@ class Connection final : public Pollable {
   bool is_stalled() const noexcept;
   // Returns whether the connection must get no new requests. Requests in flight may still get their replies.
   bool is_retired() const noexcept { return retired_ || !is_open() || primary_.stop_requested(); }
+  void retire() noexcept { retired_ = true; }
   Deadline replied_at() const noexcept { return replied_at_; }
   // Returns why the connection was closed.
   const Error& error() const noexcept { return error_; }

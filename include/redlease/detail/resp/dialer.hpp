@@ -11,6 +11,7 @@
 
 #include "redlease/detail/base/server_config.hpp"
 #include "redlease/detail/resp/connection.hpp"
+#include "redlease/detail/resp/slow_handshake.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -30,7 +31,11 @@ class Dialer {
 
   // Describes what the latest attempt to connect is waiting for. The text goes into the error of a request that times
   // out before the attempt has ended.
-  std::string_view step() const noexcept { return step_; }
+  std::string_view step() const noexcept { return progress_.step; }
+  // Whether an attempt is in a handshake beside which no other one should be started: see slow_handshake.hpp.
+  bool is_shaking_hands() const noexcept;
+  // Whoever checks a new connection before using it makes that a step of the handshake, by calling this.
+  HandshakeStep handshake_step(const Connection&, const Cancellation& attempt) noexcept;
 
   virtual Task<Opened> open(const Cancellation& cancellation) { return dial(endpoint_, cancellation); }
   // Whether a new connection may reach another server after this one has become a replica.
@@ -48,7 +53,7 @@ class Dialer {
   // optional command, this connects again without them.
   Task<Opened> dial(const ServerConfig&, const Cancellation&);
   // Sets what step() returns. The text is not copied, so it should be a string literal.
-  void begin_step(std::string_view text) noexcept { step_ = text; }
+  void begin_step(std::string_view text) noexcept { progress_.step = text; }
 
  private:
   Task<Opened> dial_with_tls(const ServerConfig&, const Cancellation&);
@@ -57,7 +62,7 @@ class Dialer {
 
   Loop& loop_;
   const ServerConfig endpoint_;
-  std::string_view step_;
+  ConnectProgress progress_;
   std::size_t address_count_{1};
   std::string checked_server_;               // the server that was last asked for its eviction policy
   Deadline minimal_until_{Deadline::min()};  // until this time, handshakes leave out the optional commands

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -25,7 +26,7 @@ namespace {
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
 // Returns the explanation for a request that times out while the handshake is still running.
-std::string_view handshake_step(const ServerConfig& endpoint) noexcept {
+std::string_view unanswered_login(const ServerConfig& endpoint) noexcept {
   if (!endpoint.may_lack_tls())
     return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short?";
   return "the server did not reply. Does it hang, is it overloaded, or is the timeout too short? If it speaks TLS on "
@@ -59,6 +60,17 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
 }  // namespace
 
 Dialer::Dialer(Loop& loop, ServerConfig endpoint) : loop_(loop), endpoint_(std::move(endpoint)) {}
+
+bool Dialer::is_shaking_hands() const noexcept {
+  Deadline until = Deadline::min();
+  progress_.handshakes.for_each([&](const HandshakeStep& each) { until = std::max(until, each.patient_until); });
+  return loop_.cached_now() < until;
+}
+
+HandshakeStep Dialer::handshake_step(const Connection& connection, const Cancellation& attempt) noexcept {
+  const Deadline now = loop_.now();
+  return {&progress_, now + handshake_patience(endpoint_, now - connection.address().accepted_at), attempt};
+}
 
 void Dialer::report_tls_warning() {
   if (!endpoint_.tls_loader) return;
@@ -122,11 +134,11 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
 Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancellation& cancellation) {
   bool minimal = loop_.now() < minimal_until_;
   for (int attempt = 1;; ++attempt) {
-    Opened opened = co_await connect(loop_, endpoint, cancellation, &step_);
+    Opened opened = co_await connect(loop_, endpoint, cancellation, &progress_);
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
     address_count_ = connection.address().choices;
-    begin_step(handshake_step(endpoint));
+    begin_step(unanswered_login(endpoint));
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
     // if the server closes the connection during the handshake, the next attempt sends one command at a time. Such a
     // proxy then answers the first commands, which distinguishes it from a failing server.
@@ -141,7 +153,8 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
       connection.reader().raise_size_limits();
       handshake.ask_for_slots(connection.slots_reply());
     }
-    std::optional<Error> error = co_await shake_hands(connection, handshake, cancellation);
+    const HandshakeStep step = handshake_step(connection, cancellation);
+    std::optional<Error> error = co_await shake_hands(connection, handshake, step.limit);
     if (checks_eviction && (!error || handshake.closed_on_optional())) checked_server_ = endpoint.display;
     if (const std::optional<Error>& risk = handshake.eviction_risk())
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});

@@ -14,6 +14,7 @@
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/dialer.hpp"
 #include "redlease/detail/resp/reconnect_backoff.hpp"
+#include "redlease/detail/resp/replacement_pace.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -85,14 +86,17 @@ class Link final : private Connection::Handler {
 
   // Reads the replies that have arrived, and returns the connection that a request would use now, or null.
   Connection* connection(bool for_idempotent_request = false) noexcept;
+  // Like connection(), but it also returns a connection that has stalled.
+  Connection* open_connection() noexcept;
   // The open connection with this id, or null.
   Connection* find(std::uint64_t id) const noexcept;
   // Starts to connect for a request with this deadline. If an attempt is running already, a second one starts only if
-  // the first has taken longer than the request has left.
+  // the first has taken longer than the request has left, and is not in a slow handshake.
   void reconnect(Deadline) noexcept;
   // Opens a new connection to replace the one with this id, which stays in use until the new one is ready. Behind a
   // load balancer or a host name, a new connection may reach a server that works.
   void replace(std::uint64_t id) noexcept;
+  ReplacementPace& replacement_pace() noexcept { return replacement_pace_; }
   void disconnect() noexcept;
   // Returns whether the Link has a usable connection that has received a reply after this time.
   bool has_replied_since(Deadline time) noexcept { return connection() != nullptr && current_->replied_at() > time; }
@@ -123,6 +127,8 @@ class Link final : private Connection::Handler {
   // These functions open and replace connections. They are defined in link_connect.ipp.
   bool needs_connection() const noexcept { return !is_usable() || is_outdated_; }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
+  bool is_handshake_overdue() const noexcept;
+  bool is_replacement_paused() const noexcept;
   bool at_connection_limit() const noexcept;
   void start_attempt(Deadline) noexcept;
   Task<void> connect(TaskGroup& rival, Deadline);
@@ -140,6 +146,7 @@ class Link final : private Connection::Handler {
   std::array<Backlog, 3> backlogs_;  // indexed by Priority
   Error last_error_;
   ReconnectBackoff backoff_;
+  ReplacementPace replacement_pace_;
   // How long the last successful attempt to connect took at the address that worked. The time that it spent at silent
   // addresses says nothing about the server.
   LeaseClock::duration connect_time_{};
@@ -147,6 +154,7 @@ class Link final : private Connection::Handler {
   LeaseClock::duration timed_out_after_{};
   bool has_reported_failure_{false};  // whether the latest event about this Link was connect_failed
   Deadline attempt_starts_at_{};
+  Deadline attempt_deadline_{Deadline::max()};  // that of the latest attempt, which a slow handshake may outlast
   // At most two attempts to connect run at once. Each gets the TaskGroup of the other as its parameter `rival`.
   std::array<TaskGroup, 2> attempts_;
   TaskGroup login_watch_;

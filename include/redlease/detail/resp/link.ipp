@@ -24,6 +24,11 @@ Connection* Link::connection(bool for_idempotent_request) noexcept {
   return is_usable() ? current_.get() : nullptr;
 }
 
+Connection* Link::open_connection() noexcept {
+  (void)connection(/*for_idempotent_request=*/true);  // gives up a connection that has been closed
+  return current_.get();
+}
+
 void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
   loop().assert_locked();
   REDLEASE_ASSERT(!request.is_pending());
@@ -80,9 +85,10 @@ Error Link::why_not_sent(bool stopped) const {
     return {Errc::cancelled, fmt::format("{}; nothing was sent", no_reply(server(), /*stopped=*/true).detail)};
   }
   if (is_usable()) return overload();
-  if (last_error_.code && !current_) return last_error_;
+  // Once the server has spent so long in a handshake, an earlier error such as a refused connection is out of date.
+  if (last_error_.code && !current_ && !is_handshake_overdue()) return last_error_;
   std::string_view step = dialer_.step();
-  if (!is_connecting()) {
+  if (!is_connecting() || is_replacement_paused()) {
     step = "the server did not reply to earlier requests";
   } else if (loop().cached_now() <= attempt_starts_at_) {
     step = "the last one has just ended, and the next attempt waits for its backoff";
@@ -159,7 +165,7 @@ void Link::update() noexcept {
     if (last_error_.code) on_outage_ended();
     if (has_backlog()) send_backlog();
   } else {
-    if (current_ && !last_error_.code) last_error_ = no_reply(server());
+    if (!last_error_.code && (current_ || is_handshake_overdue())) last_error_ = no_reply(server());
     if (has_backlog() && !is_connecting()) start_attempt(Deadline::min());
   }
 }

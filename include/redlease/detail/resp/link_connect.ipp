@@ -22,6 +22,7 @@ Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::mov
 // request which now needs a connection. In that case a second attempt is started beside the first.
 void Link::reconnect(Deadline deadline) noexcept {
   loop().assert_locked();
+  if (is_connecting() && dialer_.is_shaking_hands()) return;
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
 }
@@ -56,8 +57,23 @@ void Link::start_attempt(Deadline deadline) noexcept {
   attempts_[free].spawn(connect(attempts_[1 - free], deadline));
 }
 
+// Returns whether the attempt to connect has taken so long that it would have failed by now, but for its handshake. A
+// quorum should then stop waiting for this server.
+bool Link::is_handshake_overdue() const noexcept {
+  return is_connecting() && dialer_.is_shaking_hands() && loop().cached_now() >= attempt_deadline_;
+}
+
+bool Link::is_replacement_paused() const noexcept {
+  return current_ && !current_->is_retired() && loop().cached_now() < replacement_pace_.paused_until();
+}
+
 Task<void> Link::connect(TaskGroup& rival, Deadline deadline) {
   do {
+    // The pause is slept in short steps, because it ends early if the connection is closed.
+    while (is_replacement_paused()) {
+      attempt_starts_at_ = loop().now() + ReconnectBackoff::min_delay;
+      co_await loop().sleep_until(attempt_starts_at_);
+    }
     const Deadline start = backoff_.schedule(loop());
     attempt_starts_at_ = start;
     if (start > loop().cached_now()) co_await loop().sleep_until(start);
@@ -77,6 +93,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * may_need});
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
+  attempt_deadline_ = cancellation.deadline;
   Opened opened = co_await dialer_.open(cancellation);
   dialer_.report_tls_warning();
 
@@ -91,6 +108,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   if (error == nullptr) {
     connect_time_ = loop().now() - opened.value()->address().tried_at;
     timed_out_after_ = {};
+    replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
     rival.cancel();
     install(std::move(opened).value());
     co_return;

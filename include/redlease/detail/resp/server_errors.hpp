@@ -60,6 +60,10 @@ bool is_server_full(std::string_view error_text) noexcept;
 // Whether the server refused a command because it is a replica. The command may also have been called by a script.
 bool is_from_replica(std::string_view error_text) noexcept;
 
+// Whether the server is loading its data, is out of memory, or is waiting for its cluster to fail over. It then refuses
+// all its clients at once, and is most likely still the right server for them.
+bool is_recovering(std::string_view error_text) noexcept;
+
 // Whether the server refused a command because the connection is not logged in.
 bool is_logged_out(std::string_view error_text) noexcept;
 

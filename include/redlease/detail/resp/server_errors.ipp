@@ -177,6 +177,13 @@ bool is_from_replica(std::string_view error_text) noexcept {
   return text.starts_with("READONLY ") || text.starts_with("MASTERDOWN ");
 }
 
+// A node that has been removed from its cluster and reset says "CLUSTERDOWN Hash slot not served" instead.
+bool is_recovering(std::string_view error_text) noexcept {
+  const std::string_view text = bare(error_text);
+  return text.starts_with("LOADING ") || text.starts_with("OOM ") ||
+         text.starts_with("CLUSTERDOWN The cluster is down");
+}
+
 bool is_logged_out(std::string_view error_text) noexcept {
   // Without a login, a server does not even parse a command of more than ten words, such as an acquire.
   return error_text.starts_with("NOAUTH") || error_text.starts_with("WRONGPASS") ||

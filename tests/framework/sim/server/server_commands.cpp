@@ -13,6 +13,7 @@ std::string ServerState::redirection(const Session& session, Words names, bool a
   for (const std::string_view key : names.subspan(1)) {
     if (detail::slot_of(key) != slot) return "CROSSSLOT Keys in request don't hash to the same slot";
   }
+  if (cluster->ranges.empty()) return "CLUSTERDOWN Hash slot not served";
   if (cluster->down) return "CLUSTERDOWN The cluster is down";
   const Peer& owner = cluster->shards[cluster->shard_of(slot)].front();
   const bool mine = owner.id == cluster->my_id;

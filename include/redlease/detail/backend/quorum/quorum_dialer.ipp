@@ -14,7 +14,8 @@ Task<Opened> QuorumDialer::open(const Cancellation& cancellation) {
   Opened opened = co_await dial(endpoint(), cancellation);
   if (opened.has_value()) {
     Connection& connection = *opened.value();
-    const Result<NodeIdentity> identity = co_await identify(connection, cancellation);
+    const HandshakeStep step = handshake_step(connection, cancellation);
+    const Result<NodeIdentity> identity = co_await identify(connection, step.limit);
     if (identity.has_value()) {
       const Result<std::stop_token> admitted = nodes_.admit(node_, identity.value(), loop().now());
       if (!admitted.has_value()) co_return admitted.error();

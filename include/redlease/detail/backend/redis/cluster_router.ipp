@@ -3,12 +3,10 @@
 #include <fmt/format.h>
 
 #include <cstddef>
-#include <mutex>
 #include <stop_token>
-#include <system_error>
 
-#include "redlease/detail/os/thread.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slot_query.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -26,13 +24,15 @@ class MemberDialer final : public Dialer {
   // If this fails with `connect_failed`, execute() has the slot map refreshed and tries again.
   Task<Opened> open(const Cancellation& cancellation) override {
     if (endpoint().port == 0) co_return no_address(endpoint().host);
-    refresher_.allow(cancellation);
     const std::stop_source primary = topology_.primary_of(member);
     const UntilReplaced attempt(cancellation, primary);
     Opened opened = co_await dial(endpoint(), attempt.cancellation());
     std::optional<Error> error;
     if (opened.has_value()) {
-      error = co_await verify(*opened.value(), attempt.cancellation());
+      // Attempts that fail get ever more time in an outage, which says nothing about how slow the nodes are.
+      refresher_.allow(cancellation);
+      const HandshakeStep step = handshake_step(*opened.value(), attempt.cancellation());
+      error = co_await verify(*opened.value(), step.limit);
     } else {
       error = co_await explain(opened.error(), cancellation);
     }
@@ -52,7 +52,7 @@ class MemberDialer final : public Dialer {
     if (map.has_value()) {
       // If nodes are replaced under their addresses, no slot seems to move, so nothing else makes us learn their IDs.
       // Without those, we could not recognize the cluster once the last node that we know has gone.
-      if (topology_.has_unknown_primary(map.value())) refresher_.start();
+      if (topology_.has_unknown_primary(map.value())) refresher_.start_anew();
       co_return topology_.check_member(endpoint(), map.value());
     }
     if (!connection.is_open() || !connection.is_idle()) co_return map.error();
@@ -133,36 +133,11 @@ bool ClusterRouter::on_failure(Node& node) {
   return true;
 }
 
-// Either loop may have the only connection that still works, and its next request may be minutes away.
-void ClusterRouter::probe_both_loops(Deadline deadline) {
-  probe_open_connections(deadline);
-  if (renewals_ != nullptr) {
-    renewals_->lock_and_probe(deadline);
-    return;
-  }
-  // The renewal loop must never wait for the call loop's lock, so a short-lived thread takes that lock. If the previous
-  // such thread is still waiting for it, we must not wait for that thread either.
-  if (is_probe_starter_busy_.exchange(true)) return;
-  try {
-    probe_starter_ = start_thread("redlease-helper", [this, deadline] {
-      calls_->lock_and_probe(deadline);
-      is_probe_starter_busy_ = false;
-    });
-  } catch (const std::system_error&) {
-    // Without a thread, only this loop's connections are probed.
-    is_probe_starter_busy_ = false;
-  }
-}
-
-void ClusterRouter::lock_and_probe(Deadline deadline) {
-  const std::scoped_lock lock(loop());
-  probe_open_connections(deadline);
-}
-
-void ClusterRouter::probe_open_connections(Deadline deadline) {
+Connection* ClusterRouter::connection_to(const ServerConfig& address) {
   for (const std::unique_ptr<Node>& node : nodes_) {
-    if (node) probes_.spawn(probe_member(node->commands, *topology_, member_of(*node), deadline));
+    if (node && same_address(node->dialer->endpoint(), address)) return node->commands.open_connection();
   }
+  return nullptr;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -86,6 +86,7 @@ class Attempts {
   Next on_response(Execution& execution) {
     if (!execution.has_reply()) return on_failure(execution);
     const std::string_view error = error_text_of(execution.reply);
+    if (error.empty() && is_new_write()) link_to(*execution.node).replacement_pace().on_served(execution.received_at);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
     if (!reading_time_) return next;
 
@@ -105,6 +106,11 @@ class Attempts {
   bool was_in_doubt() const noexcept { return in_doubt_; }
 
  private:
+  // Only a new write, such as an acquire, shows that the server works. A full server still executes other requests.
+  bool is_new_write() const noexcept {
+    return command_.priority == Link::Priority::acquire && !command_.idempotent && !reading_time_;
+  }
+
   bool needs_server_time(const ConnectionState& connection) const {
     if (!command_.expires || time_read_) return false;
     // If the command must follow a request that is in doubt on this connection, it is sent without asking for the time
@@ -124,16 +130,17 @@ class Attempts {
     }
     interpret_error(execution, command_.key);
     Node& node = *execution.node;
+    const bool may_replace = !should_wait_out(text, link_to(node));
     if (const auto redirection = redirection_in(text)) {
       if (Node* const target = router_.on_redirection(node, *redirection)) {
         execution.error = redirected(execution, redirection->kind, command_.key);
-        look_for_successor(link_to(node), execution.connection, *redirection);
+        if (may_replace) look_for_successor(link_to(node), execution.connection, *redirection);
         return on_redirection(redirection->kind, *target);
       }
     }
     Connection* const connection = link_to(node).find(execution.connection);
     if (!is_from_replica(text)) {
-      if (connection != nullptr && should_replace(*connection, execution.error))
+      if (may_replace && connection != nullptr && should_replace(*connection, execution.error))
         link_to(node).replace(execution.connection);
       return Next::done;
     }
@@ -151,6 +158,14 @@ class Attempts {
     execution.error = {Errc::connection_closed,
                        fmt::format("{} is a replica now; nothing was executed", execution.server)};
     return on_failure(execution);
+  }
+
+  // Returns whether to keep the connection for now, so that the server can recover in peace. A renewal cannot afford
+  // that, since its lease may run out meanwhile. Renewals are few anyway, and each Client sends them at other times.
+  bool should_wait_out(std::string_view refusal, Link& link) const noexcept {
+    if (command_.priority == Link::Priority::renewal || !is_recovering(refusal)) return false;
+    const bool has_lasted = link.replacement_pace().on_refused(router_.loop());
+    return !has_lasted;
   }
 
   // Returns whether to open a new connection after this error. A former primary behind a load balancer keeps its

@@ -25,8 +25,6 @@ class ClusterTopology {
     const std::uint16_t number;
     const ServerConfig endpoint;        // if the node has no usable address, the port is 0 and the host is its node ID
     std::atomic<bool> verified{false};  // some connection to this address has proved that it reached our cluster
-    // When the node last answered a probe on an open connection with our cluster's slot map.
-    std::atomic<Deadline> confirmed_at{Deadline::min()};
     // This is stopped when the node is no longer a primary. The topology's mutex guards it, so get it through
     // primary_of().
     std::stop_source primary;
@@ -41,13 +39,16 @@ class ClusterTopology {
   bool is_known() { return owner(0) != nullptr; }
   std::vector<Member*> owners();
   bool has_slots(const Member&);
-  // Returns whether Member::confirmed_at of the node at this address is after this time.
-  bool is_confirmed_since(const ServerConfig& node, Deadline);
+  // When a refresh of either loop last got our cluster's slot map on a new connection.
+  Deadline confirmed_at() const noexcept { return confirmed_at_; }
+  void on_confirmed(Deadline now) noexcept { confirmed_at_ = now; }
   // Returns a stop source that is stopped when the node is no longer a primary. The node's connections watch this
   // source, and close themselves when it is stopped.
   std::stop_source primary_of(Member&);
   // Returns an error unless the server that sent this slot map is in our cluster.
   std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);
+  // Returns whether this slot map has slots, and is our cluster's.
+  bool is_ours(const SlotMap& map) { return !map.ranges.empty() && !check_member(seeds_, map); }
   // Returns whether this slot map lists a primary whose node ID is not in ours.
   bool has_unknown_primary(const SlotMap&);
 
@@ -70,6 +71,7 @@ class ClusterTopology {
   Member& member_at(const NodeAddress&, const ServerConfig& from) REDLEASE_REQUIRES(mutex_);
 
   const ServerConfig seeds_;
+  std::atomic<Deadline> confirmed_at_{Deadline::min()};
   Mutex mutex_;
   // The latest slot map. It is empty if the nodes refuse CLUSTER SLOTS, and then only redirections tell the owners.
   SlotMap map_ REDLEASE_GUARDED_BY(mutex_);

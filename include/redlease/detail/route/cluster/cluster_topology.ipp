@@ -58,13 +58,6 @@ bool ClusterTopology::has_slots(const Member& member) {
   return is_among(owners_, member);
 }
 
-bool ClusterTopology::is_confirmed_since(const ServerConfig& node, Deadline time) {
-  const MutexLock lock(mutex_);
-  return std::ranges::any_of(members_, [&](const Member& member) {
-    return same_address(member.endpoint, node) && member.confirmed_at.load() > time;
-  });
-}
-
 std::stop_source ClusterTopology::primary_of(Member& member) {
   const MutexLock lock(mutex_);
   // A former primary may be needed again, and a stop source cannot be reset, so it gets a new one.

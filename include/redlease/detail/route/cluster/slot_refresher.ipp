@@ -5,13 +5,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slot_query.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -26,86 +29,27 @@ constexpr Millis min_request_time{900};
 // Choosing a cluster may take the replies of several nodes (see SeedVote), and callers are waiting for that. So the
 // next node is then asked after this time already.
 constexpr Millis vote_stagger{100};
-
-Error not_in_a_cluster(const Connection& connection, std::string_view command, std::string_view reply) {
-  return {Errc::unsupported,
-          fmt::format("{} answered {} with {}; nothing was executed. If it is not a cluster node, use a redis:// URL",
-                      connection.server(), command, reply)};
-}
-
-// This is the fallback if the user may not run CLUSTER SLOTS. HELLO needs no permission, and tells whether the server
-// is in a cluster, though not in which.
-Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Cancellation& cancellation) {
-  const auto encode = [](Encoder& out) { out.command({"HELLO", "2"}); };
-  const auto replies = co_await connection.call(encode, cancellation);
-  if (!replies.has_value()) co_return replies.error();
-  const std::string_view mode = replies.value().front().field("mode");
-  if (mode == "cluster") co_return SlotMap{};
-  if (!mode.empty()) co_return not_in_a_cluster(connection, "HELLO", "a mode other than cluster");
-  co_return Error{Errc::denied,
-                  fmt::format("{} refuses CLUSTER SLOTS and HELLO; nothing was executed. Allow +cluster|slots",
-                              connection.server())};
-}
-
-// A node may list an empty host, which stands for the host at which we have reached that node.
-void fill_in_hosts(SlotMap& map, const ServerConfig& from) {
-  for (auto& listed : map.nodes) {
-    if (listed.second.host.empty()) listed.second.host = from.host;
-  }
-}
-
-Task<Result<SlotMap>> fetch_map(Dialer& dialer, Deadline deadline) {
-  const Cancellation cancellation{deadline, {}};
-  const Opened opened = co_await dialer.open(cancellation);
-  if (!opened.has_value()) co_return opened.error();
-  Result<SlotMap> map = co_await read_slot_map(*opened.value(), cancellation);
-  if (map.has_value()) fill_in_hosts(map.value(), dialer.endpoint());
-  co_return std::move(map);
-}
+// A map is confirmed on a new connection after a random time between these two, so that Clients which have failed
+// together do not connect together.
+constexpr Millis min_confirmation_delay{4'000};
+constexpr Millis max_confirmation_delay{8'000};
 
 }  // namespace
-
-Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& cancellation) {
-  const Reply reply = std::exchange(connection.slots_reply(), {});
-  const std::string& server = connection.server();
-  std::optional<SlotMap> map = slot_map(reply);
-  if (map && !map->ranges.empty()) co_return *std::move(map);
-  // A node that lists no slots has left the cluster, or has not joined it yet.
-  if (map)
-    co_return Error{Errc::not_ready, fmt::format("{} knows no node that has slots; nothing was executed", server)};
-  if (!reply.is_error())
-    co_return Error{Errc::bad_reply, fmt::format("{} did not answer CLUSTER SLOTS with slots", server)};
-
-  const std::string_view refusal = quotable(reply.text);
-  const Errc code = classify(refusal).code;
-  if (code == Errc::not_ready)
-    co_return Error{code, fmt::format("{} answered {}; nothing was executed", server, refusal)};
-  if (code != Errc::denied) co_return not_in_a_cluster(connection, "CLUSTER SLOTS", refusal);
-  co_return co_await check_cluster_mode(connection, cancellation);
-}
-
-Task<void> probe_member(Link& link, ClusterTopology& topology, ClusterTopology::Member& member, Deadline deadline) {
-  Connection* const connection = link.connection(/*for_idempotent_request=*/true);
-  if (connection == nullptr) co_return;
-  connection->reader().raise_size_limits();
-  const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
-  const Cancellation cancellation{deadline, {}};
-  const Response response = co_await link.call(encode, Link::Priority::release, cancellation);
-  std::optional<SlotMap> map = slot_map(response.reply);
-  if (!map || map->ranges.empty() || topology.check_member(member.endpoint, *map)) co_return;
-  member.confirmed_at = link.loop().cached_now();
-  // If the node was replaced, its map may be our only way to learn that its successors are in our cluster.
-  fill_in_hosts(*map, member.endpoint);
-  topology.adopt(member.endpoint, *std::move(map));
-}
 
 // The requests of one refresh. They are hedged: a request goes on after the refresh has turned to the next node, and
 // the first acceptable map wins. A node that is merely far away looks like a hung one at first, and if its request were
 // cancelled, so would be those to all other nodes.
 class SlotRefresher::Search {
  public:
-  Search(Loop& loop, ClusterTopology& topology)
-      : loop_(loop), topology_(topology), vote_(topology.seeds().cluster), progress_(loop) {}
+  explicit Search(SlotRefresher& refresher)
+      : refresher_(refresher),
+        loop_(refresher.loop_),
+        topology_(refresher.topology_),
+        vote_(topology_.seeds().cluster),
+        progress_(loop_) {}
+
+  // From now on, this search opens a connection to each node that it asks.
+  void use_new_connections() noexcept { uses_new_connections_ = true; }
 
   // Begins a pass over the nodes, in which each counts as slow after `timeout`.
   void begin_pass(Millis timeout) {
@@ -114,11 +58,12 @@ class SlotRefresher::Search {
     pass_.clear();
   }
 
-  // Asks the node for its map, and waits for up to `timeout`.
+  // Asks the node for its map, and waits for up to `timeout`. The node must outlive the search.
   Task<void> ask(const ServerConfig& node, Millis timeout) {
-    ServerConfig only_for_slots = node;
-    only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
-    Attempt& attempt = attempts_.emplace_back(loop_, std::move(only_for_slots));
+    const bool was_slow = is_slow(node);
+    Attempt& attempt = attempts_.emplace_back(node, loop_.now());
+    // A firewall may drop only new connections, and the node is then still in use.
+    if (uses_new_connections_ && was_slow) requests_.spawn(ask_on_open_connection(attempt));
     pass_.push_back(&attempt);
     requests_.spawn(run(attempt));
     return wait_for(attempt, timeout);
@@ -129,21 +74,14 @@ class SlotRefresher::Search {
     for (const Attempt* const attempt : pass_) co_await wait_for(*attempt, timeout_);
   }
 
-  // Once the topology has accepted a map, this says how long its request took.
-  std::optional<LeaseClock::duration> success() const noexcept { return success_; }
+  // Whether the topology has accepted a map.
+  bool has_succeeded() const noexcept { return has_succeeded_; }
+  // If that map came on a new connection, this says how long it took.
+  std::optional<LeaseClock::duration> connect_time() const noexcept { return connect_time_; }
   const SeedVote& vote() const noexcept { return vote_; }
 
   bool has_slow_node() const {
     return std::ranges::any_of(pass_, [this](const Attempt* each) { return error_of(*each).code == Errc::timed_out; });
-  }
-
-  // Returns whether a slow node has shown on another connection during this search that it is in our cluster. A
-  // firewall may drop only new connections, and the node is then still in use.
-  bool has_slow_node_in_use() const {
-    return std::ranges::any_of(pass_, [this](const Attempt* each) {
-      const bool is_slow = error_of(*each).code == Errc::timed_out;
-      return is_slow && topology_.is_confirmed_since(each->dialer.endpoint(), attempts_.front().begun);
-    });
   }
 
   // Combines the errors of this pass so far. The result has no code if there are none.
@@ -162,60 +100,126 @@ class SlotRefresher::Search {
 
  private:
   struct Attempt {
-    Attempt(Loop& loop, ServerConfig node) : dialer(loop, std::move(node)), begun(loop.now()) {}
+    Attempt(const ServerConfig& to, Deadline now) : node(to), begun(now) {}
 
-    Dialer dialer;
+    const ServerConfig& node;
     const Deadline begun;
+    std::shared_ptr<MapConnections::Dial> dial;  // null unless the attempt needs a new connection
     std::optional<Error> error;
   };
 
   Task<void> run(Attempt& attempt) {
-    const Deadline deadline = attempt.begun + std::max(timeout_, min_request_time);
-    Result<SlotMap> map = co_await fetch_map(attempt.dialer, deadline);
-    if (success_) co_return;
+    if (!uses_new_connections_) co_await ask_on_open_connection(attempt);
+    if (!has_succeeded_ && !attempt.error) co_await ask_on_new_connection(attempt);
+  }
+
+  // This leaves the attempt undecided if there is no open connection, or if its node has left our cluster. Another node
+  // may have that address by now.
+  Task<void> ask_on_open_connection(Attempt& attempt) {
+    Connection* const connection = refresher_.connections_.find(attempt.node);
+    if (connection == nullptr) co_return;
+    // The timeout is long, because a connection that misses it counts as stalled for the program's calls too.
+    const Cancellation cancellation{attempt.begun + refresher_.max_timeout(), {}};
+    const std::uint64_t id = connection->state().id;
+    const Result<Reply> reply = co_await query_slots(*connection, cancellation);
+    if (!reply.has_value()) {
+      if (reply.error().code == Errc::timed_out && !attempt.dial) on_result(attempt, reply.error());
+      co_return;
+    }
+    std::optional<SlotMap> map = slot_map(reply.value());
+    if (!map) co_return;
+    if (topology_.is_ours(*map)) {
+      on_result(attempt, *std::move(map));
+    } else {
+      refresher_.connections_.retire(attempt.node, id);
+    }
+  }
+
+  Task<void> ask_on_new_connection(Attempt& attempt) {
+    attempt.dial = refresher_.connections_.dial(attempt.node, loop_.now() + std::max(timeout_, min_request_time));
+    Broadcast::Listener ended(loop_, attempt.dial->ended);
+    while (!attempt.dial->map) co_await ended.wait();
+    if (has_succeeded_) co_return;
+    on_result(attempt, *attempt.dial->map);
+    if (has_succeeded_) connect_time_ = loop_.now() - attempt.begun;
+  }
+
+  void on_result(Attempt& attempt, Result<SlotMap> map) {
+    if (has_succeeded_) return;
     if (map.has_value()) {
-      attempt.error = topology_.on_map(attempt.dialer.endpoint(), std::move(map).value(), vote_);
+      fill_in_hosts(map.value(), attempt.node);
+      attempt.error = topology_.on_map(attempt.node, std::move(map).value(), vote_);
     } else {
       attempt.error = map.error();
     }
-    if (!attempt.error) success_ = loop_.now() - attempt.begun;
+    has_succeeded_ = !attempt.error;
     progress_.set();
+  }
+
+  // Returns whether this node has been asked before, and has not replied to the latest request.
+  bool is_slow(const ServerConfig& node) const {
+    const auto is_to_node = [&](const Attempt& each) { return same_address(each.node, node); };
+    const auto latest = std::find_if(attempts_.rbegin(), attempts_.rend(), is_to_node);
+    return latest != attempts_.rend() && (!latest->error || latest->error->code == Errc::timed_out);
   }
 
   Task<void> wait_for(const Attempt& attempt, Millis timeout) {
     const Deadline until = attempt.begun + timeout;
-    while (!success_ && !attempt.error && loop_.now() < until) co_await progress_.wait(until);
+    while (!has_succeeded_ && !attempt.error && loop_.now() < until) co_await progress_.wait(until);
   }
 
   Error error_of(const Attempt& attempt) const {
     if (attempt.error) return *attempt.error;
     if (loop_.cached_now() < attempt.begun + timeout_) return {};
-    return {Errc::timed_out, fmt::format("{} did not send its slots in time, so nothing was executed: {}",
-                                         attempt.dialer.server(), attempt.dialer.step())};
+    const std::string_view step = attempt.dial ? attempt.dial->dialer.step() : "its open connection is silent";
+    return {Errc::timed_out,
+            fmt::format("{} did not send its slots in time, so nothing was executed: {}", attempt.node.display, step)};
   }
 
+  SlotRefresher& refresher_;
   Loop& loop_;
   ClusterTopology& topology_;
   Millis timeout_{};
   SeedVote vote_;
-  std::optional<LeaseClock::duration> success_;
+  bool uses_new_connections_{false};
+  bool has_succeeded_{false};
+  std::optional<LeaseClock::duration> connect_time_;
   std::deque<Attempt> attempts_;
   std::vector<const Attempt*> pass_;  // the attempts of the current pass
   Signal progress_;
   TaskGroup requests_;  // declared last, because its tasks use the other members
 };
 
-SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology, StartProbes start_probes) noexcept
-    : loop_(loop), topology_(topology), start_probes_(std::move(start_probes)), first_timeout_(min_fetch_timeout) {}
+SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology,
+                             MapConnections::FindForCommands find_for_commands) noexcept
+    : loop_(loop),
+      topology_(topology),
+      connections_(loop, topology, std::move(find_for_commands)),
+      first_timeout_(min_fetch_timeout) {}
 
 void SlotRefresher::start() {
   if (task_.empty()) task_.spawn(run());
 }
 
+void SlotRefresher::start_anew() {
+  const bool is_confirmed = topology_.confirmed_at() > loop_.cached_now() - min_confirmation_delay;
+  if (topology_.is_known() && !is_confirmed) wants_new_connections_ = true;
+  start();
+}
+
+Task<void> SlotRefresher::confirm_later() {
+  const Deadline begun = loop_.now();
+  const auto delay = min_confirmation_delay + loop_.random_below(max_confirmation_delay - min_confirmation_delay);
+  co_await loop_.sleep_until(begun + delay);
+  if (topology_.confirmed_at() < begun) start_anew();
+}
+
+Millis SlotRefresher::max_timeout() const noexcept { return std::max(max_fetch_timeout, max_timeout_.get()); }
+
 Task<std::optional<Error>> SlotRefresher::refresh(const Cancellation& cancellation) {
   allow(cancellation);
   Broadcast::Listener finished(loop_, finished_);
-  start();
+  start_anew();
   const bool done = co_await finished.wait(cancellation);
   const std::string& cluster = topology_.seeds().display;
   if (cancellation.stop.stop_requested()) {
@@ -230,22 +234,30 @@ Task<std::optional<Error>> SlotRefresher::refresh(const Cancellation& cancellati
 }
 
 Task<void> SlotRefresher::run() {
-  const Deadline start = backoff_.schedule(loop_);
-  co_await loop_.sleep_until(start);
-  std::optional<Error> error = co_await fetch_from_any();
-  error_ = std::move(error).value_or(Error{});
-  finished_.notify_all();
+  do {
+    const Deadline start = backoff_.schedule(loop_);
+    co_await loop_.sleep_until(start);
+    std::optional<Error> error = co_await fetch_from_any();
+    error_ = std::move(error).value_or(Error{});
+    finished_.notify_all();
+  } while (wants_new_connections_ && !error_.code);
 }
 
 // Asks one node after another until one sends an acceptable slot map. If some have timed out, it makes another pass
 // with a longer timeout.
 Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
-  const std::vector<ServerConfig> nodes = topology_.sources();
+  std::vector<ServerConfig> nodes = topology_.sources();
   if (nodes.empty()) co_return Error{Errc::connect_failed, "no node of the cluster has a usable address"};
   const bool first_map = !topology_.is_known();
-  const auto max_timeout = [this] { return std::max(max_fetch_timeout, max_timeout_.get()); };
+  if (wants_new_connections_) {
+    // The Clients spread their new connections over all nodes, since the primaries need their time for a failover.
+    std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(loop_.random() % nodes.size()), nodes.end());
+  } else if (!first_map) {
+    connections_.put_connected_first(nodes);
+    if (confirmation_.empty()) confirmation_.spawn(confirm_later());
+  }
   Millis timeout = first_timeout_;
-  Search search(loop_, topology_);
+  Search search(*this);
   // Callers that give up meanwhile report error_. Only the first pass updates it, since an unfinished later pass would
   // cover fewer nodes.
   const auto publish_errors = [&] {
@@ -254,21 +266,21 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   };
   // Whether the previous pass got no map of our cluster, while most of the URL's nodes agreed on another one. All nodes
   // may have been replaced, and waiting ever longer for each former one in turn would take minutes. So they get one
-  // last pass, side by side and with the longest timeout, while the open connections are probed.
+  // last pass, side by side and with the longest timeout, on both new and open connections.
   bool is_outvoted = false;
   for (;;) {
     search.begin_pass(timeout);
     const Millis timeout_per_node = first_map || is_outvoted ? vote_stagger : timeout;
     for (const ServerConfig& node : nodes) {
+      if (std::exchange(wants_new_connections_, false)) search.use_new_connections();
       co_await search.ask(node, timeout_per_node);
-      if (search.success()) break;
+      if (search.has_succeeded()) break;
       publish_errors();
     }
     co_await search.finish_pass();
-    if (const auto took = search.success()) {
+    if (const auto took = search.connect_time())
       first_timeout_ = std::clamp(std::chrono::ceil<Millis>(2 * *took), min_fetch_timeout, max_timeout());
-      co_return std::nullopt;
-    }
+    if (search.has_succeeded()) co_return std::nullopt;
     publish_errors();
 
     const bool has_rival = !first_map && search.vote().majority() != nullptr;
@@ -277,7 +289,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     const SeedVote::Ballot* winner = nullptr;
     if (first_map) {
       winner = search.vote().unopposed(/*more_may_reply=*/!last);
-    } else if (last && !search.has_slow_node_in_use()) {
+    } else if (last) {
       // No node of the cluster that we knew has sent a map. If most of the URL's nodes agree on another cluster, then
       // the cluster was set up anew. A new process would use the new cluster, so this process must use it too.
       winner = search.vote().majority();
@@ -294,7 +306,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     is_outvoted = has_rival;
     if (is_outvoted) {
       timeout = max_timeout();
-      start_probes_(loop_.now() + timeout);
+      search.use_new_connections();
     }
   }
 }

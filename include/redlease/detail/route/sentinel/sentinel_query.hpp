@@ -15,8 +15,10 @@ namespace redlease::inline v0::detail {
 // does.
 Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop&, const ServerConfig&, const Cancellation&);
 
-// Asks a sentinel for the primary of this name, and subscribes to its failovers.
-Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Cancellation&);
+// Asks a sentinel for the primary of this name, and subscribes to its failovers. `is_repeat` says that this
+// connection has been asked before.
+Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Cancellation&,
+                                            bool is_repeat = false);
 
 // Checks that the server is a primary, and returns its run_id, which is empty if the server refuses INFO. It fails with
 // `not_ready` if the server is a replica, or with the connection's error.

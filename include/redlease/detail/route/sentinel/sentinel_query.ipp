@@ -46,10 +46,11 @@ Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const Serv
 }
 
 // The queries and SUBSCRIBE go in one pipeline. If we subscribed only after the reply, we could miss a failover in
-// between.
+// between. A connection that is subscribed accepts no queries, so a repeat first ends its subscription.
 Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary,
-                                            const Cancellation& cancellation) {
+                                            const Cancellation& cancellation, bool is_repeat) {
   const auto encode = [&](Encoder& out) {
+    if (is_repeat) out.command({"UNSUBSCRIBE", "+switch-master"});
     out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
     out.command({"SENTINEL", "MASTER", primary});
     out.command({"SENTINEL", "MYID"});
@@ -59,9 +60,10 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
-  const Reply& address = replies.value()[0];
-  const Reply& state = replies.value()[1];
-  const Reply& id = replies.value()[2];
+  const std::size_t first = is_repeat ? 1 : 0;
+  const Reply& address = replies.value()[first];
+  const Reply& state = replies.value()[first + 1];
+  const Reply& id = replies.value()[first + 2];
   if (address.is_error()) {
     const std::string text(quotable(address.text));
     const Errc code = classify(text).code;

@@ -13,6 +13,7 @@
 #include "redlease/detail/resp/background_timeout.hpp"
 #include "redlease/detail/resp/dialer.hpp"
 #include "redlease/detail/resp/reconnect_backoff.hpp"
+#include "redlease/detail/route/sentinel/handshake_turns.hpp"
 #include "redlease/detail/route/sentinel/primary_tracker.hpp"
 
 namespace redlease::inline v0::detail {
@@ -33,6 +34,7 @@ class Sentinels {
   Sentinels(Loop& home, ServerConfig group);
 
   const ServerConfig& group() const noexcept { return group_; }
+  HandshakeTurns& handshake_turns() noexcept { return handshake_turns_; }
 
   // Returns the primary, as far as it is known. The first call waits until a sentinel has named it, and then spends up
   // to a quarter of its remaining time waiting for a majority. It fails with `resolve_failed` if no sentinel knows the
@@ -63,6 +65,9 @@ class Sentinels {
   Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
   bool assign(Watcher&, std::vector<ServerConfig> addresses);
   Task<bool> query(Watcher&, Signal& requery);
+  Task<void> repeat_queries(Watcher&, Connection&, Signal& requery);
+  bool has_majority();
+  bool needs_new_connection();
   void on_error(Watcher&, Error);
   void on_report(Watcher&, SentinelReport);
   bool is_current(const Primary&) const noexcept REDLEASE_REQUIRES(mutex_);
@@ -72,11 +77,14 @@ class Sentinels {
   Loop& home_;
   const ServerConfig group_;
   BackgroundTimeout timeout_;
+  HandshakeTurns handshake_turns_;
   Broadcast changed_, requery_;
   Mutex mutex_;
   PrimaryTracker tracker_ REDLEASE_GUARDED_BY(mutex_);
   std::optional<Primary> primary_ REDLEASE_GUARDED_BY(mutex_);
   bool discovered_ REDLEASE_GUARDED_BY(mutex_){false};  // the initial wait for a majority of reports is over
+  // Whether the latest server that has called itself the primary was accepted as such.
+  bool has_accepted_ REDLEASE_GUARDED_BY(mutex_){false};
   Deadline discovery_ends_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};
   std::list<Watcher> watchers_ REDLEASE_GUARDED_BY(mutex_);
   TaskGroup tasks_;
@@ -93,6 +101,11 @@ class PrimaryDialer final : public Dialer {
   bool follows_failover() const noexcept override { return true; }
 
  private:
+  Task<Opened> connect_in_turn(const Primary&, const Cancellation&);
+  Task<void> extend_turn();
+  Task<Opened> connect_to(const Primary&, const Cancellation&);
+  Task<std::optional<Error>> verify(const Primary&, Connection&, const Cancellation&);
+
   const std::shared_ptr<Sentinels> sentinels_;
   ReconnectBackoff backoff_;  // all links that use this dialer share one backoff
 };

@@ -20,8 +20,15 @@ namespace {
 // The bounds of the pause between two queries to one sentinel. The pause grows while the sentinel does not reply.
 constexpr Millis min_query_backoff{50};
 constexpr Millis max_query_backoff{1'000};
-// A hung sentinel reports no failover, and no error either, so it is asked again after this time.
-constexpr std::chrono::seconds query_interval{30};
+// A hung sentinel reports no failover, and no error either, and a host name may move to other sentinels. So a
+// connection is replaced after this time. With its jitter, that is within 30 s.
+constexpr std::chrono::seconds sentinel_connection_lifetime{24};
+// Behind a load balancer, our one sentinel may be outdated, and only a new connection can reach another. So if we hear
+// no majority and have to ask again, the connection is replaced after a random time between these two.
+constexpr Millis min_stay_without_majority{2'000};
+constexpr Millis max_stay_without_majority{6'000};
+// An open connection that has not replied within this time may be dead, and is replaced.
+constexpr Millis repeated_query_timeout{2'000};
 // After the first sentinel has named the primary, a new Client allows the others at least this long to reply.
 constexpr Millis min_discovery_time{50};
 // A repeated DNS lookup gets only this much time, and then the previous addresses are used. A name server that hangs
@@ -131,13 +138,14 @@ std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const
 Task<std::optional<Error>> Sentinels::verify(const Primary& primary, Connection& connection,
                                              const Cancellation& cancellation) {
   const Result<std::string> run_id = co_await query_primary(connection, cancellation);
-  const Deadline now = connection.loop().now();
   const MutexLock lock(mutex_);
+  const Deadline now = connection.loop().now();
   if (!run_id.has_value()) {
     if (run_id.error().code == Errc::not_ready && is_current(primary)) tracker_.on_failure(now);
     co_return run_id.error();
   }
-  if (is_current(primary) && tracker_.on_connected(run_id.value(), reports(), now)) co_return std::nullopt;
+  has_accepted_ = is_current(primary) && tracker_.on_connected(run_id.value(), reports(), now);
+  if (has_accepted_) co_return std::nullopt;
   co_return Error{
       Errc::not_ready,
       fmt::format("the sentinels have not confirmed that the server now at {} is the primary; nothing was executed. "
@@ -149,6 +157,7 @@ void Sentinels::on_failure(const Primary& primary, const Error& error, Deadline 
   const MutexLock lock(mutex_);
   // A server that is loading, is full or refuses our login may still be the primary.
   if (is_unreachable(error.code) && is_current(primary)) tracker_.on_failure(now);
+  handshake_turns_.on_failure();
   requery_.notify_all();
 }
 
@@ -180,8 +189,8 @@ Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listene
   Backoff backoff(min_query_backoff, max_query_backoff);
   for (;;) {
     const Deadline begun = home_.now();
-    // The host name is resolved again before each query, because its former address may now belong to a sentinel of an
-    // unrelated deployment.
+    // The host name is resolved again for each connection, because its former address may now belong to a sentinel of
+    // an unrelated deployment.
     const Cancellation lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
     Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
     if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
@@ -218,8 +227,8 @@ bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
   return true;
 }
 
-// Asks the watcher's sentinel for the primary, and then listens to it until it is time to ask again. Returns false if
-// the sentinel gave no report.
+// Connects to the watcher's sentinel, asks it for the primary, and listens to it until it is time for a new connection.
+// Returns false if the sentinel gave no report.
 Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
   const Cancellation cancellation{home_.now() + timeout_.get(), {}};
   Dialer dialer(home_, *watcher.address);
@@ -229,14 +238,55 @@ Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
     co_return false;
   }
   FailoverListener listener(*opened.value(), group_.primary, requery);
-  Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, cancellation);
+  const HandshakeStep step = dialer.handshake_step(*opened.value(), cancellation);
+  Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, step.limit);
   if (!report.has_value()) {
     on_error(watcher, report.error());
     co_return false;
   }
   on_report(watcher, std::move(report).value());
-  co_await requery.wait(home_.now() + query_interval);
+  co_await repeat_queries(watcher, *opened.value(), requery);
   co_return true;
+}
+
+// Asks again on the open connection whenever `requery` is set, and returns when that connection should be replaced. In
+// an outage, every Client asks several times a second. A new connection each time could keep the sentinels too busy to
+// fail over.
+Task<void> Sentinels::repeat_queries(Watcher& watcher, Connection& connection, Signal& requery) {
+  Deadline replace_at = home_.now() + home_.jittered(sentinel_connection_lifetime);
+  const auto stay =
+      min_stay_without_majority + home_.random_below(max_stay_without_majority - min_stay_without_majority);
+  for (;;) {
+    co_await home_.sleep_until(watcher.report->requested_at + min_query_backoff);
+    co_await requery.wait(replace_at);
+    if (home_.now() >= replace_at || needs_new_connection()) co_return;
+    if (!has_majority()) replace_at = std::min(replace_at, home_.now() + stay);
+
+    const Cancellation cancellation{home_.now() + repeated_query_timeout, {}};
+    Result<SentinelReport> report =
+        co_await query_sentinel(connection, group_.primary, cancellation, /*is_repeat=*/true);
+    if (!report.has_value()) {
+      // The last report of a silent sentinel must not go on counting. Any other error may concern only this connection,
+      // as when the user may not run UNSUBSCRIBE, so the next connection decides.
+      if (report.error().code == Errc::timed_out) on_error(watcher, report.error());
+      co_return;
+    }
+    if (needs_new_connection()) co_return;  // the other loop may have met an unknown server meanwhile
+    on_report(watcher, std::move(report).value());
+  }
+}
+
+bool Sentinels::has_majority() {
+  const MutexLock lock(mutex_);
+  return tracker_.has_majority(reports());
+}
+
+// An open connection may lead to a sentinel that has missed a failover. It would confirm whichever server has the
+// former primary's address now, and that server would grant leases that are held elsewhere. So only a majority or a new
+// connection may confirm a server.
+bool Sentinels::needs_new_connection() {
+  const MutexLock lock(mutex_);
+  return !has_accepted_ && !tracker_.has_majority(reports());
 }
 
 void Sentinels::on_error(Watcher& watcher, Error error) {
@@ -268,7 +318,10 @@ void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
     next.endpoint.host = tracker_.current()->host;
     next.endpoint.port = tracker_.current()->port;
     next.endpoint.display = display_of(next.endpoint);
-    if (primary_) primary_->given_up.request_stop();
+    if (primary_) {
+      handshake_turns_.on_failure();
+      primary_->given_up.request_stop();
+    }
     primary_ = std::move(next);
   }
   watcher.tried = true;

@@ -1,0 +1,132 @@
+// Tests that a Client neither abandons nor repeats a slow TLS handshake, for which an overloaded server would have to
+// pay again.
+#include <fmt/format.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "framework/fixtures/leases.hpp"
+#include "framework/outcome.hpp"
+#include "framework/polled_clock.hpp"
+#include "framework/servers/certificates.hpp"
+#include "framework/test_kit.hpp"
+
+namespace redlease::testing_support::slow_handshake {
+namespace {
+
+// A server with TLS, behind a proxy that counts and delays its connections.
+struct ProxiedServer {
+  ProxiedServer(const TestCertificate& certificate, RedisServerOptions options)
+      : server(with_tls(certificate, std::move(options))) {}
+
+  RedisServerOptions with_tls(const TestCertificate& certificate, RedisServerOptions options) const {
+    options.config.insert(
+        options.config.end(),
+        {fmt::format("tls-port {}", port), "tls-cert-file " + certificate.cert_file,
+         "tls-key-file " + certificate.key_file, "tls-ca-cert-file " + certificate.cert_file, "tls-auth-clients no"});
+    return options;
+  }
+  // TLS and the login each take one round trip, so a handshake takes 3 s.
+  void slow_down_new_connections() { proxy.on_new({.down = {.delay = 1'500ms}}); }
+
+  const std::uint16_t port{free_port()};
+  FaultProxy proxy{fmt::format("rediss://127.0.0.1:{}", port)};
+  RedisServer server;
+};
+
+class SlowHandshake : public ::testing::Test {
+ protected:
+  Client client_of(const std::string& url) const { return Client(url, {.tls = {.ca_file = certificate.cert_file}}); }
+  static bool acquires(const Client& client) {
+    return outcome_of(client.try_acquire<Lease>(fresh_key())) == AcquireOutcome::acquired;
+  }
+  // Keeps calling with the default timeout of 1 s, until a call succeeds or the condition holds.
+  static bool calls_until(const Client& client, const std::function<bool()>& condition) {
+    return eventually([&] { return acquires(client) || condition(); }, 30s);
+  }
+  // Returns whether a slow handshake has ended, and the Client has sent a script on that connection.
+  static bool has_run_script(const RedisServer& server) {
+    return RawClient(server.unix_url()).command({"INFO", "commandstats"}).text.find("cmdstat_eval") !=
+           std::string::npos;
+  }
+  static RedisServerOptions sentinel_of(std::uint16_t port) {
+    return {.config = {fmt::format("sentinel monitor mymaster 127.0.0.1 {} 9", port), "tls-replication yes"},
+            .arguments = {"--sentinel"}};
+  }
+  static std::string url_of(const ProxiedServer& sentinel) {
+    return fmt::format("rediss+sentinel://127.0.0.1:{}/mymaster", sentinel.proxy.port());
+  }
+
+  const TempDir dir;
+  const TestCertificate certificate{dir.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"}};
+  ProxiedServer primary{certificate, {}};
+};
+
+TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon) {
+  primary.slow_down_new_connections();
+  const Client client = client_of(primary.proxy.url());
+  EXPECT_EQ(error_of(client.try_acquire<Lease>("job")).code, Errc::timed_out);
+  ASSERT_TRUE(calls_until(client, [&] { return has_run_script(primary.server); }));
+  EXPECT_EQ(primary.proxy.connections(), 1U);
+
+  // The replies take longer than the timeout too, which would normally get the connection replaced.
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(acquires(client));
+  EXPECT_EQ(primary.proxy.connections(), 1U);
+
+  primary.proxy.heal();
+  primary.proxy.cut_all();
+  EXPECT_TRUE(eventually([&] { return acquires(client); }, 5s)) << "a closed connection is replaced at once";
+}
+
+TEST_F(SlowHandshake, SuccessorOfAHungServerIsFound) {
+  primary.proxy.on_next({.down = {.withhold = true}});
+  const Client client = client_of(primary.proxy.url());
+  EXPECT_TRUE(eventually([&] { return acquires(client); }, 15s));
+}
+
+TEST_F(SlowHandshake, FinishesAtASentinel) {
+  ProxiedServer sentinel(certificate, sentinel_of(primary.port));
+  sentinel.slow_down_new_connections();
+  const Client client = client_of(url_of(sentinel));
+  RawClient raw(sentinel.server.unix_url());
+  ASSERT_TRUE(calls_until(client, [&] { return !raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text.empty(); }));
+  EXPECT_EQ(sentinel.proxy.connections(), 1U);
+}
+
+TEST_F(SlowHandshake, FinishesForTheSlotMap) {
+  ProxiedServer node(certificate,
+                     {.config = {"cluster-enabled yes", "tls-cluster yes", "cluster-announce-ip 127.0.0.1"}});
+  std::vector<std::string> add_slots{"CLUSTER", "ADDSLOTS"};
+  for (int slot = 0; slot < 16'384; ++slot) add_slots.push_back(std::to_string(slot));
+  ASSERT_EQ(RawClient(node.server.unix_url()).command(add_slots).text, "OK");
+  node.slow_down_new_connections();
+  // The node announces its own port, so only the connections for the first map go through the proxy.
+  const Client client = client_of(fmt::format("rediss+cluster://127.0.0.1:{}", node.proxy.port()));
+  ASSERT_TRUE(calls_until(client, [&] { return has_run_script(node.server); }));
+  EXPECT_EQ(node.proxy.connections(), 1U);
+}
+
+TEST_F(SlowHandshake, CallsAndRenewalsTakeTurnsAtAPrimaryThatHasFailed) {
+  ProxiedServer sentinel(certificate, sentinel_of(primary.proxy.port()));
+  PolledClock clock;
+  const Client client(url_of(sentinel), {.tls = {.ca_file = certificate.cert_file}, .clock = &clock});
+  const LeaseGuard guard(client, "job", {.ttl = 1min, .wait = 30s, .op_timeout = 10s});
+  const Deadline deadline = guard.deadline();
+  sentinel.server.kill();  // its connections to the primary would be counted too
+  primary.proxy.refuse();
+  primary.proxy.cut_all();
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(client.ping().has_value());
+
+  const std::size_t before = primary.proxy.connections();
+  primary.proxy.stall();
+  primary.proxy.refuse(false);
+  clock.advance(30s);
+  EXPECT_FALSE(client.ping().has_value());
+  EXPECT_EQ(primary.proxy.connections() - before, 1U);
+  primary.proxy.heal();
+  EXPECT_TRUE(eventually([&] { return guard.deadline() > deadline && acquires(client); }, 15s));
+}
+
+}  // namespace
+}  // namespace redlease::testing_support::slow_handshake
