@@ -53,7 +53,7 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
   using std::optional<Holder>::optional;
   using std::optional<Holder>::operator=;
 
-  bool has_value() const& noexcept { return std::optional<Holder>::has_value(); }
+  [[nodiscard]] bool has_value() const& noexcept { return std::optional<Holder>::has_value(); }
   explicit operator bool() const& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE bool has_value() const&& noexcept { return has_value(); }
   REDLEASE_NEEDS_A_VARIABLE explicit operator bool() const&& noexcept { return has_value(); }
@@ -165,19 +165,23 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   }
 
   /// Who holds the lease if the outcome is `busy`, else null. The pointer lives as long as this result.
-  const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr; }
+  [[nodiscard]] const Busy* busy() const& noexcept {
+    return outcome() == AcquireOutcome::busy ? &failure()->busy : nullptr;
+  }
   /// Who holds the lease if the outcome of a temporary result is `busy`, else null. The compiler warns, because the
   /// result and its lease end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Busy* busy() const&& noexcept { return busy(); }
   /// Why the acquire has failed if the outcome is `unavailable`, else null. The pointer lives as long as this result.
-  const Unavailable* unavailable() const& noexcept {
+  [[nodiscard]] const Unavailable* unavailable() const& noexcept {
     return outcome() == AcquireOutcome::unavailable ? &failure()->reason : nullptr;
   }
   /// Why the acquire has failed if the outcome of a temporary result is `unavailable`, else null. The compiler warns,
   /// because the result and its lease end with the statement.
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
-  const Error& error() const& noexcept { return failure() != nullptr ? failure()->reason.error : detail::no_error(); }
+  [[nodiscard]] const Error& error() const& noexcept {
+    return failure() != nullptr ? failure()->reason.error : detail::no_error();
+  }
   const Error& error() const&& = delete;  // a temporary releases its lease before the work begins
 
  private:

@@ -69,7 +69,7 @@ struct REDLEASE_EXPORT Error {
   ///
   /// If a Client has connected before and its own TLS files have changed since, it reports `not_ready` instead of
   /// `tls_failed`, because the rotation of those files may not be complete yet.
-  bool is_final() const noexcept;
+  [[nodiscard]] bool is_final() const noexcept;
 
   /// For programs: compare it with an Errc.
   std::error_code code;
@@ -100,7 +100,7 @@ class [[nodiscard]] Result {
   Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
 
   /// Whether there is a value. If not, there is an error.
-  bool has_value() const noexcept { return v_.index() == 0; }
+  [[nodiscard]] bool has_value() const noexcept { return v_.index() == 0; }
 
   /// The value. Throws std::system_error with the error's code and detail if there is none.
   T& value() & {

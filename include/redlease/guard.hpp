@@ -73,9 +73,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   ~Guard();
 
   /// Whether the guard has been neither released nor moved from. To learn whether the work may go on, call held().
-  bool owns() const& noexcept;
+  [[nodiscard]] bool owns() const& noexcept;
   /// Whether each lease is owned, not lost and before its deadline. It does not ask the server.
-  bool held() const& noexcept;
+  [[nodiscard]] bool held() const& noexcept;
 
   /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
@@ -99,7 +99,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// was moved from.
   Deadline deadline() const& noexcept;
   /// How a lease was lost, if one was.
-  std::optional<LossCause> loss() const& noexcept;
+  [[nodiscard]] std::optional<LossCause> loss() const& noexcept;
 
   /// The lease's name. With several names it is the first in sorted order. It is empty after a move.
   const LeaseKey& key() const noexcept;
@@ -136,7 +136,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// another process can do it at once.
   ReleaseOutcome cancel() noexcept;
   /// Why the last release() did not succeed. The error has no code if it did.
-  const Error& last_error() const& noexcept;
+  [[nodiscard]] const Error& last_error() const& noexcept;
 
   // A temporary guard releases its lease before the work begins. Give the guard a name.
   bool owns() const&& = delete;

@@ -38,7 +38,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// Whether the lease is held now, as far as this process knows without asking the server. The process may be paused
   /// right after this returns; only the fencing token protects against that.
-  bool held() const& noexcept;
+  [[nodiscard]] bool held() const& noexcept;
 
   /// Until when the lease is held without another renewal. That is the time before the request's first byte left, plus
   /// the ttl, less the margin for drift. Deadline::min() if this Lease was moved from, or adopted and never renewed.
@@ -58,7 +58,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// How the lease was lost, if it was. The cause is `gone` or `taken` if renew() or release() learned that from the
   /// server before the deadline. Otherwise it is `deadline`, as soon as the deadline has passed.
-  std::optional<LossCause> loss() const& noexcept;
+  [[nodiscard]] std::optional<LossCause> loss() const& noexcept;
 
   /// Asks the server for another full ttl from now. Takes at most one op_timeout, and never longer than until the
   /// deadline. After `unknown` and `unavailable` the deadline has not changed: try again while held(). Allocates no
@@ -87,7 +87,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// Why the last renew() or release() did not succeed, for example because the lease was lost. The error has no code
   /// if the call succeeded, or if this Lease was moved from.
-  const Error& last_error() const& noexcept;
+  [[nodiscard]] const Error& last_error() const& noexcept;
 
   // A temporary Lease releases its lease before the work begins. Give the Lease a name.
   bool held() const&& = delete;

@@ -46,7 +46,7 @@ struct OnceOptions {
 
 /// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
 /// long as the program.
-REDLEASE_EXPORT std::optional<std::string_view> validate(const OnceOptions&) noexcept;
+[[nodiscard]] REDLEASE_EXPORT std::optional<std::string_view> validate(const OnceOptions&) noexcept;
 
 /// Whether a run is still going on, and otherwise how it has ended.
 enum class RunState : std::uint8_t {
@@ -110,7 +110,9 @@ inline constexpr bool detail::is_named_enum<OnceOutcome> = true;
 struct [[nodiscard]] OnceResult {
   /// Whether the period's work is known to have succeeded, in this call or an earlier one. It is false for the outcome
   /// `superseded`, even if that period did succeed.
-  bool done() const noexcept { return outcome == OnceOutcome::succeeded || outcome == OnceOutcome::succeeded_earlier; }
+  [[nodiscard]] bool done() const noexcept {
+    return outcome == OnceOutcome::succeeded || outcome == OnceOutcome::succeeded_earlier;
+  }
 
   OnceOutcome outcome{OnceOutcome::unavailable};  ///< what happened
   std::string message;                            ///< for people: who ran the job, when, and with which result

@@ -128,7 +128,7 @@ struct REDLEASE_EXPORT LeaseOptions {
 
 /// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
 /// long as the program.
-REDLEASE_EXPORT std::optional<std::string_view> validate(const LeaseOptions&) noexcept;
+[[nodiscard]] REDLEASE_EXPORT std::optional<std::string_view> validate(const LeaseOptions&) noexcept;
 
 /// A login at a server, as the function in ClientOptions::credentials returns it.
 struct Credentials {
@@ -216,7 +216,7 @@ struct ClientOptions {
 
 /// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
 /// long as the program.
-REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
+[[nodiscard]] REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
 
 #undef REDLEASE_UNSAFE_IN_CO_AWAIT
 

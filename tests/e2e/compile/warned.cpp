@@ -26,6 +26,26 @@ void dropped_at_once(const Client& client) {
   work();
 }
 
+void mistaken_for_a_check_that_throws(const LeaseGuard& guard, const Lease& lease, const AcquireResult& result,
+                                      const Result<Unit>& pong, const OnceResult& run) {
+  guard.held();               // warning: nodiscard
+  guard.owns();               // warning: nodiscard
+  guard.loss();               // warning: nodiscard
+  guard.last_error();         // warning: nodiscard
+  lease.held();               // warning: nodiscard
+  lease.loss();               // warning: nodiscard
+  lease.last_error();         // warning: nodiscard
+  result.busy();              // warning: nodiscard
+  result.unavailable();       // warning: nodiscard
+  result.error();             // warning: nodiscard
+  pong.has_value();           // warning: nodiscard
+  run.done();                 // warning: nodiscard
+  validate(LeaseOptions{});   // warning: nodiscard
+  validate(ClientOptions{});  // warning: nodiscard
+  validate(OnceOptions{});    // warning: nodiscard
+  work();
+}
+
 void released_before_the_work(const Client& client) {
   if (client.try_acquire("job").outcome() == AcquireOutcome::acquired) work();  // warning: this is a temporary
   if (client.try_acquire("job").lease()) work();                                // warning: this is a temporary
