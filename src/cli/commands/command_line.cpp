@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -25,12 +26,33 @@ struct GivenWords {
   int positionals{0};                // the number of words that are neither an option nor an option's value
 };
 
+// Returns the options with this name, of the tool itself and of all its commands.
+std::vector<const CLI::Option*> options_called(const CLI::App& app, const std::string& name) {
+  std::vector<const CLI::Option*> found{app.get_option_no_throw(name)};
+  for (const CLI::App* command : app.get_subcommands({})) found.push_back(command->get_option_no_throw(name));
+  std::erase(found, nullptr);
+  return found;
+}
+
 bool takes_value(const CLI::App& app, const std::string& name) {
-  const auto is_known = [&](const CLI::App* command) {
-    const CLI::Option* const option = command->get_option_no_throw(name);
-    return option != nullptr && option->get_items_expected_max() > 0;
-  };
-  return is_known(&app) || std::ranges::any_of(app.get_subcommands({}), is_known);
+  const auto has_value = [](const CLI::Option* option) { return option->get_items_expected_max() > 0; };
+  return std::ranges::any_of(options_called(app, name), has_value);
+}
+
+// Returns whether the word is one of the tool's options, such as "--ttl=1m", or several short ones, such as "-qy".
+bool is_our_option(const CLI::App& app, const std::string& word) {
+  if (word.size() < 2 || !word.starts_with('-')) return false;
+  if (word.starts_with("--")) return !options_called(app, word.substr(0, word.find('='))).empty();
+  const auto is_short_option = [&](char letter) { return !options_called(app, {'-', letter}).empty(); };
+  return std::all_of(word.begin() + 1, word.end(), is_short_option);
+}
+
+// If $DAY is empty, `--period-id $DAY -q` would name the period "-q", and the job would be skipped ever after. So the
+// options that say which lease or period is meant do not take another option as their value.
+void reject_option_as_value(const CLI::App& app, const std::string& option, const std::string& value) {
+  constexpr std::array identifying{"--also", "--pattern", "--period-id", "--prefix", "--scratch-key", "--token"};
+  const bool identifies = std::find(identifying.begin(), identifying.end(), option) != identifying.end();
+  if (identifies && is_our_option(app, value)) throw Failure(Exit::usage, "usage", option_as_value(option, value));
 }
 
 // Separates the tool's own words from the user's command that `run` is to start. CLI11 must not see that command,
@@ -44,12 +66,13 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   bool runs = false, is_value = false;
   auto word = given.begin();
   for (; word != mark; ++word) {
+    if (is_value) reject_option_as_value(app, words.ours.back(), *word);
     const bool is_option = !is_value && word->size() > 1 && word->starts_with('-');
     if (!is_option && !is_value) {
       ++words.positionals;
       if (words.positionals == 1) runs = *word == "run";
     }
-    // A third positional word, after "run" and the key, must be the user's command with the "--" forgotten.
+    // A third positional word, after "run" and the key, is a stray one, or the user's command without its "--".
     if (runs && words.positionals == 3) {
       words.has_separator = false;
       break;

@@ -110,6 +110,7 @@ struct CancelUnlessBegun {
 // The tool leaves other sessions alone, since that is how a daemon escapes on purpose. But `su -c` starts a session
 // too, and its user must not believe that the work has stopped. So this message is printed even with --quiet.
 void report_escaped(const Command& command, std::string_view names) {
+  if (::getpid() == 1) return;  // When a container's first process ends, the kernel kills all others.
   std::vector<std::string> processes;
   std::set<pid_t> sessions;
   for (const Process& process : command.escaped()) {
@@ -119,7 +120,8 @@ void report_escaped(const Command& command, std::string_view names) {
   if (processes.empty()) return;
   print_error(fmt::format(
       "part of the command still runs without the lease {}, because the tool does not stop processes in another "
-      "session: {}. To stop that work, run `pkill -s {}`. Instead of `su -c`, use: runuser -u USER -- COMMAND",
+      "session: {}. To stop that work, run `pkill -s {}`. Instead of `su -c`, use: /usr/sbin/runuser -u USER -- "
+      "COMMAND",
       names, fmt::join(processes, ", "), fmt::join(sessions, ",")));
 }
 

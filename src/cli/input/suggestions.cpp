@@ -79,8 +79,16 @@ std::vector<std::string> given_words(const CLI::App& command) {
   for (const CLI::Option* option : command.get_options()) {
     const bool is_flag = option->get_items_expected_max() == 0;
     for (const std::string& value : option->results()) {
-      if (!option->get_positional()) words.push_back(option->get_name());
-      if (!is_flag) words.push_back(value.find("://") == value.npos ? value : without_possible_password(value));
+      const std::string shown = value.find("://") == value.npos ? value : without_possible_password(value);
+      if (is_flag) {
+        words.push_back(option->get_name());
+      } else if (option->get_positional()) {
+        words.push_back(shown);
+      } else if (shown.starts_with('-')) {
+        words.push_back(option->get_name() + "=" + shown);  // as a word of its own, it might be taken for an option
+      } else {
+        words.insert(words.end(), {option->get_name(), shown});
+      }
     }
   }
   return words;

@@ -99,6 +99,13 @@ std::string usage_error(const CLI::App& app, const CLI::ParseError& error) {
 }
 
 std::string unmarked_command(const CLI::App& app, const Context& context) {
+  // If a "--" follows, the word may be the second half of a label, and a suggested line would run it as a program.
+  if (std::ranges::count(context.command, "--") > 0) {
+    return with_help(fmt::format("unexpected argument '{}' before --. Quote a value that has spaces, and put the whole "
+                                 "command after the first --",
+                                 without_secret(context.command.front())),
+                     "run");
+  }
   std::vector<std::string> words = given_words(*app.get_subcommand("run"));
   words.emplace_back("--");
   words.insert(words.end(), context.command.begin(), context.command.end());
@@ -121,6 +128,13 @@ void reject_misplaced_url(const CLI::App& app) {
         fmt::format("{}: this is a server's URL with a login. Name the server with --url, or set REDLEASE_URL", name));
   }
   for (const CLI::App* command : app.get_subcommands()) reject_misplaced_url(*command);
+}
+
+std::string option_as_value(const std::string& option, const std::string& value) {
+  return fmt::format(
+      "{0} needs a value, but the option {1} follows it; nothing was done. Is a variable empty? If that is the value, "
+      "write {0}=VALUE",
+      option, option_name(value));
 }
 
 std::string help_used_as_host(const CLI::App& app) {

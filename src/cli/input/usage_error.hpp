@@ -22,5 +22,7 @@ void reject_misplaced_url(const CLI::App&);
 std::string help_used_as_host(const CLI::App&);
 /// The error for --help or --version on a line that also has a command to run.
 std::string command_not_run(const std::string& option);
+/// The error for an option whose value is missing, so that the next option has taken its place.
+std::string option_as_value(const std::string& option, const std::string& value);
 
 }  // namespace redlease::cli

@@ -21,7 +21,7 @@ TEST(ToolUsage, UsageErrorsNameTheSpecificMistake) {
       {{"run", "build", "./configure", "--prefix=/usr", "--host="},
        "redlease --url " + url + " run build -- ./configure --prefix=/usr --host=\n"},
       {{"run", "fetch", "curl", "-O", "https://example.com/a"}, " run fetch -- curl -O https://example.com/a\n"},
-      {{"run", "build", "--ttl", "1m", "git", "diff", "--", "run"}, " run build --ttl 1m -- git diff -- run\n"},
+      {{"run", "build", "--ttl", "1m", "git", "diff", "--", "run"}, "unexpected argument 'git' before --"},
       {{"run", "nightly", "--tll", "10s", "--", "true"}, "unknown option --tll for redlease run\n"},
       {{"acquire", "nightly", "--token", "abc"}, "unknown option --token for redlease acquire\n"},
       {{"status", "nightly"}, "unknown command 'status'; the commands are run, acquire,"},
@@ -69,6 +69,29 @@ TEST(ToolUsage, OptionsOfRedisCliPointToOurs) {
   // This is what the tool gets from `-h $HOST` if the variable is empty.
   expect_usage_error("run job -h -- true", "--url redis://");
   expect_usage_error("show job --max-age 1h -h", "--url redis://");
+}
+
+// This is what the tool gets from `--period-id $DAY -q` if the variable is empty.
+TEST(ToolUsage, OptionIsNotTakenForWhatIdentifiesALeaseOrPeriod) {
+  for (const std::string option : {"--period-id", "--prefix", "--also"}) {
+    for (const std::string next : {"-q", "-qq", "--json", "--ttl=1m", "--wait 1h", "--url=redis://:hunter2@db"})
+      expect_usage_error("run job " + option + " " + next + " -- true", option + " needs a value, but");
+    EXPECT_EQ(run_tool({"run", "job", option + "=-q", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
+    for (const std::string value : {"-1", "-quarter", "-", "key"})
+      EXPECT_EQ(run_tool({"run", "job", option, value, "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
+  }
+  expect_usage_error("--prefix -q show job", "--prefix needs a value, but");
+  expect_usage_error("release job --token -q", "--token needs a value, but");
+  EXPECT_EQ(run_tool({"run", "job", "--", "echo", "--prefix", "-q"}, {.url = "memory:"}).out, "--prefix -q\n");
+  expect_usage_error("run job --prefix=-q --period-id=-q true", " --prefix=-q run job --period-id=-q -- true");
+}
+
+TEST(ToolUsage, StrayWordBeforeTheSeparatorIsNamedAndNotSuggestedAsTheCommand) {
+  const auto result = run_tool({"run", "job", "--label", "nightly", "backup", "--", "true"}, {.url = "memory:"});
+  EXPECT_EQ(result.exit, 64);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "unexpected argument 'backup' before --", result.err);
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "-- backup", result.err);
+  expect_usage_error("run job redis://:hunter2@db -- true", "unexpected argument");
 }
 
 TEST(ToolUsage, HelpNeverTakesThePlaceOfACommand) {

@@ -1,6 +1,11 @@
 // Tests how `redlease run` treats processes in the command's session but outside its process group, such as those that
 // timeout(1) starts. It must leave alone processes that the command did not start. Those in another session
 // are not stopped either, but the tool tells of them.
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
 #include "framework/contains.hpp"
 #include "run_fixture.hpp"
 
@@ -139,6 +144,28 @@ TEST_F(ToolRun, OtherSessionIsNamedIfLeftoversWereKilled) {
   EXPECT_TRUE(contains(result.err, "`pkill -s " + std::to_string(child) + "`")) << result.err;
   ASSERT_FALSE(is_gone(child));
   ::kill(child, SIGKILL);
+}
+
+// When the first process of a container ends, the kernel kills all others.
+TEST_F(ToolRun, OtherSessionIsNotNamedByPid1) {
+  constexpr int no_namespace = 98;
+  const auto become_pid_1 = [] {
+    if (::unshare(CLONE_NEWPID | CLONE_NEWNS | (::geteuid() == 0 ? 0 : CLONE_NEWUSER)) != 0) ::_exit(no_namespace);
+    if (const pid_t first = ::fork(); first != 0) {
+      int status = 0;
+      ::waitpid(first, &status, 0);
+      ::_exit(WEXITSTATUS(status));
+    }
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    const bool has_own_proc = ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
+                              ::mount("proc", "/proc", "proc", 0, nullptr) == 0;
+    if (!has_own_proc) ::_exit(no_namespace);
+  };
+  const ToolResult result =
+      script("setsid sh -c \"kill $PPID; exec sleep 60\" & wait", {}, {.before_exec = become_pid_1});
+  if (result.exit == no_namespace) GTEST_SKIP() << "this user cannot make a PID namespace";
+  EXPECT_EQ(result.exit, 128 + SIGTERM);
+  EXPECT_EQ(result.err, "");
 }
 
 TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
