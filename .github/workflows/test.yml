@@ -17,6 +17,14 @@ jobs:
       - uses: actions/checkout@v4
       - name: Build and test the library and the tool
         run: scripts/test
+      # scripts/test has built these programs, but has skipped their long tests. Its option --all would run them too, but would
+      # also install and build much else.
+      - name: Test paused processes, bad networks, power cuts and contention
+        env:
+          REDLEASE_REQUIRE_SERVER: 1
+        run: |
+          build/default/tests/robustness/safety/safety_test
+          build/default/tests/robustness/safety/quorum/safety_quorum_test
 
   # The tool and the tests need Linux, so this job builds the library and runs the README's program with it.
   macos:

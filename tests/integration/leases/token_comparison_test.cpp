@@ -31,12 +31,13 @@ TEST_P(TokenComparison, RenewalDistinguishesGoneFromTaken) {
   expect_helpful_error(gone.last_error(), key, "");
 
   Lease replaced = acquire_lease(client, key);
-  raw.command({"SET", key, "another", "PX", "60000"});
+  // A renewal never shortens a key's life, so only an expiry below our ttl of 30 s can show a wrong one.
+  raw.command({"SET", key, "another", "PX", "20000"});
   EXPECT_EQ(replaced.renew(), RenewOutcome::lost);
   EXPECT_EQ(replaced.loss(), LossCause::taken);
   EXPECT_FALSE(replaced.held());
   EXPECT_EQ(raw.get(key), "another");
-  EXPECT_LE(raw.pttl(key), 60'000);
+  EXPECT_LE(raw.pttl(key), 20'000);
   EXPECT_EQ(replaced.renew(), RenewOutcome::lost) << "lost once, lost for good";
   EXPECT_EQ(replaced.loss(), LossCause::taken);
 }
