@@ -55,7 +55,8 @@ TEST(HostedUrl, ValkeySchemesWorkInEveryTopology) {
   EXPECT_EQ(parse_endpoint("valkey+sentinel://a,b/main?db=2").display, "redis+sentinel://a:26379,b:26379/main/2");
   EXPECT_EQ(parse_endpoint("valkeys+cluster://a,valkey?db=0").display, "rediss+cluster://a:6379,valkey:6379");
   EXPECT_EQ(detail::parse_quorum("quorum:valkey://a?db=1,valkeys://b,valkey://c").size(), 3U);
-  EXPECT_EQ(error_of("valkey+cluster://a?db=2"), "redlease: not a server URL: a cluster has only the database 0");
+  EXPECT_EQ(error_of("valkey+cluster://a?db=2"),
+            "redlease: not a server URL: in a cluster, redlease supports only the database 0");
 }
 
 TEST(HostedUrl, TcpSchemeNamesOneServer) {

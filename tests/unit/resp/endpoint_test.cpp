@@ -149,7 +149,7 @@ TEST(Endpoint, InvalidUrlsAreRejectedWithReason) {
            {"redis+sentinel://h/mymaster,redis://i", "several URLs need 'quorum:'"},
            {"redis+cluster://", "hosts of the cluster's nodes are missing"},
            {"redis+cluster://h,,i", "host is missing"},
-           {"redis+cluster://h/1", "a cluster has only the database 0"},
+           {"redis+cluster://h/1", "in a cluster, redlease supports only the database 0"},
            {"redis+cluster://h?sentinel_user=a", "unknown parameter 'sentinel_user'"},
            {"quorum:redis://h", "quorum: names several servers, and here only one can be used"},
            {"memory:", "redlease: memory: names no server, and here one is needed. Name one"},

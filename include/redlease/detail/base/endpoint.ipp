@@ -222,7 +222,7 @@ void read_cluster(const Url& url, ServerConfig& endpoint) {
   read_hosts(url.hosts, endpoint.port, endpoint, endpoint.cluster);
   if (endpoint.cluster.empty()) refuse("the hosts of the cluster's nodes are missing");
   read_db_and_query(url, url.path, endpoint);
-  if (endpoint.db != 0) refuse("a cluster has only the database 0");
+  if (endpoint.db != 0) refuse("in a cluster, redlease supports only the database 0");
 }
 
 void read_unix(const Url& url, ServerConfig& endpoint) {

@@ -21,6 +21,7 @@ MapConnections::MapConnections(Loop& loop, ClusterTopology& topology, FindForCom
 Connection* MapConnections::find(const ServerConfig& node) {
   used_at_ = loop_.cached_now();
   std::erase_if(kept_, [](const Kept& each) { return each.connection->is_retired() || each.connection->is_stalled(); });
+  // This lookup comes first because it also lets the Link close a connection that has been retired.
   Connection* const for_commands = find_for_commands_(node);
   // A kept connection is recent, whereas the one for commands may lead to a node that has been replaced since.
   for (const Kept& each : kept_) {
