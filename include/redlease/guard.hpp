@@ -49,7 +49,12 @@ struct GuardState;
 /// rules remain:
 ///
 /// - The owner must not move or end the guard while another thread uses it, except in those callbacks.
-/// - A callback must not move, assign or destroy the guard while another thread uses it, or while its destructor runs.
+/// - A callback must not move, assign or destroy the guard while another thread uses it, or while its owner assigns or
+///   destroys it.
+/// - If the on_lost functions of two guards release both guards, each must release its own first. On a callback's
+///   thread, releasing a guard again returns at once, so the two do not wait for each other.
+/// - on_lost can begin before the call that acquires the guard has returned. So give it the guard only afterwards, as
+///   through a `std::atomic<Guard*>`.
 /// - last_error() must not be used while another thread may be releasing the guard.
 /// - A std::stop_callback that uses the guard must be destroyed before the guard is moved, assigned or destroyed.
 ///

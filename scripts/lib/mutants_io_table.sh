@@ -570,8 +570,10 @@ mutant 'the end of a guard waits for an on_lost that has released it' lease/guar
   renewal_test Ends/OwnerAndOnLost.OnLostReleasesFirst/destructor1
 mutant 'the end of a guard waits for the on_lost of each name' lease/guard_end.ipp 's/loss_callback->cancel();/shared_->cancel();/' \
   renewal_test ReleaseByCallback.WorkMayUseTheGuardMeanwhileAndIsToldOfTheNameThatWasLost
-mutant 'the end of a guard waits for the release of a stop callback' lease/guard_end.ipp '/lock_ = std::unique_lock/d' \
+mutant 'the end of a guard waits for the release of a stop callback' lease/guard_end.ipp '/lock_.lock();/d' \
   renewal_test ReleaseByCallback.ReleaseWaitsForThatOfAStopCallback
+mutant 'the end of a guard stops the renewals before it waits' lease/guard_end.ipp '/renewer().unregister/d' \
+  renewal_test ReleaseByCallback.NothingIsRenewedWhileTheOwnerWaitsForOnLost
 mutant 'the end of a guard comes before the new lease is assigned' lease/guard.ipp 's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/' \
   renewal_test Ends/OwnerAndOnLost.OwnerEndsFirstWhileOnLostRuns/assignment1
 

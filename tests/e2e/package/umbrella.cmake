@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Checks that <redlease/redlease.hpp> stays cheap to compile. It may use only the standard headers listed here, and after
 # preprocessing it may have at most `limit` percent of their size.
-set(allowed chrono compare concepts cstddef cstdint functional iosfwd memory optional span stop_token string string_view
+set(allowed atomic chrono compare concepts cstddef cstdint functional iosfwd memory optional span stop_token string string_view
   system_error type_traits utility variant vector version format initializer_list)
 set(limit 105)
 

@@ -180,6 +180,40 @@ TEST_F(ReleaseByCallback, OnLostIsCalledWhileTheOwnersStopCallbackBlocks) {
   expect_counted_once(1);
 }
 
+TEST_F(ReleaseByCallback, TwoOnLostFunctionsMayReleaseEachOthersGuards) {
+  std::optional<Guard> guards[2];
+  std::atomic<int> returned{0};
+  for (const int own : {0, 1}) {
+    options.on_lost = [&, own](LossCause) {
+      guards[own]->release();
+      ++calls;
+      EXPECT_TRUE(eventually([&] { return calls == 2; }));
+      EXPECT_EQ(guards[1 - own]->release(), ReleaseOutcome::not_held);
+      ++returned;
+    };
+    guards[own].emplace(client.acquire(own == 0 ? a : b, options));
+  }
+  clock.advance(max_hold);
+  EXPECT_TRUE(eventually([&] { return returned == 2; }));
+}
+
+TEST_F(ReleaseByCallback, NothingIsRenewedWhileTheOwnerWaitsForOnLost) {
+  options.max_hold.reset();
+  options.on_lost = [this](LossCause) {
+    ++calls;
+    EXPECT_TRUE(release_begins());
+    const Deadline before = lent->grants().front().deadline;
+    clock.advance(14s);
+    sleep_for(300ms);
+    EXPECT_EQ(lent->grants().front().deadline, before);
+  };
+  hold(multi_lease(a, b));
+  ASSERT_TRUE(client.break_lease(b).value());
+  clock.advance(15s);
+  ASSERT_TRUE(callback_begins());
+  EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);
+}
+
 // The library owns the guards of leaders and jobs, and lends them to the work as const.
 class WorkThatIsLost : public ReleaseByCallback {
  protected:

@@ -45,6 +45,9 @@ class Notifier {
   // free and none can be started. The calls then remain queued, and post() should be called again soon to retry.
   bool post(Calls&) noexcept;
 
+  // Whether the calling thread belongs to a Notifier, of any Client.
+  static bool is_callback_thread() noexcept;
+
   // Whether all calls that were posted have returned.
   bool is_caught_up() const noexcept;
 

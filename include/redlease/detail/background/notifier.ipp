@@ -15,6 +15,12 @@
 #include "redlease/detail/os/thread.hpp"
 
 namespace redlease::inline v0::detail {
+namespace {
+
+// A Notifier's thread stores its own ID here. A flag would not do, since simulated threads share each thread_local.
+thread_local std::thread::id notifier_thread;
+
+}  // namespace
 
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds idle_timeout{1};
@@ -91,6 +97,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
         break;
       }
       --free;
+      notifier_thread = std::this_thread::get_id();
       call_next(lock);
       ++free;
     }
@@ -162,6 +169,8 @@ bool Notifier::post(Calls& calls) noexcept {
   state_->events.take(calls.events);
   return state_->ensure_worker();
 }
+
+bool Notifier::is_callback_thread() noexcept { return notifier_thread == std::this_thread::get_id(); }
 
 bool Notifier::is_caught_up() const noexcept {
   const std::scoped_lock lock(state_->mutex);

@@ -59,7 +59,7 @@ class Renewer {
   void announce(RenewalEntry&) noexcept;
 
   // Stops renewing and watching the lease. After this call no renewal is sent. A loss that was noticed earlier may
-  // still reach the lease's LossCallback, so cancel that first.
+  // still reach the lease's LossCallback, so cancel that too. Calling this again does no harm.
   void unregister(RenewalEntry&) noexcept;
 
   // Returns the source of the guard's stop token, which is stopped when the lease is lost or about to be lost. Only the

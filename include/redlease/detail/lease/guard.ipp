@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "redlease/detail/background/notifier.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
@@ -98,7 +99,7 @@ Guard::~Guard() {
 
 bool Guard::owns() const& noexcept {
   const GuardState* const first = first_;
-  return first != nullptr && !first->released;
+  return first != nullptr && first->is_owned();
 }
 
 bool Guard::held() const& noexcept {
@@ -121,7 +122,7 @@ void Guard::report_progress() const noexcept {
 
 std::stop_token Guard::stop_token() const& noexcept {
   GuardState* const first = first_;
-  if (first != nullptr && !first->released && !first->in_forked_child())
+  if (first != nullptr && first->is_owned() && !first->in_forked_child())
     return first->renewer().stop_source(first->entry).get_token();
   std::stop_source stopped;
   stopped.request_stop();
@@ -190,11 +191,13 @@ std::vector<Guard::Grant> Guard::grants() const& {
 ReleaseOutcome Guard::release() noexcept {
   GuardState* const first = first_;
   if (first == nullptr) return ReleaseOutcome::not_held;
-  const bool was_owned = !first->released;
+  const bool was_released = first->released;
+  // Callbacks that release each other's guards must not wait for each other.
+  if (was_released && Notifier::is_callback_thread()) return ReleaseOutcome::not_held;
   const GuardEnd end(*first);
   if (end.is_state_gone()) return ReleaseOutcome::not_held;
   // If a callback has made the release meanwhile, last_error() keeps the result of that one.
-  if (was_owned && first->released) return ReleaseOutcome::not_held;
+  if (!was_released && first->released) return ReleaseOutcome::not_held;
   const ReleaseOutcome outcome = release_all(*first, ReleasedBy::call);
   end.call_missed_on_lost();
   return outcome;

@@ -36,6 +36,7 @@ class GuardEnd {
 
  private:
   void wait_for_callbacks(GuardState& first) noexcept;
+  void wait_for_on_lost(GuardState& first) const noexcept;
   void find_missed_loss(const GuardState& first) noexcept;
 
   std::shared_ptr<LossCallback> shared_;  // that of the guard's first name, or null if the guard has no callbacks

@@ -21,17 +21,27 @@ void GuardEnd::wait_for_callbacks(GuardState& first) noexcept {
   moves_before_ = shared_->guard_end.moves;
   stop_work(first);
   if (is_state_gone()) return;
+  wait_for_on_lost(first);
+  if (is_state_gone()) return;
 
+  // The mutex is nearly always free. If lock() took it then, ThreadSanitizer would warn the program about the order
+  // between its own locks and this one.
+  lock_ = std::unique_lock(shared_->guard_end.mutex, std::try_to_lock);
+  if (!lock_) lock_.lock();
+  if (is_state_gone()) return;
+  const bool had_begun = std::exchange(shared_->guard_end.has_begun, true);
+  if (!had_begun && shared_->has_on_lost()) find_missed_loss(first);
+}
+
+// The renewals end first, so that an on_lost that hangs cannot keep the guard's other names busy for ever.
+void GuardEnd::wait_for_on_lost(GuardState& first) const noexcept {
+  for (GuardState* name = &first; name != nullptr; name = name->next.get()) name->renewer().unregister(name->entry);
+  first.is_ending = true;
   for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
     const std::shared_ptr<LossCallback> loss_callback = name->entry.loss_callback;
     loss_callback->cancel();
     if (is_state_gone()) return;
   }
-
-  lock_ = std::unique_lock(shared_->guard_end.mutex);
-  if (is_state_gone()) return;
-  const bool had_begun = std::exchange(shared_->guard_end.has_begun, true);
-  if (!had_begun && shared_->has_on_lost()) find_missed_loss(first);
 }
 
 void GuardEnd::find_missed_loss(const GuardState& first) noexcept {

@@ -33,6 +33,7 @@ struct GuardState {
 
   Renewer& renewer() const { return lease.core().services.get().renewer; }
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
+  bool is_owned() const noexcept { return !is_ending && !released; }
   bool held() const noexcept;
   std::optional<LossCause> loss() const noexcept;
   // Returns an error that tells the user why the lease is no longer held.
@@ -54,7 +55,8 @@ struct GuardState {
 
   LeaseState lease;
   RenewalEntry entry;
-  std::unique_ptr<GuardState> next;  // the guard's next name
+  std::unique_ptr<GuardState> next;    // the guard's next name
+  std::atomic<bool> is_ending{false};  // a GuardEnd has ended the renewals, and the release is to follow
   std::atomic<bool> released{false};
   std::atomic<bool> waives_min_hold{false};  // see waive_min_hold()
   bool queues_release{false};                // the guard's destructor does not wait for the server: see queue_release()

@@ -68,7 +68,7 @@ bool GuardState::held() const noexcept {
   // in_time() takes no lock, and is almost always true. If it is false, loss() decides, because it first waits for any
   // renewal reply that the Renewer is handling at this moment.
   if (!in_time() && loss()) return false;
-  return !released;
+  return is_owned();
 }
 
 std::optional<LossCause> GuardState::loss() const noexcept {
