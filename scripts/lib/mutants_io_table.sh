@@ -850,6 +850,12 @@ mutant 'storms: connected nodes are asked first' route/cluster/slot_refresher.ip
 mutant 'storms: connected nodes take turns' route/cluster/map_connections.ipp \
   '/turn_ = (turn_/d' \
   server_faults_virtual_test SlotMapConnections.NodeWithAnOutdatedMapDoesNotDelayAFailover
+mutant 'storms: the owners of slots are asked before all other nodes' route/cluster/slot_refresher.ipp \
+  's/^  Search search/if (wants_new_connections_) std::swap(nodes[0], nodes[loop_.random() % nodes.size()]); &/' \
+  server_faults_virtual_test SlotMapConnections.FormerPrimaryIsNotAskedWhileTheOwnersReply
+mutant 'storms: further nodes are asked after CLUSTERDOWN' route/cluster/slot_refresher.ipp \
+  '/connections_.on_cluster_down/d' \
+  server_faults_virtual_test SlotMapConnections.FailoverIsFoundIfAllNodesInUseAreInTheMinority
 mutant 'storms: the slot map is confirmed on a new connection' route/cluster/slot_refresher.ipp \
   '/confirmation_.spawn/d' \
   server_faults_virtual_test RefusingServer.SecondOfClusterDownReplacesNoConnection
@@ -864,13 +870,16 @@ mutant 'storms: Clients wait out a refusal for different times' resp/replacement
   server_faults_virtual_test RefusingServer.ClientsReplaceTheirConnectionsAtDifferentTimes
 mutant 'storms: a slow handshake may finish' resp/slow_handshake.hpp \
   's/std::max(attempt.deadline, until)/attempt.deadline/' \
-  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOut
 mutant 'storms: no handshake starts beside a slow one' resp/link_connect.ipp \
   '/dialer_.is_shaking_hands()) return;/d' \
-  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOut
 mutant 'storms: a slow handshake is not repeated soon' resp/link_connect.ipp \
   's/while (is_replacement_paused())/while (false)/' \
-  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon
+  tls_test SlowHandshake.IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent
+mutant 'storms: the pause after a slow handshake is short' resp/replacement_pace.hpp \
+  's/handshake_patience(server, {})/handshake_patience(server, 2 * queued)/' \
+  tls_test SlowHandshake.IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent
 mutant 'storms: a refresh joins a slow handshake' route/cluster/map_connections.ipp \
   '/is_shaking_hands()) return running/d' \
   tls_test SlowHandshake.FinishesForTheSlotMap

@@ -156,6 +156,38 @@ TEST(SlotMapConnections, NodeWithAnOutdatedMapDoesNotDelayAFailover) {
   }
 }
 
+// The former primary returns, but is cut off from the other nodes. So it still claims its slots, and would grant
+// leases.
+TEST(SlotMapConnections, FormerPrimaryIsNotAskedWhileTheOwnersReply) {
+  SimulatedServers servers({.topology = Topology::cluster, .subnet = fresh_subnet()});
+  BusyClient busy(servers, servers.url(), 3, 1h);
+  sim::Node& former = servers.primary();
+  former.kill();
+  servers.promote(*servers.replicas().front());
+  for (std::size_t shard = 0; shard < 3; ++shard) servers.inform(servers.primary(shard));
+  ASSERT_TRUE(eventually([&] { return servers.grants(busy.client, 1s); }, 5s));
+  former.restart(sim::Node::Data::kept);
+  const std::uint64_t before = former.usage.connections;
+  servers.primary(1).kill();  // keeps the Client asking for the map
+  for (int second = 0; second < 200; ++second) {
+    sleep_for(1s);
+    ASSERT_TRUE(servers.grants(busy.client, 1s));
+  }
+  EXPECT_EQ(former.usage.connections, before);
+}
+
+TEST(SlotMapConnections, FailoverIsFoundIfAllNodesInUseAreInTheMinority) {
+  SimulatedServers servers({.topology = Topology::cluster, .size = 5, .subnet = fresh_subnet()});
+  Client client(servers.url());
+  for (const std::size_t shard : {0U, 1U}) {
+    ASSERT_TRUE(client.try_acquire<Lease>(servers.key_at(shard)).outcome() == AcquireOutcome::acquired);
+    servers.set_cluster_down(servers.primary(shard), true);
+  }
+  servers.promote(*servers.replicas().front());
+  for (const std::size_t shard : {0U, 2U, 3U, 4U}) servers.inform(servers.primary(shard));
+  EXPECT_TRUE(servers.grants(client, 2s));
+}
+
 TEST(ClusterAtNewAddresses, IsFoundSoonAfterALongOutage) {
   for (const Millis outage : {100s, 130s, 160s}) {
     SimulatedServers former({.topology = Topology::cluster, .subnet = fresh_subnet()});

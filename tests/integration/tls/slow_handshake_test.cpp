@@ -63,20 +63,32 @@ class SlowHandshake : public ::testing::Test {
   ProxiedServer primary{certificate, {}};
 };
 
-TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOutAndIsNotRepeatedSoon) {
+TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOut) {
   primary.slow_down_new_connections();
   const Client client = client_of(primary.proxy.url());
   EXPECT_EQ(error_of(client.try_acquire<Lease>("job")).code, Errc::timed_out);
   ASSERT_TRUE(calls_until(client, [&] { return has_run_script(primary.server); }));
   EXPECT_EQ(primary.proxy.connections(), 1U);
 
-  // The replies take longer than the timeout too, which would normally get the connection replaced.
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(acquires(client));
-  EXPECT_EQ(primary.proxy.connections(), 1U);
-
   primary.proxy.heal();
   primary.proxy.cut_all();
-  EXPECT_TRUE(eventually([&] { return acquires(client); }, 5s)) << "a closed connection is replaced at once";
+  EXPECT_TRUE(eventually([&] { return acquires(client); }, 5s));
+}
+
+TEST_F(SlowHandshake, IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent) {
+  primary.slow_down_new_connections();
+  const Client client = client_of(primary.proxy.url());
+  const Stopwatch watch;
+  std::jthread healer([&] {
+    std::this_thread::sleep_for(2'800ms);
+    primary.proxy.heal();
+  });
+  ASSERT_TRUE(eventually([&] { return acquires(client); }, 30s));
+  healer.join();
+  primary.proxy.withhold_replies();
+  ASSERT_TRUE(calls_until(client, [&] { return primary.proxy.connections() > 1; }));
+  EXPECT_GE(watch.elapsed(), 6'500ms) << "the pause after the handshake lasts at least 3.75 s";
+  EXPECT_LT(watch.elapsed(), 17s) << "a longer pause would cost guards their leases";
 }
 
 TEST_F(SlowHandshake, SuccessorOfAHungServerIsFound) {

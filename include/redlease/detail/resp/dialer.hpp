@@ -32,6 +32,8 @@ class Dialer {
   // Describes what the latest attempt to connect is waiting for. The text goes into the error of a request that times
   // out before the attempt has ended.
   std::string_view step() const noexcept { return progress_.step; }
+  // The server that the latest attempt has dialed. Under Sentinel, that is the primary, and not server().
+  const std::string& dialed() const noexcept { return dialed_; }
   // Whether an attempt is in a handshake beside which no other one should be started: see slow_handshake.hpp.
   bool is_shaking_hands() const noexcept;
   // Whoever checks a new connection before using it makes that a step of the handshake, by calling this.
@@ -63,6 +65,7 @@ class Dialer {
   Loop& loop_;
   const ServerConfig endpoint_;
   ConnectProgress progress_;
+  std::string dialed_;
   std::size_t address_count_{1};
   std::string checked_server_;               // the server that was last asked for its eviction policy
   Deadline minimal_until_{Deadline::min()};  // until this time, handshakes leave out the optional commands

@@ -79,6 +79,7 @@ void Dialer::report_tls_warning() {
 }
 
 Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Cancellation& cancellation) {
+  dialed_ = endpoint.display;
   if (endpoint.kind == ServerConfig::Kind::tls) return dial_with_tls(endpoint, cancellation);
   return dial_with_credentials(endpoint, cancellation);
 }

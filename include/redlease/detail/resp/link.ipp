@@ -93,7 +93,8 @@ Error Link::why_not_sent(bool stopped) const {
   } else if (loop().cached_now() <= attempt_starts_at_) {
     step = "the last one has just ended, and the next attempt waits for its backoff";
   }
-  return {Errc::timed_out, fmt::format("no connection to {} in time; nothing was sent: {}", server(), step)};
+  const std::string& to = dialer_.is_shaking_hands() ? dialer_.dialed() : server();
+  return {Errc::timed_out, fmt::format("no connection to {} in time; nothing was sent: {}", to, step)};
 }
 
 Task<Response> Link::call(Request::Encode encode, Priority priority, const Cancellation& cancellation,

@@ -14,12 +14,13 @@ namespace redlease::inline v0::detail {
 class ReplacementPace {
  public:
   // Call this when a handshake has ended. What it has taken more than the quickest one was probably spent in the
-  // server's queue. With TLS, the next replacement waits many times as long, so that the queue can drain.
+  // server's queue. With TLS, the next replacement waits many times as long, so that the queue can drain. But it waits
+  // no longer than for a server that hangs, because a connection that has died silently renews nothing meanwhile.
   void on_connected(Loop& loop, const ServerConfig& server, Deadline accepted_at) noexcept {
     const Deadline now = loop.cached_now();
     quickest_ = std::min(quickest_, now - accepted_at);
     const LeaseClock::duration queued = now - accepted_at - quickest_;
-    const auto pause = std::min(pause_per_queueing_time * queued, handshake_patience(server, queued));
+    const auto pause = std::min(pause_per_queueing_time * queued, handshake_patience(server, {}));
     paused_until_ = now + pause - loop.random_below(pause / 4);
     on_served(now);
   }

@@ -120,7 +120,7 @@ std::optional<Error> ClusterRouter::validate(std::string_view key) const {
 }
 
 Node* ClusterRouter::on_redirection(Node& from, const Redirection& redirection) {
-  if (redirection.kind == Redirection::Kind::down) refresher_.start();
+  if (redirection.kind == Redirection::Kind::down) refresher_.on_cluster_down();
   if (redirection.kind == Redirection::Kind::down || redirection.kind == Redirection::Kind::try_again) return &from;
   const auto [target, moved] = topology_->on_redirection(from.dialer->endpoint(), redirection);
   if (moved) refresher_.start();  // other slots may have moved as well

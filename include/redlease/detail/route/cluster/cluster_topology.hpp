@@ -56,8 +56,12 @@ class ClusterTopology {
   std::pair<Member&, bool> on_redirection(const ServerConfig& from, const Redirection&);
   void on_failure(const Member&) noexcept;
 
-  // Returns the nodes to ask for the slot map, in the order in which to try them.
-  std::vector<ServerConfig> sources();
+  // The nodes to ask for the slot map, in the order in which to try them.
+  struct Sources {
+    std::vector<ServerConfig> nodes;
+    std::size_t owner_count;  // so many nodes at the front own slots
+  };
+  Sources sources();
   // Adopts the slot map if it is our cluster's. Otherwise it returns the reason for rejecting it.
   std::optional<Error> on_map(const ServerConfig& from, SlotMap, SeedVote&);
   // Adopts the slot map, even if it belongs to another cluster than the previous one.

@@ -113,8 +113,9 @@ std::optional<Error> ClusterTopology::membership_error(const ServerConfig& serve
 }
 
 // The owners of slots are asked first, then the nodes in the URL, and then the replicas. Each refresh starts with a
-// different owner, because a node that is cut off from the others may have an outdated map.
-std::vector<ServerConfig> ClusterTopology::sources() {
+// different owner, because a node that is cut off from the others may have an outdated map. The other nodes must
+// stay a last resort: one of them may be a former primary that still claims its slots, and would grant leases again.
+ClusterTopology::Sources ClusterTopology::sources() {
   std::vector<ServerConfig> nodes;
   const auto add = [&](const NodeAddress& address) {
     const auto same = [&](const ServerConfig& other) { return same_address(other, address); };
@@ -122,6 +123,7 @@ std::vector<ServerConfig> ClusterTopology::sources() {
       nodes.push_back(node_endpoint(seeds_, address.host, address.port));
   };
   for (const Member* member : owners()) add({member->endpoint.host, member->endpoint.port});
+  const std::size_t owner_count = nodes.size();
   const MutexLock lock(mutex_);
   if (!nodes.empty()) {
     ++refreshes_;
@@ -129,7 +131,7 @@ std::vector<ServerConfig> ClusterTopology::sources() {
   }
   for (const ServerConfig& seed : seeds_.cluster) add({seed.host, seed.port});
   for (const auto& [id, address] : map_.nodes) add(address);
-  return nodes;
+  return {std::move(nodes), owner_count};
 }
 
 std::optional<Error> ClusterTopology::on_map(const ServerConfig& from, SlotMap map, SeedVote& vote) {

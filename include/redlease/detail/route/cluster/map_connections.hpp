@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -36,7 +37,10 @@ class MapConnections {
   // Keeps all further requests off the connection with this ID, because its node has left our cluster.
   void retire(const ServerConfig& node, std::uint64_t id);
   // Moves the nodes that have a working connection to the front, and each time begins with another one of them.
-  void put_connected_first(std::vector<ServerConfig>& nodes);
+  void put_connected_first(std::span<ServerConfig> nodes);
+  // All nodes that the program uses may be in the minority of a divided cluster. So after this call, the next
+  // put_connected_first() is not content with the connections for commands.
+  void on_cluster_down() noexcept { is_cluster_down_ = true; }
   // Starts to connect to the node. If a slow handshake with it is still running, this returns that attempt instead.
   std::shared_ptr<Dial> dial(const ServerConfig& node, Deadline);
 
@@ -57,6 +61,7 @@ class MapConnections {
   std::vector<Kept> kept_;                    // the oldest comes first
   Deadline used_at_{};
   std::ptrdiff_t turn_{0};
+  bool is_cluster_down_{false};
   TaskGroup dialing_, closing_;  // declared last, because their tasks use the other members
 };
 

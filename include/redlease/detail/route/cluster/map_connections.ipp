@@ -37,7 +37,9 @@ void MapConnections::retire(const ServerConfig& node, std::uint64_t id) {
   if (connection != nullptr && connection->state().id == id) connection->retire();
 }
 
-void MapConnections::put_connected_first(std::vector<ServerConfig>& nodes) {
+void MapConnections::put_connected_first(std::span<ServerConfig> nodes) {
+  const bool is_down = std::exchange(is_cluster_down_, false);
+  if (is_down && std::ssize(kept_) < min_map_sources) return;
   const auto is_connected = [this](const ServerConfig& node) {
     const Connection* const connection = find(node);
     return connection != nullptr && !connection->is_stalled();

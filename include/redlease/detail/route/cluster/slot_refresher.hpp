@@ -21,6 +21,8 @@ class SlotRefresher {
 
   // Starts a refresh, unless one is running.
   void start();
+  // Like start(), for when a node has answered CLUSTERDOWN.
+  void on_cluster_down();
   // Like start(), for when a new connection has met another server than expected. This refresh uses new connections,
   // unless such a one has confirmed the map within the last few seconds.
   void start_anew();

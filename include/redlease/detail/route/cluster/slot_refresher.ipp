@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -201,6 +202,11 @@ void SlotRefresher::start() {
   if (task_.empty()) task_.spawn(run());
 }
 
+void SlotRefresher::on_cluster_down() {
+  connections_.on_cluster_down();
+  start();
+}
+
 void SlotRefresher::start_anew() {
   const bool is_confirmed = topology_.confirmed_at() > loop_.cached_now() - min_confirmation_delay;
   if (topology_.is_known() && !is_confirmed) wants_new_connections_ = true;
@@ -246,14 +252,12 @@ Task<void> SlotRefresher::run() {
 // Asks one node after another until one sends an acceptable slot map. If some have timed out, it makes another pass
 // with a longer timeout.
 Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
-  std::vector<ServerConfig> nodes = topology_.sources();
+  ClusterTopology::Sources sources = topology_.sources();
+  const std::span<ServerConfig> nodes(sources.nodes);
   if (nodes.empty()) co_return Error{Errc::connect_failed, "no node of the cluster has a usable address"};
   const bool first_map = !topology_.is_known();
-  if (wants_new_connections_) {
-    // The Clients spread their new connections over all nodes, since the primaries need their time for a failover.
-    std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(loop_.random() % nodes.size()), nodes.end());
-  } else if (!first_map) {
-    connections_.put_connected_first(nodes);
+  if (!first_map && !wants_new_connections_) {
+    connections_.put_connected_first(nodes.first(sources.owner_count));
     if (confirmation_.empty()) confirmation_.spawn(confirm_later());
   }
   Millis timeout = first_timeout_;

@@ -129,7 +129,10 @@ std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const
                  fmt::format("a stop was requested while {} was asked for the primary", group_.display)};
   }
   if (now >= cancellation.deadline) {
-    return Error{Errc::timed_out, fmt::format("no sentinel of {} named the primary in time", group_.display)};
+    // A TLS handshake may outlast the call, so its own error comes too late for this caller.
+    const bool uses_tls = group_.sentinels.front().kind == ServerConfig::Kind::tls;
+    const std::string_view hint = uses_tls ? ". Do they hang, are they overloaded, or is that not their TLS port?" : "";
+    return Error{Errc::timed_out, fmt::format("no sentinel of {} named the primary in time{}", group_.display, hint)};
   }
   wait_until = std::min(cancellation.deadline, discovery_ends_);
   return std::nullopt;
