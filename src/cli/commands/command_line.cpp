@@ -24,6 +24,7 @@ struct GivenWords {
   std::vector<std::string> command;  // the user's command and its arguments
   bool has_separator{false};         // whether the tool's options were ended by "--"
   int positionals{0};                // the number of words that are neither an option nor an option's value
+  std::string missing_value{};       // the error for an option whose value is missing, or empty
 };
 
 // Returns the options with this name, of the tool itself and of all its commands.
@@ -41,6 +42,7 @@ bool takes_value(const CLI::App& app, const std::string& name) {
 
 // Returns whether the word is one of the tool's options, such as "--ttl=1m", or several short ones, such as "-qy".
 bool is_our_option(const CLI::App& app, const std::string& word) {
+  if (word == "--") return true;
   if (word.size() < 2 || !word.starts_with('-')) return false;
   if (word.starts_with("--")) return !options_called(app, word.substr(0, word.find('='))).empty();
   const auto is_short_option = [&](char letter) { return !options_called(app, {'-', letter}).empty(); };
@@ -49,10 +51,10 @@ bool is_our_option(const CLI::App& app, const std::string& word) {
 
 // If $DAY is empty, `--period-id $DAY -q` would name the period "-q", and the job would be skipped ever after. So the
 // options that say which lease or period is meant do not take another option as their value.
-void reject_option_as_value(const CLI::App& app, const std::string& option, const std::string& value) {
+bool lacks_value(const CLI::App& app, const std::string& option, const std::string& next) {
   constexpr std::array identifying{"--also", "--pattern", "--period-id", "--prefix", "--scratch-key", "--token"};
   const bool identifies = std::find(identifying.begin(), identifying.end(), option) != identifying.end();
-  if (identifies && is_our_option(app, value)) throw Failure(Exit::usage, "usage", option_as_value(option, value));
+  return identifies && is_our_option(app, next);
 }
 
 // Separates the tool's own words from the user's command that `run` is to start. CLI11 must not see that command,
@@ -66,7 +68,11 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   bool runs = false, is_value = false;
   auto word = given.begin();
   for (; word != mark; ++word) {
-    if (is_value) reject_option_as_value(app, words.ours.back(), *word);
+    if (is_value && lacks_value(app, words.ours.back(), *word)) {
+      words.missing_value = option_as_value(words.ours.back(), *word);
+      words.ours.emplace_back("missing");  // The rest is still parsed, so that --json applies to the error.
+      is_value = false;
+    }
     const bool is_option = !is_value && word->size() > 1 && word->starts_with('-');
     if (!is_option && !is_value) {
       ++words.positionals;
@@ -89,9 +95,15 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   if (runs) {
     words.command.assign(words.has_separator ? word + 1 : word, given.end());
   } else {
+    if (is_value && mark != given.end() && lacks_value(app, words.ours.back(), *mark))
+      words.missing_value = option_as_value(words.ours.back(), *mark);
     words.ours.insert(words.ours.end(), mark, given.end());
   }
   return words;
+}
+
+void reject_missing_value(const GivenWords& words) {
+  if (!words.missing_value.empty()) throw Failure(Exit::usage, "usage", words.missing_value);
 }
 
 // CLI11 answers -h, --help and --version whatever else is on the command line, and the tool then exits with 0. If the
@@ -146,6 +158,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
     app.parse(std::vector<std::string>(words.ours.rbegin(), words.ours.rend()));
   } catch (const CLI::Success& wanted) {
     // CLI11 reports --help and --version by throwing this exception.
+    reject_missing_value(words);
     reject_accidental_help(app, words, wanted);
     std::ostringstream text;
     app.exit(wanted, text, text);
@@ -155,8 +168,11 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
     };
     return;
   } catch (const CLI::ParseError& error) {
+    const bool has_unknown_word = app.remaining_size(/*recurse=*/true) > 0;
+    if (!has_unknown_word) reject_missing_value(words);
     throw Failure(Exit::usage, "usage", usage_error(app, error));
   }
+  reject_missing_value(words);
   reject_misplaced_url(app);
   if (!words.has_separator && !context.command.empty()) {
     throw Failure(Exit::usage, "usage", unmarked_command(app, context));

@@ -13,7 +13,8 @@ std::string unknown_command(const CLI::App&, const std::string& word);
 /// Explains what is wrong with the command line and which --help to read.
 std::string usage_error(const CLI::App&, const CLI::ParseError&);
 
-/// Returns the error for a `run` that lacks "--" before the user's command. It shows the corrected command line.
+/// Returns the error for a `run` that lacks "--" before the user's command. It shows the corrected command line, or
+/// names the stray word if a "--" comes later.
 std::string unmarked_command(const CLI::App&, const Context&);
 /// Throws Failure with Exit::usage if a server's URL with a password was given as a key, a label or the like. The tool
 /// would print it, and store it at the server.

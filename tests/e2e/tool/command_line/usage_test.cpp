@@ -74,13 +74,18 @@ TEST(ToolUsage, OptionsOfRedisCliPointToOurs) {
 // This is what the tool gets from `--period-id $DAY -q` if the variable is empty.
 TEST(ToolUsage, OptionIsNotTakenForWhatIdentifiesALeaseOrPeriod) {
   for (const std::string option : {"--period-id", "--prefix", "--also"}) {
-    for (const std::string next : {"-q", "-qq", "--json", "--ttl=1m", "--wait 1h", "--url=redis://:hunter2@db"})
+    for (const std::string next : {"-q", "-qq", "--help", "--ttl=1m", "--wait 1h", "--url=redis://:hunter2@db"})
       expect_usage_error("run job " + option + " " + next + " -- true", option + " needs a value, but");
     EXPECT_EQ(run_tool({"run", "job", option + "=-q", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
     for (const std::string value : {"-1", "-quarter", "-", "key"})
       EXPECT_EQ(run_tool({"run", "job", option, value, "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
   }
   expect_usage_error("--prefix -q show job", "--prefix needs a value, but");
+  expect_usage_error("show --prefix -- job", "--prefix needs a value, but");
+  expect_usage_error("acquire job --token -q", "unknown option --token");
+  const ToolResult as_json = run_tool({"show", "job", "--prefix", "--json"}, {.url = "memory:"});
+  EXPECT_EQ(as_json.exit, 64);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "\"--prefix needs a value, but", as_json.out + as_json.err);
   expect_usage_error("release job --token -q", "--token needs a value, but");
   EXPECT_EQ(run_tool({"run", "job", "--", "echo", "--prefix", "-q"}, {.url = "memory:"}).out, "--prefix -q\n");
   expect_usage_error("run job --prefix=-q --period-id=-q true", " --prefix=-q run job --period-id=-q -- true");
