@@ -79,7 +79,8 @@ void renew_late(const Client& client) {
 }
 
 void get_no_reply(const Client& client, FaultProxy& proxy) {
-  (void)client.inspect("payment:7");  // connects
+  // This connects, and reads the server's clock. With an outdated reading, the second call would only ask for the time.
+  (void)client.try_acquire("payment:6", patient);
   proxy.withhold_replies();
   (void)client.try_acquire("payment:7", {.op_timeout = 100ms});
   proxy.heal();
