@@ -842,7 +842,7 @@ mutant 'storms: the slot map is read on an open connection' route/cluster/slot_r
   '/if (!uses_new_connections_) co_await/d' \
   server_faults_virtual_test Storm/FailedPrimary.IsSilent/Cluster
 mutant 'storms: a connection for the slot map is kept' route/cluster/map_connections.ipp \
-  '/^      keep(node/d' \
+  '/^    keep(attempt/d' \
   server_faults_virtual_test Storm/FailedPrimary.IsDead/ClusterOfOneShard
 mutant 'storms: connected nodes are asked first' route/cluster/slot_refresher.ipp \
   '/put_connected_first/d' \
@@ -851,8 +851,8 @@ mutant 'storms: connected nodes take turns' route/cluster/map_connections.ipp \
   '/turn_ = (turn_/d' \
   server_faults_virtual_test SlotMapConnections.NodeWithAnOutdatedMapDoesNotDelayAFailover
 mutant 'storms: the owners of slots are asked before all other nodes' route/cluster/slot_refresher.ipp \
-  's/^  Search search/if (wants_new_connections_) std::swap(nodes[0], nodes[loop_.random() % nodes.size()]); &/' \
-  server_faults_virtual_test SlotMapConnections.FormerPrimaryIsNotAskedWhileTheOwnersReply
+  's/^  Search search/if (wants_new_connections_) std::swap(nodes[0], nodes[sources.owner_count]); &/' \
+  server_faults_virtual_test SlotMapConnections.FormerPrimaryIsNotBelievedWhileTheOwnersReply
 mutant 'storms: further nodes are asked after CLUSTERDOWN' route/cluster/slot_refresher.ipp \
   '/connections_.on_cluster_down/d' \
   server_faults_virtual_test SlotMapConnections.FailoverIsFoundIfAllNodesInUseAreInTheMinority

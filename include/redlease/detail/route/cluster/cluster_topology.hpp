@@ -39,7 +39,7 @@ class ClusterTopology {
   bool is_known() { return owner(0) != nullptr; }
   std::vector<Member*> owners();
   bool has_slots(const Member&);
-  // When a refresh of either loop last got our cluster's slot map on a new connection.
+  // When either loop last got our cluster's slot map on a new connection.
   Deadline confirmed_at() const noexcept { return confirmed_at_; }
   void on_confirmed(Deadline now) noexcept { confirmed_at_ = now; }
   // Returns a stop source that is stopped when the node is no longer a primary. The node's connections watch this
@@ -49,6 +49,8 @@ class ClusterTopology {
   std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);
   // Returns whether this slot map has slots, and is our cluster's.
   bool is_ours(const SlotMap& map) { return !map.ranges.empty() && !check_member(seeds_, map); }
+  // Returns whether this slot map gives all slots to the same nodes as ours.
+  bool has_same_owners(const SlotMap&);
   // Returns whether this slot map lists a primary whose node ID is not in ours.
   bool has_unknown_primary(const SlotMap&);
 

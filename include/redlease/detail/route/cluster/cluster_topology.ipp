@@ -94,6 +94,11 @@ std::optional<Error> ClusterTopology::check_member(const ServerConfig& server, c
   return membership_error(server, map);
 }
 
+bool ClusterTopology::has_same_owners(const SlotMap& map) {
+  const MutexLock lock(mutex_);
+  return map.ranges == map_.ranges;
+}
+
 bool ClusterTopology::has_unknown_primary(const SlotMap& map) {
   const MutexLock lock(mutex_);
   const auto& known = map_.nodes;

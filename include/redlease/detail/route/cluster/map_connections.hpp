@@ -43,6 +43,8 @@ class MapConnections {
   void on_cluster_down() noexcept { is_cluster_down_ = true; }
   // Starts to connect to the node. If a slow handshake with it is still running, this returns that attempt instead.
   std::shared_ptr<Dial> dial(const ServerConfig& node, Deadline);
+  // Reads the node's map on a new connection that is not kept, and returns whether it has the same owners as ours.
+  Task<bool> confirms(ServerConfig node, Deadline);
 
  private:
   struct Kept {

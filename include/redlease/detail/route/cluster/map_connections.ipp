@@ -13,6 +13,22 @@ constexpr std::ptrdiff_t min_map_sources = 2;
 // A guard retries only every few seconds, and its connections should last through the whole outage.
 constexpr Millis map_connection_linger{30'000};
 
+// Without this, each new connection would ask for the eviction policy.
+ServerConfig only_for_slots(ServerConfig node) {
+  node.checks_eviction = false;
+  return node;
+}
+
+// Opens `connection`, and returns the map that its node has sent.
+Task<Result<SlotMap>> fetch_map(Dialer& dialer, Deadline deadline, std::unique_ptr<Connection>& connection) {
+  const Cancellation cancellation{deadline, {}};
+  Opened opened = co_await dialer.open(cancellation);
+  if (!opened.has_value()) co_return opened.error();
+  connection = std::move(opened).value();
+  const HandshakeStep step = dialer.handshake_step(*connection, cancellation);
+  co_return co_await read_slot_map(*connection, step.limit);
+}
+
 }  // namespace
 
 MapConnections::MapConnections(Loop& loop, ClusterTopology& topology, FindForCommands find_for_commands) noexcept
@@ -57,31 +73,29 @@ std::shared_ptr<MapConnections::Dial> MapConnections::dial(const ServerConfig& n
   for (const std::shared_ptr<Dial>& running : dials_) {
     if (same_address(running->dialer.endpoint(), node) && running->dialer.is_shaking_hands()) return running;
   }
-  ServerConfig only_for_slots = node;
-  only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
-  auto started = std::make_shared<Dial>(loop_, std::move(only_for_slots));
+  auto started = std::make_shared<Dial>(loop_, only_for_slots(node));
   dials_.push_back(started);
   dialing_.spawn(run(started, deadline));
   return started;
 }
 
+Task<bool> MapConnections::confirms(ServerConfig node, Deadline deadline) {
+  Dialer dialer(loop_, only_for_slots(std::move(node)));
+  std::unique_ptr<Connection> connection;
+  const Result<SlotMap> map = co_await fetch_map(dialer, deadline, connection);
+  co_return map.has_value() && topology_.has_same_owners(map.value());
+}
+
 Task<void> MapConnections::run(std::shared_ptr<Dial> attempt, Deadline deadline) {
   // Most Clients never need a second map, so the connection for the first one is not kept.
   const bool is_refresh = topology_.is_known();
-  const ServerConfig& node = attempt->dialer.endpoint();
-  const Cancellation cancellation{deadline, {}};
-  Opened opened = co_await attempt->dialer.open(cancellation);
-  if (opened.has_value()) {
-    const HandshakeStep step = attempt->dialer.handshake_step(*opened.value(), cancellation);
-    Result<SlotMap> map = co_await read_slot_map(*opened.value(), step.limit);
-    if (is_refresh && map.has_value() && topology_.is_ours(map.value())) {
-      topology_.on_confirmed(loop_.cached_now());
-      keep(node, std::move(opened).value());
-    }
-    attempt->map = std::move(map);
-  } else {
-    attempt->map = opened.error();
+  std::unique_ptr<Connection> connection;
+  Result<SlotMap> map = co_await fetch_map(attempt->dialer, deadline, connection);
+  if (is_refresh && map.has_value() && topology_.is_ours(map.value())) {
+    topology_.on_confirmed(loop_.cached_now());
+    keep(attempt->dialer.endpoint(), std::move(connection));
   }
+  attempt->map = std::move(map);
   std::erase(dials_, attempt);
   attempt->ended.notify_all();
 }

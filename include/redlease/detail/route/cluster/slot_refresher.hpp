@@ -14,7 +14,7 @@ namespace redlease::inline v0::detail {
 // so that neither loop waits for the other.
 //
 // A refresh normally asks on open connections. But those may lead to former nodes, whose map never changes again. So a
-// few seconds later, another refresh confirms the map on a new connection.
+// few seconds later, the map is confirmed on a new connection.
 class SlotRefresher {
  public:
   SlotRefresher(Loop&, ClusterTopology&, MapConnections::FindForCommands) noexcept;

@@ -213,11 +213,21 @@ void SlotRefresher::start_anew() {
   start();
 }
 
+// The Clients spread these connections over all nodes, since the primaries need their time for a failover. But any node
+// may be outdated, so its map is never adopted. If it differs from ours, the owners of slots are asked.
 Task<void> SlotRefresher::confirm_later() {
   const Deadline begun = loop_.now();
   const auto delay = min_confirmation_delay + loop_.random_below(max_confirmation_delay - min_confirmation_delay);
   co_await loop_.sleep_until(begun + delay);
-  if (topology_.confirmed_at() < begun) start_anew();
+  if (topology_.confirmed_at() >= begun) co_return;
+  const std::vector<ServerConfig> nodes = topology_.sources().nodes;
+  const ServerConfig& node = nodes[loop_.random() % nodes.size()];
+  const bool agrees = co_await connections_.confirms(node, loop_.now() + std::max(first_timeout_, min_request_time));
+  if (agrees) {
+    topology_.on_confirmed(loop_.cached_now());
+  } else {
+    start_anew();
+  }
 }
 
 Millis SlotRefresher::max_timeout() const noexcept { return std::max(max_fetch_timeout, max_timeout_.get()); }

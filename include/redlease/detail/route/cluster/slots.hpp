@@ -47,6 +47,7 @@ struct SlotRange {
   std::uint16_t first{0}, last{0};
   NodeAddress primary;
   std::string primary_id{};
+  bool operator==(const SlotRange&) const = default;
 };
 
 struct SlotMap {
