@@ -4,16 +4,20 @@
 
 #include <functional>
 #include <string>
-#include <vector>
+#include <thread>
 
 #include "framework/fixtures/leases.hpp"
 #include "framework/outcome.hpp"
 #include "framework/polled_clock.hpp"
 #include "framework/servers/certificates.hpp"
+#include "framework/servers/test_cluster.hpp"
 #include "framework/test_kit.hpp"
 
 namespace redlease::testing_support::slow_handshake {
 namespace {
+
+// TLS and the login each take one round trip, so a handshake takes 3 s.
+void slow_down_new_connections(FaultProxy& proxy) { proxy.on_new({.down = {.delay = 1'500ms}}); }
 
 // A server with TLS, behind a proxy that counts and delays its connections.
 struct ProxiedServer {
@@ -27,8 +31,6 @@ struct ProxiedServer {
          "tls-key-file " + certificate.key_file, "tls-ca-cert-file " + certificate.cert_file, "tls-auth-clients no"});
     return options;
   }
-  // TLS and the login each take one round trip, so a handshake takes 3 s.
-  void slow_down_new_connections() { proxy.on_new({.down = {.delay = 1'500ms}}); }
 
   const std::uint16_t port{free_port()};
   FaultProxy proxy{fmt::format("rediss://127.0.0.1:{}", port)};
@@ -64,7 +66,7 @@ class SlowHandshake : public ::testing::Test {
 };
 
 TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOut) {
-  primary.slow_down_new_connections();
+  slow_down_new_connections(primary.proxy);
   const Client client = client_of(primary.proxy.url());
   EXPECT_EQ(error_of(client.try_acquire<Lease>("job")).code, Errc::timed_out);
   ASSERT_TRUE(calls_until(client, [&] { return has_run_script(primary.server); }));
@@ -76,10 +78,11 @@ TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOut) {
 }
 
 TEST_F(SlowHandshake, IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent) {
-  primary.slow_down_new_connections();
+  slow_down_new_connections(primary.proxy);
   const Client client = client_of(primary.proxy.url());
   const Stopwatch watch;
   std::jthread healer([&] {
+    EXPECT_TRUE(eventually([&] { return primary.proxy.connections() > 0; }));
     std::this_thread::sleep_for(2'800ms);
     primary.proxy.heal();
   });
@@ -99,7 +102,7 @@ TEST_F(SlowHandshake, SuccessorOfAHungServerIsFound) {
 
 TEST_F(SlowHandshake, FinishesAtASentinel) {
   ProxiedServer sentinel(certificate, sentinel_of(primary.port));
-  sentinel.slow_down_new_connections();
+  slow_down_new_connections(sentinel.proxy);
   const Client client = client_of(url_of(sentinel));
   RawClient raw(sentinel.server.unix_url());
   ASSERT_TRUE(calls_until(client, [&] { return !raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text.empty(); }));
@@ -107,16 +110,13 @@ TEST_F(SlowHandshake, FinishesAtASentinel) {
 }
 
 TEST_F(SlowHandshake, FinishesForTheSlotMap) {
-  ProxiedServer node(certificate,
-                     {.config = {"cluster-enabled yes", "tls-cluster yes", "cluster-announce-ip 127.0.0.1"}});
-  std::vector<std::string> add_slots{"CLUSTER", "ADDSLOTS"};
-  for (int slot = 0; slot < 16'384; ++slot) add_slots.push_back(std::to_string(slot));
-  ASSERT_EQ(RawClient(node.server.unix_url()).command(add_slots).text, "OK");
-  node.slow_down_new_connections();
+  TestCluster cluster(1, /*replicas=*/false, &certificate, {"cluster-announce-ip 127.0.0.1"});
+  FaultProxy proxy(fmt::format("rediss://127.0.0.1:{}", cluster.port(0)));
+  slow_down_new_connections(proxy);
   // The node announces its own port, so only the connections for the first map go through the proxy.
-  const Client client = client_of(fmt::format("rediss+cluster://127.0.0.1:{}", node.proxy.port()));
-  ASSERT_TRUE(calls_until(client, [&] { return has_run_script(node.server); }));
-  EXPECT_EQ(node.proxy.connections(), 1U);
+  const Client client = client_of(fmt::format("rediss+cluster://127.0.0.1:{}", proxy.port()));
+  ASSERT_TRUE(calls_until(client, [&] { return has_run_script(cluster.node(0)); }));
+  EXPECT_EQ(proxy.connections(), 1U);
 }
 
 TEST_F(SlowHandshake, CallsAndRenewalsTakeTurnsAtAPrimaryThatHasFailed) {
