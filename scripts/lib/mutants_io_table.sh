@@ -151,7 +151,7 @@ script 'an error of PEXPIRE is reported and not taken for a renewal' renew "s/re
 script 'only the holder renews' renew "/return {'taken'/d" \
   scripts_test ScriptRules.OnlyTheHolderRenews
 script 'a refused renewal does not extend the lease of another' renew "s/then return {'taken'/then redis.call('PEXPIRE', key, ttl_ms) return {'taken'/" \
-  leases_test Over/TokenComparison.RenewalDistinguishesGoneFromTaken/Tcp
+  leases_virtual_test Over/TokenComparison.RenewalDistinguishesGoneFromTaken/Tcp
 script 'a refused renewal says whether the lease is gone or taken' renew "/return {'gone'/d" \
   scripts_test ScriptRules.OnlyTheHolderRenews
 script 'only the holder adopts' exclusive/adopt "/return {'taken'/d" \
