@@ -787,7 +787,7 @@ mutant 'replaced nodes: a node that answers CLUSTERDOWN gets a new connection' b
   cluster_virtual_test ReplacedNodes.GuardIsRenewedAfterTheFormerNodeHasLeft
 mutant 'replaced nodes: CLUSTERDOWN does not replace a young connection' backend/redis/replaced_node.ipp \
   's/ && is_old//' \
-  cluster_virtual_test ReplacedNodes.ClusterThatIsDownGetsFewConnections
+  cluster_virtual_test ReplacedNodes.ClusterThatIsDownGetsFewConnectionsForRenewals
 mutant 'replaced nodes: the subscriber follows' backend/redis/subscriber.ipp \
   '/look_for_successor(/d' \
   cluster_virtual_test ReplacedNodes.WaiterSubscribesAtTheSuccessor
@@ -796,7 +796,7 @@ mutant 'replaced nodes: new node IDs are learned' backend/redis/cluster_router.i
   cluster_virtual_test ReplacedNodes.NewNodeIdsAreLearned
 mutant 'replaced nodes: known node IDs cause no refresh' route/cluster/cluster_topology.ipp \
   's/ && !known.contains(range.primary_id)//' \
-  cluster_virtual_test ReplacedNodes.StaleNameCostsFewConnections
+  cluster_virtual_test ReplacedNodes.RedirectionToAnotherNodeReplacesNoConnection
 mutant 'replaced nodes: silent nodes that the URL outvotes get only one more pass' route/cluster/slot_refresher.ipp \
   's/has_rival = !first_map/has_rival = false/' \
   cluster_virtual_test UnknownSuccessors.AreUsedSoonIfAllKnownNodesAreSilent
@@ -807,7 +807,7 @@ mutant 'replaced nodes: idle connections are tried before the cluster is given u
   '/uses_new_connections_ && was_slow/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionWorks
 mutant 'replaced nodes: idle connections are tried although the name changes late' route/cluster/slot_refresher.ipp \
-  's/= has_rival || /= /' \
+  's/if (connection == nullptr) co_return;/co_return;/' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedIfTheNameChangesLateInASearch
 mutant 'replaced nodes: an idle connection may send a large map' route/cluster/slot_query.ipp \
   '/raise_size_limits/d' \
@@ -817,7 +817,7 @@ mutant 'replaced nodes: a node that has joined another cluster does not keep our
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster
 mutant 'replaced nodes: the map of a former node introduces its successors' route/cluster/slot_refresher.ipp \
   '/on_result(attempt, .std::move(map));/d' \
-  cluster_virtual_test UnknownSuccessors.AreUsedIfAFormerNodeListsThem
+  cluster_virtual_test UnknownSuccessors.AreFoundThroughAFormerNodeIfTheUrlLeadsNowhere
 mutant 'replaced nodes: a node whose address has a successor does not keep the cluster' route/cluster/slot_refresher.ipp \
   's/ && was_slow//' \
   cluster_virtual_test UnknownSuccessors.AreUsedAlthoughAReplacedNodeKeepsItsConnection

@@ -170,6 +170,15 @@ TEST_F(ReplacedNodes, ClusterThatIsDownGetsFewConnections) {
   EXPECT_LE(connections_under_load(), 6U);
 }
 
+// Unlike other calls, renewals do not wait out a refusal, so only the age of their connection holds them back.
+TEST_F(ReplacedNodes, ClusterThatIsDownGetsFewConnectionsForRenewals) {
+  Lease lease = acquire_lease(client, key);
+  for (sim::Node& node : cluster.nodes()) cluster.set_cluster_down(node, true);
+  const std::uint64_t before = connections();
+  for (const Stopwatch watch; watch.elapsed() < 10s;) EXPECT_NE(lease.renew(), RenewOutcome::renewed);
+  EXPECT_LE(connections() - before, 6U);
+}
+
 TEST_F(ReplacedNodes, RedirectionToAnotherNodeReplacesNoConnection) {
   const Lease at_target = acquire_lease(client, cluster.key_at(1));
   Lease lease = acquire_lease(client, key);
@@ -208,6 +217,22 @@ class UnknownSuccessors : public ::testing::Test {
   static void drop_only_new_connections(const sim::Node& node) {
     sim::unblock(sim::Host::current(), node.host());
     node.host().ip = fresh_subnet() + "1";
+  }
+
+  // Only the open connection to the first shard's former primary goes on working.
+  void replace_all_known_nodes() {
+    sim::Node& former = known.primary();
+    for (std::size_t shard = 0; shard < known.shards(); ++shard) {
+      sim::Node& successor = known.add_replica(shard);
+      ASSERT_TRUE(eventually([&] { return successor.is_synced(); }));
+      known.promote(successor);
+    }
+    known.inform_all();
+    for (std::size_t shard = 0; shard < known.shards(); ++shard) {
+      while (!known.replicas(shard).empty()) known.forget(*known.replicas(shard).front());
+    }
+    known.inform_all();
+    drop_only_new_connections(former);
   }
 
   // Simulated hosts are never destroyed, so those of an earlier test would answer at an address that should be silent.
@@ -302,19 +327,14 @@ TEST_F(UnknownSuccessors, AreUsedAlthoughAnOpenConnectionLeadsToAThirdCluster) {
 
 // The successors have forgotten the former primary, so only its own slot map shows that they are the same cluster.
 TEST_F(UnknownSuccessors, AreUsedIfAFormerNodeListsThem) {
-  sim::Node& former = known.primary();
-  for (std::size_t shard = 0; shard < known.shards(); ++shard) {
-    sim::Node& successor = known.add_replica(shard);
-    ASSERT_TRUE(eventually([&] { return successor.is_synced(); }));
-    known.promote(successor);
-  }
-  known.inform_all();
-  for (std::size_t shard = 0; shard < known.shards(); ++shard) {
-    while (!known.replicas(shard).empty()) known.forget(*known.replicas(shard).front());
-  }
-  known.inform_all();
+  replace_all_known_nodes();
   sim::dns("cluster.test").ip = known.primary().host().ip;
-  drop_only_new_connections(former);
+  EXPECT_TRUE(acquires_within(10s));
+}
+
+TEST_F(UnknownSuccessors, AreFoundThroughAFormerNodeIfTheUrlLeadsNowhere) {
+  replace_all_known_nodes();
+  sim::dns("cluster.test").ip.clear();
   EXPECT_TRUE(acquires_within(10s));
 }
 
