@@ -61,7 +61,7 @@ class ClusterTopology {
   // The nodes to ask for the slot map, in the order in which to try them.
   struct Sources {
     std::vector<ServerConfig> nodes;
-    std::size_t owner_count;  // so many nodes at the front own slots
+    std::size_t owner_count;  // the number of nodes that own slots, which come first
   };
   Sources sources();
   // Adopts the slot map if it is our cluster's. Otherwise it returns the reason for rejecting it.

@@ -39,7 +39,7 @@ class MapConnections {
   // Moves the nodes that have a working connection to the front, and each time begins with another one of them.
   void put_connected_first(std::span<ServerConfig> nodes);
   // All nodes that the program uses may be in the minority of a divided cluster. So after this call, the next
-  // put_connected_first() is not content with the connections for commands.
+  // put_connected_first() leaves the order alone, unless connections to enough other nodes have been kept.
   void on_cluster_down() noexcept { is_cluster_down_ = true; }
   // Starts to connect to the node. If a slow handshake with it is still running, this returns that attempt instead.
   std::shared_ptr<Dial> dial(const ServerConfig& node, Deadline);

@@ -13,7 +13,7 @@ constexpr std::ptrdiff_t min_map_sources = 2;
 // A guard retries only every few seconds, and its connections should last through the whole outage.
 constexpr Millis map_connection_linger{30'000};
 
-// Without this, each new connection would ask for the eviction policy.
+// A connection that only reads the slot map need not ask for the eviction policy.
 ServerConfig only_for_slots(ServerConfig node) {
   node.checks_eviction = false;
   return node;
