@@ -809,6 +809,9 @@ mutant 'replaced nodes: idle connections are tried before the cluster is given u
 mutant 'replaced nodes: idle connections are tried although the name changes late' route/cluster/slot_refresher.ipp \
   's/if (connection == nullptr) co_return;/co_return;/' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedIfTheNameChangesLateInASearch
+mutant 'replaced nodes: known nodes get one more pass although the name changes late' route/cluster/slot_refresher.ipp \
+  's/= has_rival || /= /' \
+  cluster_virtual_test UnknownSuccessors.AreNotUsedIfAKnownNodeReturnsLateInASearch
 mutant 'replaced nodes: an idle connection may send a large map' route/cluster/slot_query.ipp \
   '/raise_size_limits/d' \
   cluster_virtual_test UnknownSuccessors.AreNotUsedWhileAnIdleConnectionSendsALargeMap
@@ -880,6 +883,15 @@ mutant 'storms: a slow handshake is not repeated soon' resp/link_connect.ipp \
 mutant 'storms: the pause after a slow handshake is short' resp/replacement_pace.hpp \
   's/handshake_patience(server, {})/handshake_patience(server, 2 * queued)/' \
   tls_test SlowHandshake.IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent
+mutant 'storms: the pause after a slow handshake ends with its connection' resp/link_connect.ipp \
+  's/return current_ && !current_->is_retired() && loop/return loop/' \
+  tls_test SlowHandshake.FinishesAfterItsCallHasTimedOut
+mutant 'storms: a timeout in a slow handshake names the primary' resp/link.ipp \
+  's/dialer_.is_shaking_hands() ? dialer_.dialed() : //' \
+  tls_test SlowHandshake.TimeoutNamesTheHungPrimaryInsteadOfTheSentinels
+mutant 'storms: a timeout in a slow handshake asks about the port of the sentinels' route/sentinel/sentinels.ipp \
+  's/hint = uses_tls ?/hint = !uses_tls ?/' \
+  tls_test SlowHandshake.TimeoutAsksAboutTheTlsPortOfSilentSentinels
 mutant 'storms: a refresh joins a slow handshake' route/cluster/map_connections.ipp \
   '/is_shaking_hands()) return running/d' \
   tls_test SlowHandshake.FinishesForTheSlotMap

@@ -260,12 +260,25 @@ TEST_F(UnknownSuccessors, AreNotUsedWhileAnIdleConnectionWorks) {
   EXPECT_FALSE(acquires_within(2min));
 }
 
-// A failed try makes the Client search for its nodes for half a minute. The name changes just before the last pass.
+// Unless the idle connection is asked, a failed try makes the Client search for its nodes for half a minute. The name
+// would then change just before the last pass.
 TEST_F(UnknownSuccessors, AreNotUsedIfTheNameChangesLateInASearch) {
   sim::dns("cluster.test").ip = known.primary(1).host().ip;
   drop_only_new_connections(known.primary());
   EXPECT_FALSE(acquires_within(1ms));
   std::this_thread::sleep_for(15s);
+  sim::dns("cluster.test").ip = unknown.primary().host().ip;
+  std::this_thread::sleep_for(1min);
+  EXPECT_FALSE(acquires_within(1ms));
+}
+
+// All nodes are silent, so the search takes half a minute. One of them returns after its turn in what would have been
+// the last pass, and the name changes before the URL's node has its turn.
+TEST_F(UnknownSuccessors, AreNotUsedIfAKnownNodeReturnsLateInASearch) {
+  sim::dns("cluster.test").ip = known.primary(1).host().ip;
+  EXPECT_FALSE(acquires_within(1ms));
+  std::this_thread::sleep_for(20s);
+  sim::unblock(sim::Host::current(), known.primary(2).host());
   sim::dns("cluster.test").ip = unknown.primary().host().ip;
   std::this_thread::sleep_for(1min);
   EXPECT_FALSE(acquires_within(1ms));

@@ -74,6 +74,14 @@ TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOut) {
 
   primary.proxy.heal();
   primary.proxy.cut_all();
+  // The pause after a slow handshake ends with its connection, so no call may time out waiting for that one.
+  const auto reconnects = [&] {
+    const auto pong = client.ping();
+    if (pong.has_value()) return true;
+    EXPECT_FALSE(contains(pong.error().detail, "did not reply to earlier requests")) << pong.error().detail;
+    return false;
+  };
+  EXPECT_TRUE(eventually(reconnects, 5s));
   EXPECT_TRUE(eventually([&] { return acquires(client); }, 5s));
 }
 
@@ -107,6 +115,27 @@ TEST_F(SlowHandshake, FinishesAtASentinel) {
   RawClient raw(sentinel.server.unix_url());
   ASSERT_TRUE(calls_until(client, [&] { return !raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text.empty(); }));
   EXPECT_EQ(sentinel.proxy.connections(), 1U);
+}
+
+TEST_F(SlowHandshake, TimeoutAsksAboutTheTlsPortOfSilentSentinels) {
+  ProxiedServer sentinel(certificate, sentinel_of(primary.port));
+  sentinel.proxy.on_new({.down = {.withhold = true}});
+  const Client client = client_of(url_of(sentinel));
+  const Error error = error_of(client.try_acquire<Lease>("job"));
+  EXPECT_TRUE(contains(error.detail, "TLS port?")) << error.detail;
+}
+
+TEST_F(SlowHandshake, TimeoutNamesTheHungPrimaryInsteadOfTheSentinels) {
+  primary.proxy.on_new({.down = {.withhold = true}});
+  ProxiedServer sentinel(certificate, sentinel_of(primary.proxy.port()));
+  const Client client = client_of(url_of(sentinel));
+  std::string detail;
+  // On a busy machine, the first calls may time out before the sentinel has named the primary.
+  const auto times_out_in_the_handshake = [&] {
+    detail = error_of(client.try_acquire<Lease>("job")).detail;
+    return contains(detail, "no connection to") && contains(detail, fmt::format(":{}", primary.proxy.port()));
+  };
+  EXPECT_TRUE(eventually(times_out_in_the_handshake, 15s)) << detail;
 }
 
 TEST_F(SlowHandshake, FinishesForTheSlotMap) {
