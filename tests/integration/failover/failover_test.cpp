@@ -99,21 +99,26 @@ TEST_P(Failover, WaiterIsServedAtNewPrimary) {
   EXPECT_LE(watch.elapsed_ms(), 100ms);
 }
 
-// The sentinel's host name is looked up before each query, and an earlier call with a long timeout allows the queries
+// The sentinel's host name is looked up for each connection, and an earlier call with a long timeout allows connecting
 // to take just as long. A lookup that hangs must still not delay the failover for that long.
 TEST(SentinelFailover, NameServerThatHangsDelaysAFailoverOnlyBriefly) {
   constexpr Millis hang = 20s;
-  SimulatedServers servers(sim::Topology::sentinel, 1);
-  const sim::Node& sentinel = servers.sentinels().front();
-  sim::DnsRecord& record = sim::dns("sentinel.test") = {.ip = sentinel.host().ip};
-  Client client(fmt::format("redis+sentinel://sentinel.test:{}/mymaster", sentinel.port()));
-  ASSERT_TRUE(servers.grants(client, 1min));
+  // An early failover is reported on the open connection. After 30 s, the Client needs a new connection.
+  for (const auto failover_after : {0s, 31s}) {
+    SCOPED_TRACE(failover_after.count());
+    SimulatedServers servers(sim::Topology::sentinel, 1);
+    const sim::Node& sentinel = servers.sentinels().front();
+    sim::DnsRecord& record = sim::dns("sentinel.test") = {.ip = sentinel.host().ip};
+    Client client(fmt::format("redis+sentinel://sentinel.test:{}/mymaster", sentinel.port()));
+    ASSERT_TRUE(servers.grants(client, 1min));
 
-  record.delay = hang;
-  promote_replica(servers);
-  EXPECT_TRUE(eventually([&] { return servers.grants(client, 300ms); }, 3s));
-  record.delay = {};
-  std::this_thread::sleep_for(hang);  // The lookups end, so that they cannot hinder later tests.
+    record.delay = hang;
+    std::this_thread::sleep_for(failover_after);
+    promote_replica(servers);
+    EXPECT_TRUE(eventually([&] { return servers.grants(client, 300ms); }, 3s));
+    record.delay = {};
+    std::this_thread::sleep_for(hang);  // The lookups end, so that they cannot hinder later tests.
+  }
 }
 
 // With this latency, connecting and asking for the slot map take longer than the 300 ms that the Client allows a node
