@@ -1136,7 +1136,7 @@ simulated 'progress_timeout: it runs from the grant' lease/guard_state.hpp '/ent
 simulated 'progress_timeout: it runs for an asynchronous guard' lease/async_acquire.ipp '/ start_progress_timer(/d'
 simulated "progress_timeout: it runs again after the library's own wait" lease/guard_state.hpp '/^  start_progress_timer(guard);/d'
 simulated 'progress_timeout: work that reports is renewed' lease/guard.ipp '/entry.progress.report(now)/d'
-simulated 'progress_timeout: a report counts for all names' lease/guard.ipp 's/name->entry.progress.report/first_->entry.progress.report/'
+simulated 'progress_timeout: a report counts for all names' lease/guard.ipp 's/name->entry.progress.report/first->entry.progress.report/'
 simulated 'progress_timeout: renewals go on after a hang' plan/renewal_plan.ipp '/::withheld(/,/^}/s/renew_at(.*);/renew_at(Deadline::max());/'
 simulated 'deadline: a wait ends in time' lease/wait.ipp \
   's/deadline_after(begun_, limit)/deadline_after(deadline_after(begun_, limit), limit \/ 10)/'
