@@ -74,15 +74,15 @@ TEST_F(SlowHandshake, FinishesAfterItsCallHasTimedOut) {
 
   primary.proxy.heal();
   primary.proxy.cut_all();
-  // The pause after a slow handshake ends with its connection, so no call may time out waiting for that one.
-  const auto reconnects = [&] {
-    const auto pong = client.ping();
-    if (pong.has_value()) return true;
-    EXPECT_FALSE(contains(pong.error().detail, "did not reply to earlier requests")) << pong.error().detail;
+  // The pause after a slow handshake ends when the connection is closed, so no call may time out because of the pause.
+  const auto acquires_without_pause = [&] {
+    const auto result = client.try_acquire<Lease>(fresh_key());
+    if (outcome_of(result) == AcquireOutcome::acquired) return true;
+    const std::string detail = error_of(result).detail;
+    EXPECT_FALSE(contains(detail, "did not reply to earlier requests")) << detail;
     return false;
   };
-  EXPECT_TRUE(eventually(reconnects, 5s));
-  EXPECT_TRUE(eventually([&] { return acquires(client); }, 5s));
+  EXPECT_TRUE(eventually(acquires_without_pause, 5s));
 }
 
 TEST_F(SlowHandshake, IsRepeatedOnlyAfterSomeSecondsIfItsConnectionFallsSilent) {
