@@ -208,7 +208,8 @@ TEST(HostileServer, ErrorsEscapeWhatItSays) {
     const ScriptedServer server(answering(reply));
     const std::string path = scheme == "redis+sentinel://" ? "/main" : "";
     const Client client(scheme + "127.0.0.1:" + std::to_string(server.port()) + path);
-    const auto result = client.try_acquire<Lease>("job");
+    // In a busy emulator, connecting can use up the default timeout, and the error then has nothing from the server.
+    const auto result = client.try_acquire<Lease>("job", with_op_timeout(3s));
     const std::string& detail = result.error().detail;
     EXPECT_PRED_FORMAT2(::testing::IsSubstring, hostile_escaped, detail);
     EXPECT_EQ(detail.find('\x1b'), detail.npos) << detail;

@@ -121,7 +121,9 @@ TEST_F(SlowHandshake, TimeoutAsksAboutTheTlsPortOfSilentSentinels) {
   ProxiedServer sentinel(certificate, sentinel_of(primary.port));
   sentinel.proxy.on_new({.down = {.withhold = true}});
   const Client client = client_of(url_of(sentinel));
-  const Error error = error_of(client.try_acquire<Lease>("job"));
+  // An attempt to connect gets at least 900 ms. If a busy machine starts it late, a call with the default timeout ends
+  // before the attempt has found its error. The timeout must still be below the 5 s that the handshake gets.
+  const Error error = error_of(client.try_acquire<Lease>("job", with_op_timeout(3s)));
   EXPECT_TRUE(contains(error.detail, "TLS port?")) << error.detail;
 }
 
