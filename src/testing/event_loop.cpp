@@ -1,13 +1,14 @@
 #include "event_loop.hpp"
 
 #include <pthread.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <future>
 #include <memory>
+
+#include "redlease/detail/os/thread.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -29,6 +30,7 @@ EventLoop::EventLoop() : wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
 void EventLoop::start(std::function<TestTime(std::vector<pollfd>&)> prepare, std::function<void()> handle) {
   prepare_ = std::move(prepare);
   handle_ = std::move(handle);
+  const SignalsBlocked blocked;  // the new thread leaves the program's signals to the program's own threads
   thread_ = std::jthread([this](const std::stop_token& stop) { loop(stop); });
 }
 
@@ -60,9 +62,6 @@ void EventLoop::wake() const {
 }
 
 void EventLoop::loop(const std::stop_token& stop) {
-  sigset_t all;
-  sigfillset(&all);
-  ::pthread_sigmask(SIG_BLOCK, &all, nullptr);  // the program's handlers run on its own threads
   std::unique_lock working(at_work);
   std::vector<pollfd> sockets;
   while (!stop.stop_requested()) {

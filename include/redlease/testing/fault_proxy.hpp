@@ -41,9 +41,10 @@ struct Faults {
 ///     redlease::Client client{proxy.url()};
 ///     proxy.cut_all();
 ///
-/// Thread-safe. Each call returns when it has taken effect. The proxy has one thread, which handles no signals. The
-/// destructor closes all connections and joins it. After fork(), only the parent has the proxy. The child keeps copies
-/// of its sockets open until it calls exec or ends: connections that were cut may then look open.
+/// Thread-safe. Each call returns when it has taken effect. The proxy has one thread, which blocks all signals except
+/// those of a crash, such as SIGSEGV. The destructor closes all connections and joins that thread. After fork(), only
+/// the parent has the proxy. The child keeps copies of its sockets open until it calls exec or ends: connections that
+/// were cut may then look open.
 class FaultProxy {
  public:
   /// `server` is a URL with redis://, rediss:// or unix://. Its host is looked up once, here. The server may be down.

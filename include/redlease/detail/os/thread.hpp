@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include <csignal>
+#include <initializer_list>
 #include <stop_token>
 #include <system_error>
 #include <thread>
@@ -30,15 +31,19 @@ using ThreadCleanup = void (*)() noexcept;
 void set_thread_cleanup(ThreadCleanup) noexcept;
 void run_thread_cleanup() noexcept;
 
-// Blocks all signals on the calling thread for as long as this object exists. A thread that is started meanwhile
-// inherits the blocked signals.
+// Blocks signals on the calling thread for as long as this object exists. A thread that is started meanwhile inherits
+// the blocked signals.
+//
+// The signals of faults are left as they are. Such a signal can go only to the thread that has caused the fault. If
+// that thread blocks it, the kernel ends the process without calling the program's crash handler.
 class SignalsBlocked {
  public:
   SignalsBlocked() noexcept {
-    sigset_t all;
-    // sigfillset is a macro on some systems, so it cannot be written with a leading `::`.
-    sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before_);
+    sigset_t signals;
+    // sigfillset and sigdelset are macros on some systems, so they cannot be written with a leading `::`.
+    sigfillset(&signals);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS}) sigdelset(&signals, fault);
+    ::pthread_sigmask(SIG_BLOCK, &signals, &before_);
   }
   SignalsBlocked(const SignalsBlocked&) = delete;
   SignalsBlocked& operator=(const SignalsBlocked&) = delete;
@@ -51,9 +56,9 @@ class SignalsBlocked {
 // Returns the exception for a thread that could not be started. That of std::jthread does not say what has failed.
 std::system_error no_thread(const char* name, std::error_code);
 
-// Runs `work` on a new thread that blocks all signals and, where possible, has the priority and processors that the
-// process had at its start. `name` is shown by ps and debuggers, and must be a string literal of up to 15 characters.
-// Throws std::system_error if no thread can be started.
+// Runs `work` on a new thread that blocks all signals except those of faults. Where possible, the thread has the
+// priority and processors that the process had at its start. `name` is shown by ps and debuggers, and must be a string
+// literal of up to 15 characters. Throws std::system_error if no thread can be started.
 template <class Work>
 std::jthread start_thread(const char* name, Work work) {
   const SignalsBlocked blocked;

@@ -1,0 +1,117 @@
+// Tests which signals reach the threads of the library and of the test kit. The tests that handle or send signals run
+// in a child process.
+#include <pthread.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <functional>
+#include <set>
+#include <thread>
+#include <vector>
+
+#include "framework/process/callback_threads.hpp"
+#include "framework/process/in_child.hpp"
+#include "framework/test_kit.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "redlease/testing/manual_clock.hpp"
+
+namespace redlease::signals_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Loses a lease, and returns when its on_lost has called `function` on a thread of the library.
+void call_in_on_lost(const std::function<void()>& function) {
+  bool was_on_library_thread = false;
+  const auto on_lost = [&](LossCause) {
+    was_on_library_thread = testing_support::on_library_thread();
+    function();
+  };
+  ManualClock clock;
+  const Client client("memory:", {.clock = &clock});
+  const LeaseGuard guard(client, "job", {.ttl = 30s, .renew = false, .on_lost = on_lost});
+  clock.advance(30s);
+  require(was_on_library_thread, "on_lost was not called on a thread of the library");
+}
+
+void block(int signal) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, signal);
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+}
+
+// Returns the signals that the calling thread could block, but has not blocked.
+std::set<int> unblocked_signals() {
+  sigset_t all, current, blockable;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &current);
+  ::pthread_sigmask(SIG_SETMASK, &current, &blockable);
+  std::set<int> signals;
+  for (int signal = 1; signal < NSIG; ++signal) {
+    if (sigismember(&blockable, signal) == 1 && sigismember(&current, signal) == 0) signals.insert(signal);
+  }
+  return signals;
+}
+
+std::atomic<bool> was_handled{false};
+void note_signal(int) { was_handled = true; }
+bool signal_gets_handled() {
+  return eventually([] { return was_handled.load(); }, 20s);
+}
+
+TEST(ThreadSignals, CrashInOnLostReachesTheProgramsHandler) {
+  static constexpr int reported = 42;
+  const auto crash = [](int) {
+    std::signal(SIGSEGV, [](int) { ::_exit(reported); });
+    // A null pointer would not do, because UndefinedBehaviorSanitizer would end the process before the write.
+    void* const forbidden = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    require(forbidden != MAP_FAILED, "mmap");
+    call_in_on_lost([&] { *static_cast<volatile char*>(forbidden) = 1; });
+  };
+  EXPECT_EQ(run_children(1, crash), std::vector{reported});
+}
+
+TEST(ThreadSignals, OnlyTheSignalsOfFaultsAreUnblocked) {
+  const std::set<int> faults{SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS};
+  call_in_on_lost([&] { EXPECT_EQ(unblocked_signals(), faults); });
+}
+
+TEST(ThreadSignals, WhatTheStartingThreadHasBlockedStaysBlocked) {
+  std::jthread([] {
+    block(SIGTRAP);
+    const std::set<int> before = unblocked_signals();
+    call_in_on_lost([] { EXPECT_FALSE(unblocked_signals().contains(SIGTRAP)); });
+    EXPECT_EQ(unblocked_signals(), before) << "the mask of the program's thread has changed";
+  }).join();
+}
+
+TEST(ThreadSignals, FaultProxyTakesTheSignalOfAFaultButNotSigterm) {
+  expect_success_in_child([] {
+    std::signal(SIGFPE, note_signal);
+    const FaultProxy proxy("redis://127.0.0.1:1");
+    (void)proxy.connections();  // returns when the proxy's thread is running
+    // Once this thread has blocked a signal, only the proxy's thread can take it. SIGTERM would then end the process.
+    for (const int signal : {SIGTERM, SIGFPE}) {
+      block(signal);
+      ::kill(::getpid(), signal);
+    }
+    require(signal_gets_handled(), "the proxy's thread blocks SIGFPE");
+  });
+}
+
+// guard.hpp and docs/usage.md give this advice.
+TEST(ThreadSignals, OnLostReachesTheProgramsHandlerWithKillButNotWithRaise) {
+  expect_success_in_child([] {
+    std::signal(SIGTERM, note_signal);
+    call_in_on_lost([] { std::raise(SIGTERM); });
+    require(!was_handled, "a thread of the library has handled SIGTERM");
+    call_in_on_lost([] { ::kill(::getpid(), SIGTERM); });
+    require(signal_gets_handled(), "SIGTERM has not reached the program");
+  });
+}
+
+}  // namespace
+}  // namespace redlease::signals_test
