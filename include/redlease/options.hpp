@@ -150,7 +150,7 @@ struct Credentials {
 /// The Client's constructor loads the files, and each new connection loads them again if they have changed. If that
 /// fails, the Client keeps those that it has, and reports Event::Kind::tls_reload_failed.
 struct TlsOptions {
-  std::string ca_file{};      ///< the certificates that are trusted
+  std::string ca_file{};      ///< the trusted certificates, which must include the root of the server's chain
   std::string cert_file{};    ///< the client's certificate
   std::string key_file{};     ///< the private key of the client's certificate
   std::string server_name{};  ///< the name that the server's certificate must have

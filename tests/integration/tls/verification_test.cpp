@@ -83,12 +83,28 @@ TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
   EXPECT_TRUE(contains(says, "unable to get local issuer certificate")) << says;
   EXPECT_TRUE(contains(says, "'" + stranger.cert_file + "'")) << says;
   EXPECT_TRUE(contains(says, "no command was sent")) << says;
+  EXPECT_TRUE(contains(says, "needs the root certificate")) << says;
 
   e.tls.ca_file.clear();
   EXPECT_TRUE(contains(refusal(e), "the system's store"));
+  EXPECT_FALSE(contains(refusal(e), "CA file")) << "there is no such file";
 
   e.tls.verify = false;
   EXPECT_NE(connected(e), nullptr);
+}
+
+TEST_F(Tls, CaFileWithOnlyAnIntermediateIsRejectedUntilItHasTheRoot) {
+  const TestCertificate issuer(dir_.path() + "/issuer", {.name = "intermediate", .san = "", .authority = true}, &ca_);
+  const TestCertificate leaf(dir_.path() + "/leaf", {.name = "leaf", .san = "IP:127.0.0.1"}, &issuer);
+  const TlsServer server(leaf);
+  ServerConfig config = endpoint(server.url());
+  config.tls.ca_file = issuer.cert_file;
+  const std::string says = refusal(config);
+  EXPECT_TRUE(contains(says, "'" + issuer.cert_file + "'")) << says;
+  EXPECT_TRUE(contains(says, "needs the root certificate")) << says;
+
+  std::ofstream(issuer.cert_file, std::ios::app) << std::ifstream(ca_.cert_file).rdbuf();
+  EXPECT_NE(connected(config), nullptr);
 }
 
 TEST_F(Tls, CertificateForAnotherNameIsRejected) {

@@ -121,6 +121,13 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
                       options.ca_file);
 }
 
+// Whether OpenSSL could not follow the server's certificate to a trusted root. Which of these verdicts it gives depends
+// on how much of the chain the server has sent, and on how much of it is in the CA file.
+bool is_issuer_missing(long verdict) noexcept {
+  return verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT || verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+         verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+}
+
 // Says why a TLS handshake has failed. `end` is the result of its last step, which is would_block if the deadline has
 // passed or a stop was requested.
 //
@@ -151,6 +158,11 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
       why +=
           fmt::format(" (trusted is {}; TlsOptions::ca_file says what to trust)",
                       endpoint.tls.ca_file.empty() ? "the system's store" : fmt::format("'{}'", endpoint.tls.ca_file));
+    }
+    if (is_issuer_missing(verdict) && !endpoint.tls.ca_file.empty()) {
+      return error(Errc::tls_failed, why,
+                   ". The CA file needs the root certificate of the server's chain, and any intermediate certificate "
+                   "that the server does not send");
     }
     return error(Errc::tls_failed, why);
   }
