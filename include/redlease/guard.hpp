@@ -32,10 +32,14 @@ struct GuardState;
 /// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
 ///
-/// **Callbacks.** At a loss, on_lost and stop callbacks run on threads that renew nothing, with no lock held and all
-/// signals blocked. They may take long, acquire leases, and release or destroy guards and Clients. They delay no other
-/// lease, as long as fewer than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a
-/// callback calls fork(), the child must end in exec or _exit.
+/// **Callbacks.** At a loss, on_lost and stop callbacks run on threads that renew nothing, with no lock held. They may
+/// take long, acquire leases, and release or destroy guards and Clients. They delay no other lease, as long as fewer
+/// than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a callback calls fork(),
+/// the child must end in exec or _exit.
+///
+/// To shut the program down from a callback, call `kill(getpid(), SIGTERM)`, which signals the whole process.
+/// `std::raise(SIGTERM)` does nothing there, because it signals only the calling thread, and the library's threads
+/// block all signals except those of faults, such as SIGSEGV.
 ///
 /// A guard ends with release(), cancel(), an asynchronous release, an assignment to it, or its destructor. If it was
 /// lost before such a call began, on_lost has run when that returns, and it never runs later. The call waits for an
@@ -51,8 +55,9 @@ struct GuardState;
 /// - The owner must not move or end the guard while another thread uses it, except in those callbacks.
 /// - A callback must not move, assign or destroy the guard while another thread uses it, or while its owner assigns or
 ///   destroys it.
-/// - If the on_lost functions of two guards release both guards, each must release its own first. On a callback's
-///   thread, releasing a guard again returns at once, so the two do not wait for each other.
+/// - The callbacks of two guards must not release each other's guard. They can deadlock, and one can meet a guard that
+///   its owner has destroyed. If leases must end together, hold them in one guard, with multi_lease().
+/// - A callback that releases a guard which is released already must not count on that call to wait for on_lost.
 /// - on_lost can begin before the call that acquires the guard has returned. So give it the guard only afterwards, as
 ///   through a `std::atomic<Guard*>`.
 /// - last_error() must not be used while another thread may be releasing the guard.

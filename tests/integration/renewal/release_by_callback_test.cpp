@@ -180,6 +180,7 @@ TEST_F(ReleaseByCallback, OnLostIsCalledWhileTheOwnersStopCallbackBlocks) {
   expect_counted_once(1);
 }
 
+// guard.hpp does not promise this, because it holds only while the owner ends neither guard.
 TEST_F(ReleaseByCallback, TwoOnLostFunctionsMayReleaseEachOthersGuards) {
   std::optional<Guard> guards[2];
   std::atomic<int> returned{0};
