@@ -577,6 +577,22 @@ mutant 'the end of a guard stops the renewals before it waits' lease/guard_end.i
 mutant 'the end of a guard comes before the new lease is assigned' lease/guard.ipp 's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/' \
   renewal_test Ends/OwnerAndOnLost.OwnerEndsFirstWhileOnLostRuns/assignment1
 
+# These show that the checks of the stress test work, even without a sanitizer.
+stressed() { mutant "stress: $1" "$2" "$3" stress_test GuardEndStress.OwnersRaceWithCallbacks; }
+stressed 'the end of a guard waits for an on_lost that has released it' lease/guard_end.ipp 's/loss_callback->cancel();/if (!name->released) &/'
+stressed 'the end of a guard waits for the on_lost of each name' lease/guard_end.ipp 's/loss_callback->cancel();/shared_->cancel();/'
+stressed 'the end of a guard comes before the new lease is assigned' lease/guard.ipp \
+  's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/'
+stressed 'on_lost has run when the release returns' lease/guard_end.ipp '/missed_ = name->entry/d'
+stressed 'on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
+stressed 'a queued release is sent' lease/async_release.ipp 's/co_await name_->lease.send_release(releasing_)/{ReleaseOutcome::released}/'
+
+# --- Signals ---
+mutant 'signals: those of faults are not blocked' os/thread.hpp '/for (const int fault/d' \
+  process_test ThreadSignals.CrashInOnLostReachesTheProgramsHandler
+mutant 'signals: what the starting thread has blocked stays blocked' os/thread.hpp 's/SIG_BLOCK/SIG_SETMASK/' \
+  process_test ThreadSignals.WhatTheStartingThreadHasBlockedStaysBlocked
+
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \

@@ -1,0 +1,4 @@
+if(NOT REDLEASE_TEST_ALL)
+  return()
+endif()
+redlease_test(PROPERTIES PROCESSORS 3)
