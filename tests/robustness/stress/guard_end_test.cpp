@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -42,9 +43,9 @@ using Micros = std::chrono::microseconds;
 
 constexpr int owner_count = 24;
 constexpr Millis run_time = 10s;
-constexpr Millis hang_limit = 2min;
+constexpr Millis hang_limit = 5min;
 // A slow machine runs for longer than `run_time`, so that it too sees each cause of a loss.
-constexpr int min_rounds_per_owner = 50;
+constexpr std::size_t min_guards_per_owner = 40;
 
 // By this clock, the ttl passes in 120 ms, whereas the server keeps a key for the whole ten minutes. So guards are lost
 // quickly, but a key that nobody has released is still there when the test looks for it.
@@ -156,7 +157,7 @@ class Owner {
 
   void run() {
     const Stopwatch watch;
-    for (int i = 0; i < min_rounds_per_owner || watch.elapsed() < run_time; ++i) {
+    for (int i = 0; guards < min_guards_per_owner || watch.elapsed() < run_time; ++i) {
       try {
         play_round(fmt::format("owner{}.round{}", number_, i));
       } catch (const AcquireError&) {
@@ -165,7 +166,7 @@ class Owner {
     }
   }
 
-  int guards{0};
+  std::size_t guards{0};
   std::vector<LossCause> reported_losses;
   std::vector<std::string> taken_keys;
 
@@ -177,7 +178,7 @@ class Owner {
     LeaseOptions options = random_options(cause);
     if (dice_.chance(80))
       options.on_lost = [round, plan = CallbackPlan(dice_)](LossCause why) { round->on_lost(why, plan); };
-    const Target<Guard> target = random_target(name);
+    const Target<Guard> target = next_target(name);
     // The guard is on the heap, so that AddressSanitizer notices a callback that uses it too late.
     auto guard = std::make_unique<Guard>(acquire(target, options));
     ++guards;
@@ -200,7 +201,8 @@ class Owner {
   }
 
   LeaseOptions random_options(LossCause cause) {
-    LeaseOptions options{.ttl = ttl, .op_timeout = 30s};
+    // No name is busy, but without a wait, the fast clock would leave too little time to acquire several names.
+    LeaseOptions options{.ttl = ttl, .wait = 2 * ttl, .op_timeout = 30s};
     if (cause == LossCause::deadline) options.renew = false;
     if (cause == LossCause::max_hold) options.max_hold = ttl / 4 + dice_.up_to(ttl);
     if (cause == LossCause::no_progress) options.progress_timeout = ttl / 10;
@@ -209,10 +211,12 @@ class Owner {
     return options;
   }
 
-  Target<Guard> random_target(const std::string& name) {
-    return pick<Target<Guard>>(dice_,
-                               {name + ".lock", shared_lease(name + ".lock"), semaphore(name + ".lock", {.limit = 3}),
-                                multi_lease(name + ".a.lock", name + ".b.lock", name + ".c.lock")});
+  // The kinds of guard take turns, and each is tried until it is acquired, so that failures cannot leave one out.
+  Target<Guard> next_target(const std::string& name) const {
+    const std::string key = name + ".lock";
+    const std::vector<Target<Guard>> kinds{key, shared_lease(key), semaphore(key, {.limit = 3}),
+                                           multi_lease("a." + key, "b." + key, "c." + key)};
+    return kinds[guards % kinds.size()];
   }
 
   Guard acquire(const Target<Guard>& target, const LeaseOptions& options) {
@@ -263,7 +267,7 @@ class Owner {
 };
 
 void expect_each_cause_was_reported(const std::list<Owner>& owners) {
-  int guards = 0;
+  std::size_t guards = 0;
   std::map<LossCause, int> losses;
   for (const Owner& owner : owners) {
     guards += owner.guards;
