@@ -2,6 +2,7 @@
 // in a child process.
 #include <pthread.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -65,7 +66,8 @@ bool signal_gets_handled() {
 TEST(ThreadSignals, CrashInOnLostReachesTheProgramsHandler) {
   static constexpr int reported = 42;
   const auto crash = [](int) {
-    std::signal(SIGSEGV, [](int) { ::_exit(reported); });
+    // ThreadSanitizer would intercept _exit(), and complain of the threads that the crash has left unjoined.
+    std::signal(SIGSEGV, [](int) { ::syscall(SYS_exit_group, reported); });
     // A null pointer would not do, because UndefinedBehaviorSanitizer would end the process before the write.
     void* const forbidden = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     require(forbidden != MAP_FAILED, "mmap");
