@@ -38,7 +38,7 @@ struct GuardState;
 /// the child must end in exec or _exit.
 ///
 /// To shut the program down from a callback, call `kill(getpid(), SIGTERM)`, which signals the whole process.
-/// `std::raise(SIGTERM)` does nothing there, because it signals only the calling thread, and the library's threads
+/// `std::raise(SIGTERM)` does nothing on the library's threads, because it signals only the calling thread, and they
 /// block all signals except those of faults, such as SIGSEGV.
 ///
 /// A guard ends with release(), cancel(), an asynchronous release, an assignment to it, or its destructor. If it was
@@ -57,7 +57,7 @@ struct GuardState;
 ///   destroys it.
 /// - The callbacks of two guards must not release each other's guard. They can deadlock, and one can meet a guard that
 ///   its owner has destroyed. If leases must end together, hold them in one guard, with multi_lease().
-/// - A callback that releases a guard which is released already must not count on that call to wait for on_lost.
+/// - In a callback, releasing a guard again may return before that guard's on_lost has finished.
 /// - on_lost can begin before the call that acquires the guard has returned. So give it the guard only afterwards, as
 ///   through a `std::atomic<Guard*>`.
 /// - last_error() must not be used while another thread may be releasing the guard.
