@@ -92,15 +92,16 @@ TEST(ThreadSignals, WhatTheStartingThreadHasBlockedStaysBlocked) {
 
 TEST(ThreadSignals, FaultProxyTakesTheSignalOfAFaultButNotSigterm) {
   expect_success_in_child([] {
-    std::signal(SIGFPE, note_signal);
+    // SIGTRAP stands for all faults here, because QEMU crashes on a SIGFPE that the main thread has blocked.
+    std::signal(SIGTRAP, note_signal);
     const FaultProxy proxy("redis://127.0.0.1:1");
     (void)proxy.connections();  // returns when the proxy's thread is running
     // Once this thread has blocked a signal, only the proxy's thread can take it. SIGTERM would then end the process.
-    for (const int signal : {SIGTERM, SIGFPE}) {
+    for (const int signal : {SIGTERM, SIGTRAP}) {
       block(signal);
       ::kill(::getpid(), signal);
     }
-    require(signal_gets_handled(), "the proxy's thread blocks SIGFPE");
+    require(signal_gets_handled(), "the proxy's thread blocks SIGTRAP");
   });
 }
 
