@@ -37,7 +37,7 @@ struct GuardState;
 /// than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a callback calls fork(),
 /// the child must end in exec or _exit.
 ///
-/// To shut the program down from a callback, call `kill(getpid(), SIGTERM)`, which signals the whole process.
+/// To shut the program down at a loss, let on_lost call `kill(getpid(), SIGTERM)`, which signals the whole process.
 /// `std::raise(SIGTERM)` does nothing on the library's threads, because it signals only the calling thread, and they
 /// block all signals except those of faults, such as SIGSEGV.
 ///

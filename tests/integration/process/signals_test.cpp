@@ -105,7 +105,7 @@ TEST(ThreadSignals, FaultProxyTakesTheSignalOfAFaultButNotSigterm) {
   });
 }
 
-// guard.hpp and docs/usage.md give this advice.
+// guard.hpp and docs/usage.md advise kill() instead of raise() for shutting down at a loss.
 TEST(ThreadSignals, OnLostReachesTheProgramsHandlerWithKillButNotWithRaise) {
   expect_success_in_child([] {
     std::signal(SIGTERM, note_signal);

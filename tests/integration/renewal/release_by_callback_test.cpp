@@ -180,7 +180,7 @@ TEST_F(ReleaseByCallback, OnLostIsCalledWhileTheOwnersStopCallbackBlocks) {
   expect_counted_once(1);
 }
 
-// guard.hpp does not promise this, because it holds only while the owner ends neither guard.
+// guard.hpp forbids such callbacks, because they are safe only while the owner ends neither guard, as in this test.
 TEST_F(ReleaseByCallback, TwoOnLostFunctionsMayReleaseEachOthersGuards) {
   std::optional<Guard> guards[2];
   std::atomic<int> returned{0};
