@@ -63,7 +63,10 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// Asks the server for another full ttl from now. Takes at most one op_timeout, and never longer than until the
   /// deadline. After `unknown` and `unavailable` the deadline has not changed: try again while held(). Allocates no
   /// memory in steady state, except at a quorum.
-  RenewOutcome renew() noexcept;
+  ///
+  /// A loss throws nothing, so check the outcome before you work on. If you check held() instead, cast the outcome to
+  /// `void`.
+  [[nodiscard]] RenewOutcome renew() noexcept;
   /// Renews the lease like renew(), but for `ttl` from now. Call it when you have learned how long the work will take:
   ///
   ///     if (lease.renew(10min) == RenewOutcome::renewed) import_large_file();
@@ -71,7 +74,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// No renewal shortens a lease, so deadline() stays if it is later already. The time applies to this call only, and
   /// renew() goes on asking for LeaseOptions::ttl. At a quorum, the outcome is `unavailable` if `ttl` is longer than
   /// ClientOptions::quarantine. Throws std::invalid_argument, and sends nothing, unless `ttl` is 10 ms to 24 h.
-  RenewOutcome renew(Millis ttl);
+  [[nodiscard]] RenewOutcome renew(Millis ttl);
 
   /// Releases the lease. Others can acquire it at once, or when LeaseOptions::min_hold is over. held() is false before
   /// the first byte leaves, whatever the outcome. Takes at most one op_timeout. A second release returns `not_held`.

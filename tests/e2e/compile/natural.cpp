@@ -29,6 +29,13 @@ void acquires(const Client& client, const std::stop_token& stop) {
   static_assert(std::same_as<decltype(client.acquire(shared_lease("job"))), SharedLeaseGuard>);
 }
 
+void renews_by_hand(Lease& lease) {
+  if (lease.renew(10min) == RenewOutcome::renewed) work();
+  (void)lease.renew();
+  if (lease.held()) work();
+  lease.release();
+}
+
 void times(LeaseOptions& options, std::chrono::steady_clock::time_point deadline) {
   const auto left = deadline - std::chrono::steady_clock::now();
   options = {.wait = left};

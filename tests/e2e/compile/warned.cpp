@@ -46,6 +46,12 @@ void mistaken_for_a_check_that_throws(const LeaseGuard& guard, const Lease& leas
   work();
 }
 
+void renewal_ignored(Lease& lease) {
+  lease.renew();                // warning: nodiscard
+  lease.renew(Millis{60'000});  // warning: nodiscard
+  work();
+}
+
 void released_before_the_work(const Client& client) {
   if (client.try_acquire("job").outcome() == AcquireOutcome::acquired) work();  // warning: this is a temporary
   if (client.try_acquire("job").lease()) work();                                // warning: this is a temporary

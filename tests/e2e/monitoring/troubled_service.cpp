@@ -75,7 +75,7 @@ void ignore_the_stop_request(const Client& client) {
 // With such a short ttl, every renewal comes less than half a second before the deadline.
 void renew_late(const Client& client) {
   auto lease = client.try_acquire<Lease>("leader:web", {.ttl = 450ms});
-  if (lease) lease->renew();
+  if (lease) (void)lease->renew();
 }
 
 void get_no_reply(const Client& client, FaultProxy& proxy) {

@@ -124,10 +124,10 @@ TEST_P(OtherLockLibraries, ForcedBreakTakesAPlainLockButNoLongText) {
 TEST_P(OtherLockLibraries, ScriptsTouchOnlyDeclaredKeys) {
   Monitor monitor(server.url());
   Lease lease = acquire_lease(client, key, with_op_timeout(10s));
-  lease.renew();
+  (void)lease.renew();
   (void)client.inspect(key);
   Lease adopted = client.adopt(key, lease.token(), with_op_timeout(10s));
-  adopted.renew();
+  (void)adopted.renew();
   adopted.abandon();
   lease.release();
   for (const auto& line : monitor.lines()) {
@@ -140,10 +140,10 @@ TEST_P(OtherLockLibraries, ScriptsTouchOnlyDeclaredKeys) {
 }
 
 TEST_P(OtherLockLibraries, EachCallIsOneRequest) {
-  acquire_lease(client, key, with_op_timeout(10s)).renew();
+  (void)acquire_lease(client, key, with_op_timeout(10s)).renew();
   Monitor monitor(server.url());
   Lease lease = acquire_lease(client, key, with_op_timeout(10s));
-  lease.renew();
+  (void)lease.renew();
   lease.release();
   std::vector<std::string> names;
   for (const auto& line : monitor.lines()) {

@@ -219,7 +219,7 @@ TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
 TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
   Lease lease = lease_of(cut_off.try_acquire<Lease>(key, options));
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
-  const Size whole = measure([&] { lease.renew(); });
+  const Size whole = measure([&] { (void)lease.renew(); });
   std::array<int, 4> outcomes{};
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {

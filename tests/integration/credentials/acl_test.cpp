@@ -417,7 +417,7 @@ TEST_F(Acl, ClientSendsNoRestrictedCommands) {
   {
     Client named(server.url(), {.name = "worker-7"});
     Lease lease = acquire_lease(named, key, with_op_timeout(10s));
-    lease.renew();
+    (void)lease.renew();
     (void)named.inspect(key);
     (void)named.ping();
     busy_of(named.try_acquire<Lease>(key, with_op_timeout(10s)));

@@ -79,7 +79,7 @@ class EventContents : public ::testing::Test {
 TEST_F(EventContents, EventsOfALeaseCarryFenceHolderAndLabel) {
   Lease lease = acquire_lease(client, "job", {.label = "first run"});
   expect_event(Event::Kind::acquired, lease.fencing_token(), "first run");
-  lease.renew();
+  (void)lease.renew();
   expect_event(Event::Kind::renewed, lease.fencing_token(), "first run");
   busy_of(client.try_acquire<Lease>("job", {.label = "rival"}));
   expect_event(Event::Kind::busy, std::nullopt, "first run");

@@ -118,11 +118,11 @@ TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   Lease lease = acquire_lease(client, key);
   EXPECT_EQ(lease.key().str(), key) << "the prefix is not part of the name";
   EXPECT_EQ(raw.get("prod:" + key), lease.token().str());
-  lease.renew();
+  (void)lease.renew();
   busy_of(client.try_acquire<Lease>(key));
   (void)client.inspect(key);
   Lease adopted = client.adopt(key, lease.token());
-  adopted.renew();
+  (void)adopted.renew();
   adopted.abandon();
   (void)fenced_set(client, key + "-resource", "v", FencingToken{1});
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
