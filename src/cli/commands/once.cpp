@@ -17,6 +17,7 @@
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
+#include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/progress.hpp"
 
@@ -101,6 +102,19 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
     if (std::ranges::all_of(options, &CLI::Option::empty)) return std::nullopt;
     return *given;
   };
+}
+
+void reject_unexpanded_id(const std::string& period_id) {
+  const std::size_t position = period_id.find_first_of("$%`");
+  if (position == period_id.npos) return;
+  throw Failure(Exit::usage, "usage",
+                fmt::format("--period-id: '{}' contains {}, so it seems not to have been expanded; nothing was done. "
+                            "With an id that never changes, the job would run only once.\n"
+                            "Let a shell expand it, in double quotes: --period-id \"$(date +%F)\". "
+                            "Write the % as \\% in a crontab, and as %% in a systemd unit.\n"
+                            "systemd and Kubernetes start no shell, so there use sh -c 'exec redlease run ...', "
+                            "or --once-per instead of an id.",
+                            printable(without_secret(period_id)), period_id[position]));
 }
 
 OnceSteps::OnceSteps(const Context& context, const Client& client, const LeaseKey& key,

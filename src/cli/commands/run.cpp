@@ -196,6 +196,7 @@ int run(const Context& context, const Request& request, const RunInput& given) {
                   "a job that runs once per period needs an exclusive lease, so that its runs cannot overlap: remove "
                   "--shared and --limit");
   }
+  if (given.once && given.once->period_id) reject_unexpanded_id(*given.once->period_id);
   const auto renewals = std::make_shared<LastRenewal>();
   const auto report = std::make_shared<AcquireReport>(context, given.busy_exit);
   const auto retries = std::make_shared<ReleaseRetries>(context);

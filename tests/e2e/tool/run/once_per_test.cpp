@@ -219,5 +219,27 @@ TEST_F(ToolRunOnce, InvalidOptionsAreUsageErrors) {
   EXPECT_TRUE(raw_.keys().empty());
 }
 
+TEST_F(ToolRunOnce, PeriodIdThatNoShellHasExpandedIsAUsageError) {
+  for (const std::string id : {"$TODAY", "${TODAY}", "$(TODAY)", "%Y-%m-%d", "`date`", "day-$N", "$(date +%F)"}) {
+    SCOPED_TRACE(id);
+    const ToolResult result = script("echo ran", {"-q", "--period-id", id});
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_EQ(result.out, "");
+    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id: '" + id + "'", result.err);
+    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id \"$(date +%F)\"", result.err);
+  }
+  EXPECT_TRUE(raw_.keys().empty());
+}
+
+TEST_F(ToolRunOnce, PeriodIdMayHaveOtherPunctuation) {
+  EXPECT_EQ(script("echo ran", {"--period-id", "2027-03-28T05:00+01:00/v1.2_(a){b}#@"}).out, "ran\n");
+}
+
+TEST_F(ToolRunOnce, LibraryAcceptsAPeriodIdThatTheToolRefuses) {
+  const OnceResult result = run_once(Client(server_.unix_url()), "report", {.period_id = "$%`"}, [] {});
+  EXPECT_EQ(result.outcome, OnceOutcome::succeeded);
+  EXPECT_PRED_FORMAT2(IsSubstring, "$%`", tool({"show", "report"}).out);
+}
+
 }  // namespace
 }  // namespace redlease
