@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <cstdlib>
 #include <functional>
 #include <set>
 #include <thread>
@@ -63,11 +64,14 @@ bool signal_gets_handled() {
   return eventually([] { return was_handled.load(); }, 20s);
 }
 
+// A crash handler that ends the process with the status `reported`. ThreadSanitizer would intercept _exit(), and
+// complain of the threads that the crash has left unjoined.
+constexpr int reported = 42;
+void report_crash(int) { ::syscall(SYS_exit_group, reported); }
+
 TEST(ThreadSignals, CrashInOnLostReachesTheProgramsHandler) {
-  static constexpr int reported = 42;
   const auto crash = [](int) {
-    // ThreadSanitizer would intercept _exit(), and complain of the threads that the crash has left unjoined.
-    std::signal(SIGSEGV, [](int) { ::syscall(SYS_exit_group, reported); });
+    std::signal(SIGSEGV, report_crash);
     // A null pointer would not do, because UndefinedBehaviorSanitizer would end the process before the write.
     void* const forbidden = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     require(forbidden != MAP_FAILED, "mmap");
@@ -76,8 +80,17 @@ TEST(ThreadSignals, CrashInOnLostReachesTheProgramsHandler) {
   EXPECT_EQ(run_children(1, crash), std::vector{reported});
 }
 
+// This matters with musl and glibc 2.41. In glibc 2.36, abort() unblocks its signal by itself.
+TEST(ThreadSignals, AbortInOnLostReachesTheProgramsHandler) {
+  const auto crash = [](int) {
+    std::signal(SIGABRT, report_crash);
+    call_in_on_lost([] { std::abort(); });
+  };
+  EXPECT_EQ(run_children(1, crash), std::vector{reported});
+}
+
 TEST(ThreadSignals, OnlyTheSignalsOfFaultsAreUnblocked) {
-  const std::set<int> faults{SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS};
+  const std::set<int> faults{SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT};
   call_in_on_lost([&] { EXPECT_EQ(unblocked_signals(), faults); });
 }
 

@@ -35,14 +35,15 @@ void run_thread_cleanup() noexcept;
 // the blocked signals.
 //
 // The signals of faults are left as they are. Such a signal can go only to the thread that has caused the fault. If
-// that thread blocks it, the kernel ends the process without calling the program's crash handler.
+// that thread blocks it, the kernel ends the process without calling the program's crash handler. The same goes for
+// the SIGABRT of abort() with musl and glibc 2.41, so we count that as a fault too.
 class SignalsBlocked {
  public:
   SignalsBlocked() noexcept {
     sigset_t signals;
     // sigfillset and sigdelset are macros on some systems, so they cannot be written with a leading `::`.
     sigfillset(&signals);
-    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS}) sigdelset(&signals, fault);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) sigdelset(&signals, fault);
     ::pthread_sigmask(SIG_BLOCK, &signals, &before_);
   }
   SignalsBlocked(const SignalsBlocked&) = delete;
