@@ -10,17 +10,20 @@
 
 using namespace std::chrono_literals;
 
-static void write_to_spdlog(redlease::Logger::Level level, std::string_view line) {
-  switch (level) {
-    case redlease::Logger::Level::debug: return spdlog::debug("lease {}", line);
-    case redlease::Logger::Level::info: return spdlog::info("lease {}", line);
-    case redlease::Logger::Level::warning: return spdlog::warn("lease {}", line);
-    case redlease::Logger::Level::error: return spdlog::error("lease {}", line);
-  }
+// The returned function shares the ownership of its logger, because it may still be called after spdlog::shutdown().
+static redlease::Logger::Sink write_to(const std::shared_ptr<spdlog::logger>& log) {
+  return [log](redlease::Logger::Level level, std::string_view line) {
+    switch (level) {
+      case redlease::Logger::Level::debug: return log->debug("lease {}", line);
+      case redlease::Logger::Level::info: return log->info("lease {}", line);
+      case redlease::Logger::Level::warning: return log->warn("lease {}", line);
+      case redlease::Logger::Level::error: return log->error("lease {}", line);
+    }
+  };
 }
 
 int main() try {
-  const auto logger = std::make_shared<redlease::Logger>(write_to_spdlog);
+  const auto logger = std::make_shared<redlease::Logger>(write_to(spdlog::default_logger()));
   const auto metrics = std::make_shared<redlease::Metrics>();
   const char* url = std::getenv("REDLEASE_URL");
   const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {metrics, logger}}};
