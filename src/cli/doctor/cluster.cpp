@@ -243,8 +243,15 @@ Verdict hosts(Cluster& cluster) {
                      "one address may lead to several hosts: check that the nodes are in several zones, and then run "
                      "doctor with --accept cluster.hosts");
   if (all.size() > 1 && 2 * colocated.size() >= all.size()) {
+    // Two primaries lose their majority with either host, even if each has its own.
+    const bool are_apart = colocated.size() == 1;
+    const std::string add_third =
+        cluster.advise("add a third primary, on a third host",
+                       "add a third shard; or, if the service fails over by its own means, run doctor with --accept "
+                       "cluster.hosts");
     return warn(fmt::format("{} of {} primaries are on {}", colocated.size(), all.size(), host),
-                "if that host fails, no majority of the primaries is left, and no failover is possible", fix);
+                "if that host fails, no majority of the primaries is left, and no failover is possible",
+                are_apart ? add_third : fix);
   }
   Names together;
   bool reported = false;

@@ -61,6 +61,29 @@ TEST(DoctorScriptedCluster, APrimaryOnOneHostWithAllItsReplicasIsWarnedOf) {
   expect_finding(report, "cluster.state", "fail", "not ok at redis://" + primary.host());
 }
 
+// Runs doctor on a cluster with a primary at each of these addresses, which must lead to this machine. The primaries
+// are down, since the check of their hosts needs only the slot map.
+DoctorReport report_on_primaries_at(const Words& addresses) {
+  const auto integer = [](std::size_t number) { return ":" + std::to_string(number) + "\r\n"; };
+  const auto first_slot = [&](std::size_t primary) { return primary * 16384 / addresses.size(); };
+  Words ranges;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const std::size_t closed_port = i + 1;
+    const std::string primary = list({bulk_string(addresses[i]), integer(closed_port)});
+    ranges.push_back(list({integer(first_slot(i)), integer(first_slot(i + 1) - 1), primary}));
+  }
+  const ScriptedServer seed([&](const Command& command) { return command[0] == "CLUSTER" ? list(ranges) : "+OK\r\n"; });
+  return run_doctor("redis+cluster://127.0.0.1:" + std::to_string(seed.port()));
+}
+
+TEST(DoctorScriptedCluster, TwoPrimariesOnTwoHostsNeedAThird) {
+  // doctor takes IPv6's spelling of the loopback address for another host.
+  const std::string one = "127.0.0.1", another = "::ffff:127.0.0.1";
+  expect_finding(report_on_primaries_at({one, another}), "cluster.hosts", "warn", "add a third primary");
+  expect_finding(report_on_primaries_at({one, one}), "cluster.hosts", "warn", "each primary on its own host");
+  expect_finding(report_on_primaries_at({one, one, another}), "cluster.hosts", "warn", "each primary on its own host");
+}
+
 TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
   const Json server = run_doctor(FakePrimary("ok", elsewhere).url()).json.at("servers").at(0);
   const auto check =
