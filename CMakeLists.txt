@@ -1,5 +1,11 @@
 cmake_minimum_required(VERSION 3.22...3.25)  # the tests need 3.25
 
+# Without a build type, nothing would be optimized. project() takes this default only if neither the cache nor the environment has
+# a type, and never with a multi-config generator. An empty type in the cache counts as a choice too.
+if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  set(CMAKE_BUILD_TYPE_INIT Release)
+endif()
+
 include(cmake/version.cmake)
 project(redlease VERSION ${version} LANGUAGES CXX DESCRIPTION "Leases on Redis and Valkey")
 
@@ -12,7 +18,7 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
   set(top_level_on_linux ON)
 endif()
 
-# By default only what a user installs is built. The presets and the scripts turn the rest on.
+# By default only what a user installs is built. The scripts and their presets turn the rest on.
 option(REDLEASE_BUILD_TESTS "Build redlease's tests" OFF)
 option(REDLEASE_TEST_ALL "Add the tests that take long or need further packages" OFF)
 option(REDLEASE_TEST_ASAN "Link some test programs to a copy of the library with AddressSanitizer" OFF)
@@ -144,7 +150,8 @@ endif()
 if(REDLEASE_INSTALL AND top_level_on_linux)
   include(cmake/packages.cmake)
 endif()
-if(REDLEASE_BUILD_TESTS OR REDLEASE_BUILD_EXAMPLES)
+# A top-level build needs this even without tests, so that ctest gets as far as the advice of cmake/summary.cmake.
+if(PROJECT_IS_TOP_LEVEL OR REDLEASE_BUILD_TESTS OR REDLEASE_BUILD_EXAMPLES)
   enable_testing()
 endif()
 if(REDLEASE_BUILD_TESTS)
@@ -155,4 +162,7 @@ if(REDLEASE_BUILD_EXAMPLES)
 endif()
 if(REDLEASE_BUILD_BENCH)
   add_subdirectory(bench)
+endif()
+if(PROJECT_IS_TOP_LEVEL)
+  include(cmake/summary.cmake)
 endif()

@@ -2,7 +2,7 @@
 // REDLEASE_ASSERT checks a rule that only a mistake in this library can break, and ends the process if it is broken.
 // Never use it for something that a server, the program or the environment can cause, which must remain an error.
 //
-// Assertions are checked only if REDLEASE_ASSERTIONS is defined, as it is in all CMake presets, and whether or not
+// Assertions are checked only if REDLEASE_ASSERTIONS is defined, as it is in the tests' presets, and whether or not
 // NDEBUG is. Otherwise a condition is still compiled but never evaluated, so it must have no side effects. Add no
 // member that exists only with assertions: every type must have the same layout in both kinds of build.
 #include <cstdio>

@@ -1,0 +1,85 @@
+cmake_minimum_required(VERSION 3.25)
+# Checks what people get if they configure redlease itself: the build type, the summary, and what ctest says. Nothing is built.
+file(REMOVE_RECURSE ${WORK})
+unset(ENV{CMAKE_BUILD_TYPE})
+unset(ENV{CXXFLAGS})
+set(ENV{CMAKE_GENERATOR} ${GENERATOR})
+set(ENV{CXX} ${COMPILER})
+
+function(run)
+  execute_process(COMMAND ${ARGN} RESULT_VARIABLE result OUTPUT_VARIABLE output ERROR_VARIABLE output)
+  if(NOT result EQUAL 0)
+    message(SEND_ERROR "${ARGN}: ${result}\n${output}")
+  endif()
+  set(output "${output}" PARENT_SCOPE)
+endfunction()
+
+function(expect_output pattern)
+  if(NOT output MATCHES "${pattern}")
+    message(SEND_ERROR "The output lacks '${pattern}':\n${output}")
+  endif()
+endfunction()
+
+function(expect_no_output pattern)
+  if(output MATCHES "${pattern}")
+    message(SEND_ERROR "The output has '${CMAKE_MATCH_0}':\n${output}")
+  endif()
+endfunction()
+
+# Configures a build folder, and checks its build type. Further arguments go to CMake.
+function(configure folder expected_type)
+  run(${CMAKE_COMMAND} -B ${WORK}/${folder} ${ARGN})
+  load_cache(${WORK}/${folder} READ_WITH_PREFIX cached_ CMAKE_BUILD_TYPE)
+  if(NOT "${cached_CMAKE_BUILD_TYPE}" STREQUAL "${expected_type}")
+    message(SEND_ERROR "The build type of '${folder}' is '${cached_CMAKE_BUILD_TYPE}' instead of '${expected_type}'")
+  endif()
+  set(output "${output}" PARENT_SCOPE)
+endfunction()
+
+configure(plain Release -S ${SOURCE})
+expect_output("build type: +Release\n.*TLS: +on\n.*tool: +on\n.*tests: +off[^\n]*-DREDLEASE_BUILD_TESTS=ON")
+run(${CMAKE_CTEST_COMMAND} --test-dir ${WORK}/plain)
+expect_output("scripts/test.*REDLEASE_BUILD_TESTS")
+run(${CMAKE_CTEST_COMMAND} WORKING_DIRECTORY ${WORK}/plain)  # without arguments, ctest gives up sooner
+expect_output("scripts/test.*REDLEASE_BUILD_TESTS")
+
+# The advice must go away once it has been followed.
+configure(plain Debug -S ${SOURCE} -DCMAKE_BUILD_TYPE=Debug -DREDLEASE_BUILD_TESTS=ON -DREDLEASE_TEST_FOLDERS=unit/os)
+expect_output("build type: +Debug\n.*tests: +on\n")
+run(${CMAKE_CTEST_COMMAND} --test-dir ${WORK}/plain --show-only)
+expect_no_output(REDLEASE_BUILD_TESTS)
+
+# The summary says what is really built, which depends on the libraries that were found.
+configure(packager None -S ${SOURCE} -DCMAKE_BUILD_TYPE=None
+  -DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON)
+expect_output("TLS: +off[^\n]*-DREDLEASE_TLS=ON.*tool: +off[^\n]*-DREDLEASE_BUILD_TOOL=ON")
+
+# scripts/demo asks for the empty type, because it builds fastest.
+configure(empty "" -S ${SOURCE} -DCMAKE_BUILD_TYPE=)
+expect_output("build type: +none[^\n]*-DCMAKE_BUILD_TYPE=Release")
+
+set(ENV{CMAKE_BUILD_TYPE} MinSizeRel)
+configure(environment MinSizeRel -S ${SOURCE})
+unset(ENV{CMAKE_BUILD_TYPE})
+
+find_program(ninja ninja)
+if(ninja)
+  configure(multi_config "" -S ${SOURCE} -G "Ninja Multi-Config")
+  expect_output("build type: [^\n]*--config")
+endif()
+
+# This parent enables no language, so it is redlease's project() that puts the build type into the cache.
+file(WRITE ${WORK}/parent_source/CMakeLists.txt [[
+cmake_minimum_required(VERSION 3.22)
+project(parent LANGUAGES NONE)
+add_subdirectory(${REDLEASE_SOURCE} redlease)
+]])
+configure(parent "" -S ${WORK}/parent_source -DREDLEASE_SOURCE=${SOURCE})
+expect_no_output("build type:")
+run(${CMAKE_CTEST_COMMAND} --test-dir ${WORK}/parent)
+expect_no_output(REDLEASE_BUILD_TESTS)
+
+configure(preset Release -S ${SOURCE} --preset release -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+expect_output("tool: +on\n.*tests: +off")
+file(READ ${WORK}/preset/compile_commands.json output)
+expect_no_output("-Werror|-DREDLEASE_ASSERTIONS")
