@@ -5,5 +5,16 @@
     "redlease needs C++20: compile with -std=c++20, and g++ 11 or clang++ 14 or newer. For C++17, see docs/cookbook/cpp17.md"
 #endif
 
+#include <cstddef>  // defines __GLIBCXX__ if the standard library is libstdc++
+
 // Marks the classes and functions that the shared library exports. All other symbols are hidden.
 #define REDLEASE_EXPORT [[gnu::visibility("default")]]
+
+// libstdc++'s debug mode changes the layout of its containers, and so of our types that contain one. In that mode, this
+// tag gives a type another name for the linker. If only the program or only the library uses the mode, they then fail
+// to link, instead of misreading each other's data. We tag the options without which no Client or RedisServer is made.
+#if defined(__GLIBCXX__) && defined(_GLIBCXX_DEBUG)
+#define REDLEASE_ABI_TAG [[gnu::abi_tag("glibcxx_debug")]]
+#else
+#define REDLEASE_ABI_TAG
+#endif

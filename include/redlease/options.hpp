@@ -168,7 +168,7 @@ struct TlsOptions {
 
 /// How a Client reaches its server. If a value is outside its bounds, Client's constructor throws
 /// std::invalid_argument.
-struct ClientOptions {
+struct REDLEASE_ABI_TAG ClientOptions {
   /// The name that the connections get with CLIENT SETNAME: printable characters without spaces. If it is empty, they
   /// get none.
   std::string name{"redlease"};

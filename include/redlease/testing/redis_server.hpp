@@ -12,7 +12,7 @@
 namespace redlease::inline v0 {
 
 /// How a RedisServer is started.
-struct RedisServerOptions {
+struct REDLEASE_ABI_TAG RedisServerOptions {
   /// Lines for the end of redis.conf, where they override others: `requirepass secret`.
   std::vector<std::string> config{};
   /// The server's program, as a name on PATH or a path. By default it is what the environment variable
