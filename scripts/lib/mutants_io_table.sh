@@ -732,10 +732,10 @@ mutant 'an acknowledgement counts only from a server that has the lease' backend
 
 # --- Quorum ---
 mutant 'a late refusal withdraws nothing after a later renewal' backend/quorum/quorum_renew.ipp 's/ && !superseded//' \
-  quorum_virtual_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
+  quorum_virtual_test QuorumRenewalLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
 mutant 'a late refusal withdraws the lease from the minority' backend/quorum/quorum_renew.ipp \
   's/ && grants_.may_be_renewed_after(.*)//' \
-  quorum_virtual_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
+  quorum_virtual_test QuorumRenewalLateRefusal.LateRefusalWithdrawsLeaseFromMinority
 mutant 'a lease is restored where others have requested it' backend/quorum/quorum_renew.ipp '/connection->post(encode_repair/d' \
   quorum_virtual_test QuorumGuard.LeaseIsRestoredDespiteWaiter
 mutant 'a lease restored at a quarantined server counts at once' backend/quorum/quorum_renew.ipp \
@@ -1080,7 +1080,7 @@ mutant 'a server at which a renewal has restored the key does not confirm the le
   's/return quarantined ? Ballot::Vote::yes : Ballot::Vote::no/return Ballot::Vote::yes/' \
   quorum_virtual_test QuorumGuard.LeaseForgottenByMajorityIsLostAndNotRestored
 mutant 'a renewal that was stopped restores no key' backend/quorum/quorum_renew.ipp '/if (cancellation.stop.stop_requested()) return;/d' \
-  quorum_virtual_test QuorumBatch.StoppedRenewalRestoresNoKey
+  quorum_virtual_test QuorumRenewal.StoppedRenewalRestoresNoKey
 mutant 'a name server that hangs does not hide a failover' route/sentinel/sentinels.ipp 's/watcher.address ? dns_refresh_timeout : //' \
   failover_virtual_test SentinelFailover.NameServerThatHangsDelaysAFailoverOnlyBriefly
 mutant 'an error does not quote a parameter that may be part of a password' base/endpoint.ipp 's/if (may_be_password(url, parameter))/if (false)/' \

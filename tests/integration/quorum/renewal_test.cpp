@@ -32,7 +32,7 @@ RenewOutcome renew_in_background(BlockingBackend& backend, Millis timeout = Mill
 
 // SetUp() starts a renewal that two of the three servers refuse. Proxies hold their replies back beyond the renewal's
 // timeout, until the test calls refusal_arrives().
-class QuorumBatchLateRefusal : public ::testing::Test {
+class QuorumRenewalLateRefusal : public ::testing::Test {
  protected:
   void SetUp() override {
     const Acquisition granted =
@@ -70,34 +70,34 @@ class QuorumBatchLateRefusal : public ::testing::Test {
   std::future<RenewOutcome> late;
 };
 
-TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsLeaseFromMinority) {
+TEST_F(QuorumRenewalLateRefusal, LateRefusalWithdrawsLeaseFromMinority) {
   refusal_arrives();
   EXPECT_TRUE(eventually([&] { return servers.holding("job", "mine") == 0; }));
 }
 
 // A later renewal has succeeded before the refusal arrives, so the refusal must not make the Client delete its keys.
-TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
+TEST_F(QuorumRenewalLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
   servers_have("mine", "mine");
   ASSERT_EQ(renew_in_background(backend), RenewOutcome::renewed);
   refusal_arrives();
   EXPECT_FALSE(eventually([&] { return servers.holding("job", "mine") < 3; }, Millis(200)));
 }
 
-TEST(QuorumBatch, AnAdoptedLeaseIsRenewedIfAMajorityHasIt) {
+TEST(QuorumRenewal, LeaseIsRenewedAtAMajorityAndLostAtAMinority) {
   QuorumServers servers(3);
   BlockingBackend backend(servers.url(), without_quarantine());
-  const auto adopted_if_held_at = [&](std::size_t count) {
+  const auto renew_if_held_at = [&](std::size_t count) {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient(servers[i].unix_url()).command({"SET", "job", i < count ? "mine" : "other", "PX", "20000"});
     }
     return renew_in_background(backend);
   };
-  EXPECT_EQ(adopted_if_held_at(2), RenewOutcome::renewed);
+  EXPECT_EQ(renew_if_held_at(2), RenewOutcome::renewed);
   EXPECT_GT(RawClient(servers[1].unix_url()).pttl("job"), 20'000);
-  EXPECT_EQ(adopted_if_held_at(1), RenewOutcome::lost);
+  EXPECT_EQ(renew_if_held_at(1), RenewOutcome::lost);
 }
 
-TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
+TEST(QuorumRenewal, ATaskThatNoServerCanDecideIsUnavailable) {
   QuorumServers servers(2);
   const std::string gone = servers[1].unix_url();
   servers[1].kill();
@@ -107,7 +107,7 @@ TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
 
 // When the majority has replied, the slow server's request is still waiting for a connection. If the Client dropped the
 // request then, that server would never get the lease.
-TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
+TEST(QuorumRenewal, SlowServerGetsRenewalsAfterMajorityReplied) {
   QuorumServers servers(3);
   FaultProxy slow(servers[2].unix_url());
   slow.stall();
@@ -126,7 +126,7 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
 // The third server has lost our key and granted the lease to a rival since, so the renewal would need a second request
 // to restore the key there. We stop the renewal, as a release would, after that server's reply has arrived but before
 // the Client has read it. The second request must then not be sent.
-TEST(QuorumBatch, StoppedRenewalRestoresNoKey) {
+TEST(QuorumRenewal, StoppedRenewalRestoresNoKey) {
   QuorumServers servers(3);
   BlockingBackend backend(servers.url(), without_quarantine());
   ASSERT_TRUE(std::holds_alternative<Granted>(
@@ -159,7 +159,7 @@ TEST(QuorumBatch, StoppedRenewalRestoresNoKey) {
 
 // A call waits briefly for the connections to all servers. The first server's handshake uses up most of that time, and
 // the second server's takes longer still. The Client must not conclude that the second connection hangs.
-TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
+TEST(QuorumRenewal, SlowHandshakeCausesNoSecondConnection) {
   QuorumServers servers(3);
   FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());
   slow.delay(Millis(15));
