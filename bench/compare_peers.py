@@ -3,6 +3,7 @@
 The results go into README, docs/performance.md and docs/images/peers.svg, but only if all libraries were measured.
 """
 import argparse
+import math
 import socket
 import subprocess
 import sys
@@ -12,10 +13,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median, quantiles
 
-from page import draw, duration, number, replace_section, table
+from page import LowerBound, draw, duration, number, replace_section, table
 
 CLIENTS = 4
 TURNS_NS = 1_500_000_000
+RUN_LENGTH = f"{TURNS_NS / 1e9:g} s"
 THREADS = 16, 64
 THREADS_NS = 500_000_000
 
@@ -55,6 +57,18 @@ def ask(drivers, request):
     return [[int(word) / 1e9 for word in read_line(driver).split()] for driver in drivers]
 
 
+def length_of_wait(since, grant, end):
+    """A client that still waits at the run's end gets the lock only because the others stop. It might have waited for any time."""
+    return grant - since if grant < end else LowerBound(end - since)
+
+
+def median_wait(waits):
+    """The median is only a lower bound if it depends on how long the waits would have been that were cut short."""
+    lowest = median(waits)
+    highest = median(math.inf if isinstance(wait, LowerBound) else wait for wait in waits)
+    return LowerBound(lowest) if lowest < highest else float(lowest)
+
+
 class Library:
     def __init__(self, stack, command):
         self.drivers = [start(stack, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) for _ in range(CLIENTS)]
@@ -81,12 +95,13 @@ class Library:
 
     def measure_turns(self):
         begin = time.monotonic_ns()
-        replies = ask(self.drivers, f"turns {begin + TURNS_NS}")
+        end = begin + TURNS_NS
+        replies = ask(self.drivers, f"turns {end}")
         turns, waits = [], []
         for client, times in enumerate(replies):
             grants, releases = times[::2], times[1::2]
             turns += [(grant, release, client) for grant, release in zip(grants, releases)]
-            waits += [grant - since for grant, since in zip(grants, [begin / 1e9, *releases])]
+            waits += [length_of_wait(since, grant, end / 1e9) for grant, since in zip(grants, [begin / 1e9, *releases])]
         turns.sort()
         for (_, release, previous), (grant, _, client) in zip(turns, turns[1:]):
             if grant < release:
@@ -95,7 +110,7 @@ class Library:
                 self.gaps.append(grant - release)
         self.longest_waits.append(max(waits))
         # After the end the lock is idle while the last waiters sleep. That must not lower the rate.
-        self.rates.append(sum(grant * 1e9 < begin + TURNS_NS for grant, _, _ in turns) * 1e9 / TURNS_NS)
+        self.rates.append(sum(grant * 1e9 < end for grant, _, _ in turns) * 1e9 / TURNS_NS)
         self.fewest.append(min(map(len, replies)) / 2)
         self.most.append(max(map(len, replies)) / 2)
 
@@ -109,8 +124,8 @@ def tables(libraries, machine):
     cycles = table(["one cycle over TCP", "median", "99th percentile"], [
         [name_in(each, "SET NX"), duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])]
         for each in libraries])
-    turns = table([f"{CLIENTS} clients, one key", "hand-over", "longest wait", "turns a second", "turns per client"], [
-        [name_in(each, "BLPOP"), duration(median(each.gaps)), duration(median(each.longest_waits)),
+    turns = table([f"{CLIENTS} clients, one key, for {RUN_LENGTH}", "hand-over", "longest wait", "turns a second", "turns per client"], [
+        [name_in(each, "BLPOP"), duration(median(each.gaps)), duration(median_wait(each.longest_waits)),
          number(median(each.rates)), f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
     return "\n\n".join([machine, cycles, turns])
 
@@ -124,7 +139,7 @@ def summary(near, far):
         label = each.name if each.name.startswith("redlease") else f"{each.name}, no fence"
         rows.append([label.replace("await_release = false", "`await_release = false`"),
                      *(duration(median(one.cycles)) for one in both),
-                     *(duration(median(one.longest_waits)) for one in both),
+                     *(duration(median_wait(one.longest_waits)) for one in both),
                      *(number(median(one.rates)) for one in both)])
     return table(["library", "free lock, loopback", "free lock, 1 ms away", "longest wait, loopback",
                   "longest wait, 1 ms away", "turns a second, loopback", "turns a second, 1 ms away"], rows)
@@ -149,11 +164,13 @@ def draw_picture(libraries):
         ("Acquire and release a free key (shorter is better)", duration,
          [(name_in(each, "SET NX"), median(each.cycles)) for each in libraries]),
         (f"{CLIENTS} clients, one key: longest wait (shorter is better)", duration,
-         [(name_in(each, "BLPOP"), median(each.longest_waits)) for each in libraries]),
+         [(name_in(each, "BLPOP"), median_wait(each.longest_waits)) for each in libraries]),
         (f"{CLIENTS} clients, one key: turns a second (longer is better)", number,
          [(name_in(each, "BLPOP"), median(each.rates)) for each in libraries]),
         (f"{CLIENTS} clients, one key: hand-over (shorter is better)", duration,
-         [(name_in(each, "BLPOP"), median(each.gaps)) for each in libraries])])
+         [(name_in(each, "BLPOP"), median(each.gaps)) for each in libraries])],
+        note=f"The {CLIENTS} clients take turns for {RUN_LENGTH}. A wait with ≥ was cut short by the end of that run, "
+             "so it is only a lower bound.")
 
 
 def measure_all(commands, rounds, delay=None):

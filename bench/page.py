@@ -10,6 +10,10 @@ DOCS = Path(__file__).resolve().parent.parent / "docs"
 BLUE, GREY = "#0b62c4", "#a4adb8"
 
 
+class LowerBound(float):
+    """A time whose measurement was cut short. The true time is at least as long."""
+
+
 def number(value):
     """Three significant digits."""
     value = float(f"{value:.3g}")
@@ -18,7 +22,8 @@ def number(value):
 
 def duration(seconds):
     scale, unit = (1e6, "µs") if seconds < 1e-3 else (1e3, "ms") if seconds < 1 else (1, "s")
-    return f"{number(seconds * scale)} {unit}"
+    sign = "≥ " if isinstance(seconds, LowerBound) else ""
+    return f"{sign}{number(seconds * scale)} {unit}"
 
 
 def table(header, rows):
@@ -52,13 +57,17 @@ def replace_section(page, name, text):
 class Picture:
     """An SVG of panels in two columns. Its own white background keeps it legible on a dark page."""
 
-    def __init__(self, title, panel_count, panel_height):
+    def __init__(self, title, panel_count, panel_height, note=""):
         self.panel_height = panel_height
         height = 44 + panel_height * math.ceil(panel_count / 2)
+        if note:
+            height += 28
         self.elements = [f'<svg xmlns="http://www.w3.org/2000/svg" role="img" viewBox="0 0 920 {height}" width="920" '
                          f'height="{height}" font-family="sans-serif" font-size="13" fill="#1b1f24">',
                          f"<title>{title}</title>", '<rect width="100%" height="100%" fill="#fff"/>']
         self.text(16, 28, title, 'font-size="17" font-weight="bold"')
+        if note:
+            self.text(16, height - 14, note)
 
     def panel(self, index, heading):
         """Writes a panel's heading, and returns its position."""
@@ -80,9 +89,9 @@ class Picture:
         (DOCS / "images" / file).write_text("\n".join([*self.elements, "</svg>\n"]), "utf-8")
 
 
-def draw(file, title, panels):
-    """Bar charts. Panels are (heading, format, [(label, value)]). Each has a linear scale from zero."""
-    picture = Picture(title, len(panels), 42 + 22 * max(len(bars) for _, _, bars in panels))
+def draw(file, title, panels, note=""):
+    """Bar charts. Panels are (heading, format, [(label, value)]). Each has a linear scale from zero. The note goes below them."""
+    picture = Picture(title, len(panels), 42 + 22 * max(len(bars) for _, _, bars in panels), note)
     for index, (heading, show, bars) in enumerate(panels):
         x, y = picture.panel(index, heading)
         largest = max(value for _, value in bars)
