@@ -2,6 +2,9 @@
 get_property(is_multi_config GLOBAL PROPERTY GENERATOR_IS_MULTI_CONFIG)
 if(is_multi_config)
   set(build_type "chosen when you build, as with --config Release")
+elseif(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT CMAKE_CXX_FLAGS_RELEASE)
+  # CMake caches empty flags if its first run in a folder finds no compiler.
+  set(build_type "Release, but without its optimization flags (delete the build folder to restore them)")
 elseif(CMAKE_BUILD_TYPE)
   set(build_type "${CMAKE_BUILD_TYPE}")
 else()

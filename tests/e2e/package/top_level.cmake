@@ -43,6 +43,9 @@ expect_output("scripts/test.*REDLEASE_BUILD_TESTS")
 run(${CMAKE_CTEST_COMMAND} WORKING_DIRECTORY ${WORK}/plain)  # without arguments, ctest gives up sooner
 expect_output("scripts/test.*REDLEASE_BUILD_TESTS")
 
+configure(plain Release -S ${SOURCE} -DCMAKE_CXX_FLAGS_RELEASE=)
+expect_output("build type: +Release, but without")
+
 # The advice must go away once it has been followed.
 configure(plain Debug -S ${SOURCE} -DCMAKE_BUILD_TYPE=Debug -DREDLEASE_BUILD_TESTS=ON -DREDLEASE_TEST_FOLDERS=unit/os)
 expect_output("build type: +Debug\n.*tests: +on\n")
