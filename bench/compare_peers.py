@@ -169,8 +169,8 @@ def draw_picture(libraries):
          [(name_in(each, "BLPOP"), median(each.rates)) for each in libraries]),
         (f"{CLIENTS} clients, one key: hand-over (shorter is better)", duration,
          [(name_in(each, "BLPOP"), median(each.gaps)) for each in libraries])],
-        note=f"The {CLIENTS} clients take turns for {RUN_LENGTH}. A wait with ≥ was cut short by the end of that run, "
-             "so it is only a lower bound.")
+        note=f"The {CLIENTS} clients take turns for {RUN_LENGTH}. The sign ≥ marks a lower bound, "
+             "where the end of a run cut a wait short.")
 
 
 def measure_all(commands, rounds, delay=None):
