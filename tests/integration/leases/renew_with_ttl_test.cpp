@@ -60,7 +60,8 @@ TEST_F(RenewWithTtlAtServer, GuardThatTakesOverALongLeaseOutlastsAnOutageOfManyT
 TEST_F(RenewWithTtlAtServer, TtlOutOfBoundsIsRefused) {
   auto lease = client.acquire<Lease>("job");
   for (const Millis ttl : {Millis(9), Millis(25h), Millis::max(), Millis::min()})
-    EXPECT_TRUE(contains(thrown_by<std::invalid_argument>([&] { lease.renew(ttl); }).what(), "\"job\": ttl must be"));
+    EXPECT_TRUE(
+        contains(thrown_by<std::invalid_argument>([&] { (void)lease.renew(ttl); }).what(), "\"job\": ttl must be"));
   EXPECT_TRUE(lease.held());
 }
 
