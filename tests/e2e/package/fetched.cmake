@@ -4,14 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 # lets FetchContent answer find_package(hiredis).
 file(REMOVE_RECURSE ${WORK})
 
-function(run)
-  execute_process(COMMAND ${ARGN} RESULT_VARIABLE result OUTPUT_VARIABLE output ERROR_VARIABLE output)
-  if(NOT result EQUAL 0)
-    list(JOIN ARGN " " command)
-    message(FATAL_ERROR "${command}: ${result}\n${output}")
-  endif()
-  set(output "${output}" PARENT_SCOPE)
-endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/run.cmake)
 
 # Unpacks the upstream archive of a Debian source package, and sets `out` to its folder.
 function(unpack package out)
