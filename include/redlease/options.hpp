@@ -186,7 +186,6 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
   /// the URLs `quorum:` and `memory:`.
   unsigned acks{0};
-  TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.
   detail::ObserverList observer{};
@@ -212,6 +211,10 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and the fenced values; 1 ms to 24
   /// h.
   Millis call_timeout{1'000};
+
+  // tls must stay the last member. If a program writes `.tls = {.ca_file = ...}` and the initializer of a later member
+  // throws, g++ 12 to 15 destroy the nested aggregate twice, so the program aborts instead of getting the exception.
+  TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
 };
 
 /// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as

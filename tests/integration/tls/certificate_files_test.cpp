@@ -98,7 +98,7 @@ class TlsFiles : public ::testing::Test {
       .ca_file = dir.path() + "/ca", .cert_file = dir.path() + "/cert", .key_file = dir.path() + "/key"};
   const std::string url = "rediss://127.0.0.1:" + port;
   const std::shared_ptr<TlsEvents> events = std::make_shared<TlsEvents>();
-  Client client{url, {.tls = tls, .observer = events}};
+  Client client{url, {.observer = events, .tls = tls}};
 };
 
 TEST_F(TlsFiles, LargeBundleIsParsedOnce) {

@@ -153,7 +153,7 @@ TEST_F(SlowHandshake, FinishesForTheSlotMap) {
 TEST_F(SlowHandshake, CallsAndRenewalsTakeTurnsAtAPrimaryThatHasFailed) {
   ProxiedServer sentinel(certificate, sentinel_of(primary.proxy.port()));
   PolledClock clock;
-  const Client client(url_of(sentinel), {.tls = {.ca_file = certificate.cert_file}, .clock = &clock});
+  const Client client(url_of(sentinel), {.clock = &clock, .tls = {.ca_file = certificate.cert_file}});
   const LeaseGuard guard(client, "job", {.ttl = 1min, .wait = 30s, .op_timeout = 10s});
   const Deadline deadline = guard.deadline();
   sentinel.server.kill();  // its connections to the primary would be counted too

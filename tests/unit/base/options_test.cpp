@@ -173,5 +173,14 @@ TEST(ClientOptions, ClientCertificateAndKeyComeTogether) {
   EXPECT_EQ(validate(ClientOptions{.tls = {.key_file = "k.pem"}}), pair_error);
 }
 
+// With a member behind tls, an exception would make g++ destroy tls twice, as options.hpp explains. Any new member
+// stops this test from compiling: declare it before tls, and add its name here.
+TEST(ClientOptions, TlsIsTheLastMember) {
+  const ClientOptions options;
+  const auto& [name, key_prefix, drift, quarantine, acks, observer, clock, fence_retention, credentials, call_timeout,
+               last] = options;
+  EXPECT_EQ(static_cast<const void*>(&last), &options.tls);
+}
+
 }  // namespace
 }  // namespace redlease

@@ -37,7 +37,7 @@ class UnnamedServer : public ::testing::Test {
 TEST_F(UnnamedServer, ClientsThatShareACaFileKeepTheirOwnMode) {
   for (const bool verify_name : {false, true, false}) {
     Client client(url_,
-                  {.tls = {.ca_file = ca_.cert_file, .verify_name = verify_name}, .call_timeout = Millis(10'000)});
+                  {.call_timeout = Millis(10'000), .tls = {.ca_file = ca_.cert_file, .verify_name = verify_name}});
     const auto seen = client.inspect("job");
     ASSERT_EQ(seen.has_value(), !verify_name);
     if (verify_name) {
