@@ -83,7 +83,8 @@ std::vector<std::string> watched(Probe& probe) {
     const auto others = probe.ask_for(Reply::Kind::array, {"SENTINEL", "SENTINELS", name});
     for (std::size_t k = 0; others && k < others->elements; ++k) {
       auto other = fields_of(others->items[k]);
-      hosts += "," + host_and_port(other["ip"], other["port"]);
+      hosts += ',';
+      hosts += host_and_port(other["ip"], other["port"]);
     }
     urls.push_back(
         fmt::format("{}+sentinel://{}/{}", here.kind == ServerConfig::Kind::tls ? "rediss" : "redis", hosts, name));

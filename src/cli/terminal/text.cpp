@@ -118,7 +118,8 @@ std::string wrapped(std::string_view text, std::size_t indent, std::size_t width
     const std::string_view word = text.substr(0, word_size(text));
     text.remove_prefix(std::min(word.size() + 1, text.size()));
     if (!first && column + 1 + columns_of(word) > width) {
-      out += "\n" + std::string(indent, ' ');
+      out += '\n';
+      out.append(indent, ' ');
       column = indent;
     } else if (!first) {
       out += ' ';
