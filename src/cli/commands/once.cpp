@@ -105,16 +105,24 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
 }
 
 void reject_unexpanded_id(const std::string& period_id) {
-  const std::size_t position = period_id.find_first_of("$%`");
+  constexpr std::string_view advice_for_shell =
+      "Let a shell expand it, in double quotes: --period-id \"$(date +%F)\". "
+      "Write the % as \\% in a crontab, and as %% in a systemd unit.\n"
+      "systemd and Kubernetes start no shell, so there use sh -c 'exec redlease run ...', "
+      "or --once-per instead of an id.";
+  constexpr std::string_view advice_for_template =
+      "redlease does not fill in templates. Check that your scheduler replaces this placeholder each time it starts "
+      "the job, or use --once-per instead of an id.";
+
+  const std::size_t position = period_id.find_first_of("$%`{}");
   if (position == period_id.npos) return;
-  throw Failure(Exit::usage, "usage",
-                fmt::format("--period-id: '{}' contains {}, so it seems not to have been expanded; nothing was done. "
-                            "With an id that never changes, the job would run only once.\n"
-                            "Let a shell expand it, in double quotes: --period-id \"$(date +%F)\". "
-                            "Write the % as \\% in a crontab, and as %% in a systemd unit.\n"
-                            "systemd and Kubernetes start no shell, so there use sh -c 'exec redlease run ...', "
-                            "or --once-per instead of an id.",
-                            printable(without_secret(period_id)), period_id[position]));
+  const char found = period_id[position];
+  const bool is_template = found == '{' || found == '}';
+  throw Failure(
+      Exit::usage, "usage",
+      fmt::format("--period-id: '{}' contains {}, so it seems not to have been expanded; nothing was done. "
+                  "With an id that never changes, the job would run only once.\n{}",
+                  printable(without_secret(period_id)), found, is_template ? advice_for_template : advice_for_shell));
 }
 
 OnceSteps::OnceSteps(const Context& context, const Client& client, const LeaseKey& key,

@@ -19,8 +19,8 @@ using detail::OnceRun;
 /// their values. It returns nothing if the user gave none of them.
 std::function<std::optional<OnceOptions>()> add_once_options(CLI::App&);
 
-/// Throws Failure with Exit::usage for an id such as $TODAY or %F. Where no shell has expanded it, such an id is the
-/// same in every period, so the job would run once, and be skipped with the status 0 ever after.
+/// Throws Failure with Exit::usage for an id such as $TODAY, %F or {{ds}}. If no shell or scheduler has expanded it,
+/// such an id is the same in every period, so the job would run once, and be skipped with the status 0 ever after.
 void reject_unexpanded_id(const std::string& period_id);
 
 /// Wraps the library's OnceRun, and adds the tool's messages and exit codes. `run` calls prepare(), acquire() and

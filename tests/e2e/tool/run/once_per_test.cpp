@@ -231,14 +231,33 @@ TEST_F(ToolRunOnce, PeriodIdThatNoShellHasExpandedIsAUsageError) {
   EXPECT_TRUE(raw_.keys().empty());
 }
 
+TEST_F(ToolRunOnce, PeriodIdThatIsStillATemplateIsAUsageError) {
+  for (const std::string id : {"{{ds}}", "{{ ds }}", "day-{date}", "{date:%F}", "{{", "ds}}", "v1.2_(a){b}#@"}) {
+    SCOPED_TRACE(id);
+    const ToolResult result = script("echo ran", {"-q", "--period-id", id});
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_EQ(result.out, "");
+    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id: '" + id + "'", result.err);
+    EXPECT_PRED_FORMAT2(IsSubstring, "template", result.err);
+  }
+  EXPECT_TRUE(raw_.keys().empty());
+}
+
+TEST_F(ToolRunOnce, PeriodIdWithoutADigitRunsTheJobOnlyOnce) {
+  EXPECT_EQ(script("echo ran", {"--period-id", "today"}).out, "ran\n");
+  const ToolResult again = script("echo ran", {"--period-id", "today"});
+  EXPECT_EQ(again.exit, 0);
+  EXPECT_EQ(again.out, "");
+}
+
 TEST_F(ToolRunOnce, PeriodIdMayHaveOtherPunctuation) {
-  EXPECT_EQ(script("echo ran", {"--period-id", "2027-03-28T05:00+01:00/v1.2_(a){b}#@"}).out, "ran\n");
+  EXPECT_EQ(script("echo ran", {"--period-id", "2027-03-28T05:00+01:00/v1.2_(a)[b]#@"}).out, "ran\n");
 }
 
 TEST_F(ToolRunOnce, LibraryAcceptsAPeriodIdThatTheToolRefuses) {
-  const OnceResult result = run_once(Client(server_.unix_url()), "report", {.period_id = "$%`"}, [] {});
+  const OnceResult result = run_once(Client(server_.unix_url()), "report", {.period_id = "$%`{}"}, [] {});
   EXPECT_EQ(result.outcome, OnceOutcome::succeeded);
-  EXPECT_PRED_FORMAT2(IsSubstring, "$%`", tool({"show", "report"}).out);
+  EXPECT_PRED_FORMAT2(IsSubstring, "$%`{}", tool({"show", "report"}).out);
 }
 
 }  // namespace
