@@ -1,4 +1,4 @@
-// What many leases cost: client CPU and memory while they are held, and server memory after their release.
+// What many leases cost: CPU time and client memory while they are held, and server memory after their release.
 #include <algorithm>
 #include <array>
 
@@ -10,8 +10,9 @@ namespace {
 constexpr std::size_t held_leases = 100'000;
 constexpr Millis renewal_period = 10s;  // a third of the default ttl
 
-void report_cpu_per_renewal(State& state, double renewals) {
+void report_cpu_per_renewal(State& state, double renewals, double server_seconds) {
   state.counters["cpu_per_renewal"] = {renewals, benchmark::Counter::kIsRate | benchmark::Counter::kInvert};
+  state.counters["server_cpu_per_renewal"] = server_seconds / renewals;
 }
 
 void renewal_redlease(State& state) {
@@ -24,8 +25,9 @@ void renewal_redlease(State& state) {
   for (std::size_t i = 0; i < held_leases; ++i) guards.emplace_back(client, key_name(i));
   std::this_thread::sleep_for(renewal_period);
   control.call({"CONFIG", "RESETSTAT"});
+  const double server_before = cpu_seconds(control);
   while (state.KeepRunning()) std::this_thread::sleep_for(renewal_period);
-  report_cpu_per_renewal(state, control.info("cmdstat_evalsha:calls="));
+  report_cpu_per_renewal(state, control.info("cmdstat_evalsha:calls="), cpu_seconds(control) - server_before);
   state.counters["bytes_per_lease"] = (allocated_bytes() - bytes_before) / held_leases;
   state.counters["failed"] =
       static_cast<double>(std::count_if(guards.begin(), guards.end(), [](const auto& guard) { return !guard.held(); }));
@@ -43,6 +45,7 @@ void renewal_pipelined(State& state) {
     connection.append(encode({"SET", keys.emplace_back(key_name(i)), plain_token, "PX", "600000"}));
   }
   for (std::size_t i = 0; i < held_leases; ++i) connection.receive();
+  const double server_before = cpu_seconds(connection);
   while (state.KeepRunning()) {
     for (std::size_t first = 0; first < held_leases; first += batch) {
       if (first % (held_leases / bursts) == 0) std::this_thread::sleep_for(renewal_period / bursts);
@@ -53,7 +56,7 @@ void renewal_pipelined(State& state) {
       for (std::size_t i = 0; i < batch; ++i) require(connection.receive()->integer == 1, "a renewal was refused");
     }
   }
-  report_cpu_per_renewal(state, held_leases);
+  report_cpu_per_renewal(state, held_leases, cpu_seconds(connection) - server_before);
 }
 BENCHMARK(renewal_pipelined)->Iterations(1)->Repetitions(3)->MeasureProcessCPUTime();
 

@@ -34,10 +34,16 @@ def panel(heading, show, bars):
     return heading, show, [(label, median(samples)) for label, samples in bars.items()]
 
 
+def share_of_core(seconds_per_renewal):
+    """The load of 100,000 leases with the default ttl, each of which is renewed every 10 s."""
+    return f"{median(seconds_per_renewal) * 100_000 / 10:.0%}"
+
+
 cycle = {side: values("lone_cycle", side) for side in ("redlease", "guard", "no fence", "replay", "plain lock")}
 far = {side: values("lone_delayed_cycle", side) for side in ("guard", "queued release", "plain lock")}
 quorum = [{side: values(f"quorum_cycle/stopped:{n}", side) for side in ("redlease", "replay")} for n in range(3)]
 renewal = {side: values(f"renewal_{side}", "cpu_per_renewal") for side in ("redlease", "pipelined")}
+server_renewal = {side: values(f"renewal_{side}", "server_cpu_per_renewal") for side in ("redlease", "pipelined")}
 threads = {side: values(f"threads_{side}") for side in ("redlease", "replay")}
 FENCED, UNFENCED, PEER = "delayed_redlease/fenced:1", "delayed_redlease/fenced:0", "delayed_redis_semaphore"
 delayed = {"redlease": values(FENCED), "redlease, async": values("delayed_async/fenced:1"),
@@ -45,6 +51,9 @@ delayed = {"redlease": values(FENCED), "redlease, async": values("delayed_async/
            "redis-semaphore": values(PEER)}
 per_core = {"redlease": values(FENCED, "per_server_core"), "redlease, no fence": values(UNFENCED, "per_server_core"),
             "redis-semaphore": values(PEER, "per_server_core")}
+per_core_of_processes = {"redlease": values("processes_redlease/fenced:1", "per_server_core"),
+                         "redlease, no fence": values("processes_redlease/fenced:0", "per_server_core"),
+                         "plain lock": values("processes_plain_lock", "per_server_core")}
 hand_over = {side: values(f"hand_over_{side.lower()}") for side in ("redlease", "BLPOP")}
 grants = {servers: values(f"many_waiters/servers:{servers}") for servers in (1, 5)}
 fairness = {servers: values(f"fairness/servers:{servers}") for servers in (1, 5)}
@@ -53,7 +62,7 @@ memory = {name: median(values("server_memory", name)) for name in ("bytes_per_na
 throughput = table(["leases a second", "with a fence", "without", "redis-semaphore", "ratio with a fence", "ratio without"], [
     [label, *(number(median(each)) for each in (fenced, unfenced, peer)), ratio(fenced, peer), ratio(unfenced, peer)]
     for label, fenced, unfenced, peer in (
-        ("one core of the server", *per_core.values()),
+        ("one core of the server, 256 callers on one connection", *per_core.values()),
         ("one `Client`, 256 threads", delayed["redlease"], delayed["redlease, no fence"], delayed["redis-semaphore"]),
         ("one `AsyncClient`, 256 callers", delayed["redlease, async"], delayed["redlease, async, no fence"],
          delayed["redis-semaphore"]))
@@ -70,11 +79,16 @@ times = table(["time: lower is better", *columns], [
             values("several_names", "one name")),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
       for n, sides in enumerate(quorum)),
-    compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
+    compare("the client's CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
+    compare("the server's CPU for the same", duration, server_renewal["redlease"], "pipelined", server_renewal["pipelined"]),
 ])
 rates = table(["rate: higher is better", *columns], [
     compare("cycles, 16 threads", rate, threads["redlease"], "replay, a connection each", threads["replay"]),
     compare("cycles, 256 threads, 1 ms delay", rate, delayed["redlease"], "replay, pipelined", values("delayed_replay")),
+    compare("cycles for one core of the server, 32 processes", rate, per_core_of_processes["redlease"],
+            "plain lock", per_core_of_processes["plain lock"]),
+    compare("the same without a fence", rate, per_core_of_processes["redlease, no fence"],
+            "plain lock", per_core_of_processes["plain lock"]),
     compare("hand-overs, 32 processes", rate, hand_over["redlease"], "`BLPOP` and `LPUSH`", hand_over["BLPOP"]),
     compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
     compare("the same in 4 processes", rate, fairness[5], "redlease, one server", fairness[1]),
@@ -115,9 +129,12 @@ shares = table(["many holders and waiters", "redlease"], [
 failed = {run["name"].split("/iterations")[0] for run in results.runs if run.get("failed")}
 failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
 
+separate = {side: number(median(samples)) for side, samples in per_core_of_processes.items()}
+shared = {side: number(median(samples)) for side, samples in per_core.items()}
 costs = f"""\
-- **A fence has its price at the server.** One core of the server handles {number(median(per_core["redlease"]))} leases a second with a fence, and {number(median(per_core["redlease, no fence"]))} without.
-- Renewing 100,000 leases takes about {median(renewal["redlease"]) * 100_000 / 10:.0%} of a core in the client.
+- One core of the server handles {separate["redlease"]} leases a second from 32 processes, or {separate["redlease, no fence"]} without a fence.
+  From 256 threads that share a connection, it handles {shared["redlease"]} or {shared["redlease, no fence"]}.
+- Renewing 100,000 leases takes about {share_of_core(renewal["redlease"])} of a core in the client, and {share_of_core(server_renewal["redlease"])} in the server.
 - A released name occupies {memory["bytes_per_name"]:.0f} bytes on the server for {memory["retention"] / 60:,.0f} minutes."""
 
 for page in "performance.md", "../README.md":
@@ -126,11 +143,13 @@ replace_section("internals/benchmarks.md", "throughput", throughput)
 replace_section("internals/benchmarks.md", "figures",
                 "\n\n".join([sys.argv[2], times, rates, semaphore, shares, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
-    panel("Leases a second for one core of the server", rate, per_core),
+    panel("One core of the server, 256 callers on one connection", rate, per_core),
+    panel("One core of the server, 32 processes", rate, per_core_of_processes),
     panel("Leases a second, 256 callers, 1 ms delay", rate, delayed),
+    panel("Hand-overs a second, 32 processes", rate, hand_over),
     panel("Time of a cycle, Unix socket, one core", duration, {
         "redlease": cycle["redlease"], "redlease, no fence": cycle["no fence"], "plain lock": cycle["plain lock"]}),
     panel("Time of a cycle with a quorum of 5 servers", duration, quorum[0]),
-    panel("Hand-overs a second, 32 processes", rate, hand_over),
-    panel("CPU time per renewal, 100,000 leases", duration, renewal),
+    panel("The client's CPU time per renewal, 100,000 leases", duration, renewal),
+    panel("The server's CPU time per renewal, 100,000 leases", duration, server_renewal),
 ])

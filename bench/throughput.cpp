@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "harness.hpp"
+#include "processes.hpp"
 #include "recording.hpp"
 
 namespace bench {
@@ -110,6 +111,38 @@ void delayed_redis_semaphore(State& state) {
   report_server_rate(state, delayed.server);
 }
 BENCHMARK(delayed_redis_semaphore)->Iterations(1)->UseManualTime();
+
+// Callers that share a connection let the server read and answer many requests with one system call. Processes with one
+// caller each do not, so the server spends more on each of their leases.
+constexpr std::size_t calling_processes = 32;
+
+std::string key_of_process() { return key_name(static_cast<std::size_t>(::getpid())); }
+
+void processes_redlease(State& state) {
+  const RedisServer server;
+  const bool fenced = state.range(0) != 0;
+  measure_processes(state, calling_processes, [&](Tally& tally) {
+    Client client(server.url());
+    const LeaseKey key(key_of_process());
+    for (;;) tally.add(try_cycle(client, key, fenced));
+  });
+  report_server_rate(state, server);
+}
+BENCHMARK(processes_redlease)->ArgName("fenced")->DenseRange(0, 1)->Iterations(2)->UseRealTime();
+
+void processes_plain_lock(State& state) {
+  const RedisServer server;
+  measure_processes(state, calling_processes, [&](Tally& tally) {
+    Connection connection(server.port());
+    const Cycle lock = plain_lock(connection, key_of_process());
+    for (;;) {
+      replay(connection, lock);
+      tally.add(true);
+    }
+  });
+  report_server_rate(state, server);
+}
+BENCHMARK(processes_plain_lock)->Iterations(2)->UseRealTime();
 
 }  // namespace
 }  // namespace bench

@@ -1,16 +1,12 @@
 // Many waiters for one name. Each holds it for a moment and then waits again.
-#include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <csignal>
-#include <memory>
 #include <utility>
 
 #include "harness.hpp"
+#include "processes.hpp"
 #include "recording.hpp"
 
 namespace bench {
@@ -24,34 +20,6 @@ bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
   if (!lease) return false;
   std::this_thread::sleep_for(hold);
   return lease->release() == redlease::ReleaseOutcome::released;
-}
-
-// A value that forked processes share.
-template <class T>
-std::shared_ptr<T> map_shared() {
-  void* memory = ::mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  require(memory != MAP_FAILED, "mmap failed");
-  return {new (memory) T{}, [](T* value) { ::munmap(value, sizeof(T)); }};
-}
-
-// Runs `waiter`, which never returns, in `count` processes.
-void measure_processes(State& state, std::size_t count, const std::function<void(Tally&)>& waiter) {
-  const auto tally = map_shared<Tally>();
-  std::vector<pid_t> children(count);
-  for (pid_t& child : children) {
-    child = ::fork();
-    require(child >= 0, "fork failed");
-    if (child > 0) continue;
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    waiter(*tally);
-    ::_exit(1);
-  }
-  measure_rate(state, *tally);
-  for (const pid_t child : children) {
-    int status = 0;
-    ::kill(child, SIGKILL);
-    require(::waitpid(child, &status, 0) == child && WTERMSIG(status) == SIGKILL, "a waiter ended early");
-  }
 }
 
 void hand_over_redlease(State& state) {
