@@ -9,6 +9,7 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <stop_token>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
