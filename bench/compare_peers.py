@@ -11,15 +11,20 @@ import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
-from statistics import median, quantiles
+from statistics import mean, median, quantiles
 
-from page import LowerBound, draw, duration, number, replace_section, table
+from page import LowerBound, draw_rows, duration, number, replace_section, table
 
 CLIENTS = 4
 TURNS_NS = 1_500_000_000
-RUN_LENGTH = f"{TURNS_NS / 1e9:g} s"
+# The longest pause that a client makes between two of its turns, in nanoseconds.
+WITH_PAUSES, WITHOUT_PAUSES = 10_000_000, 0
+PAUSES = f"0 to {WITH_PAUSES / 1e6:g} ms"
 THREADS = 16, 64
 THREADS_NS = 500_000_000
+# Selections of the drivers, by their short names in main().
+IN_SUMMARY = "fenced", "unfenced", "try_lock", "lock"
+WITH_THREADS = "fenced", "unfenced", "unawaited", "try_lock"
 
 
 def start(stack, command, **options):
@@ -62,11 +67,38 @@ def length_of_wait(since, grant, end):
     return grant - since if grant < end else LowerBound(end - since)
 
 
-def median_wait(waits):
+def median_or_bound(waits):
     """The median is only a lower bound if it depends on how long the waits would have been that were cut short."""
     lowest = median(waits)
     highest = median(math.inf if isinstance(wait, LowerBound) else wait for wait in waits)
     return LowerBound(lowest) if lowest < highest else float(lowest)
+
+
+class Turns:
+    """The results of clients that take turns with one lock. Each list has one value for each round."""
+
+    def __init__(self):
+        self.median_waits, self.longest_waits, self.rates, self.fewest, self.most = [], [], [], [], []
+
+    def add_round(self, clients, end):
+        """For each client, `clients` has the list of its turns: when it asked, when it had the lock, and when it released."""
+        waits = [length_of_wait(asked, grant, end) for turns in clients for asked, grant, _ in turns]
+        self.median_waits.append(float(median(waits)))
+        self.longest_waits.append(max(waits))
+        # A grant after the end does not count, because the other clients have stopped asking by then.
+        counts = [sum(grant < end for _, grant, _ in turns) for turns in clients]
+        self.rates.append(sum(counts) * 1e9 / TURNS_NS)
+        self.fewest.append(min(counts))
+        self.most.append(max(counts))
+
+    def median_wait(self):
+        return median(self.median_waits)
+
+    def longest_wait(self):
+        return median_or_bound(self.longest_waits)
+
+    def rate(self):
+        return median(self.rates)
 
 
 class Library:
@@ -76,43 +108,76 @@ class Library:
             self.name = read_line(driver).strip()
             for _ in range(5):  # for JIT compilers
                 ask([driver], "cycles 1000")
-        self.cycles, self.gaps = [], []  # all samples
-        self.longest_waits, self.rates, self.fewest, self.most = [], [], [], []  # one per round
+        self.batches = []  # lists of the times of cycles
+        self.turns = {WITH_PAUSES: Turns(), WITHOUT_PAUSES: Turns()}
         self.thread_rates = {threads: [] for threads in THREADS}  # one per round
 
     def measure_cycles(self):
-        [times] = ask(self.drivers[:1], "cycles 200")
-        self.cycles += times
+        self.batches += ask(self.drivers[:1], "cycles 200")
+
+    def mean_cycle(self):
+        """redis-plus-plus' lock() sleeps for 0 to 5 whole milliseconds, so the median of single cycles would be 2 or 3 ms by
+        chance. We take the mean of each batch instead. The median of those leaves out the slow moments of the machine."""
+        return median(mean(batch) for batch in self.batches)
+
+    def p99_cycle(self):
+        return quantiles((cycle for batch in self.batches for cycle in batch), n=100)[98]
 
     def thread_rate(self, threads):
         driver = self.drivers[0]
         print(f"threads {threads} {time.monotonic_ns() + THREADS_NS}", file=driver.stdin, flush=True)
         return int(read_line(driver)) * 1e9 / THREADS_NS
 
-    def measure_threads(self):
-        for threads, rates in self.thread_rates.items():
-            rates.append(self.thread_rate(threads))
-
-    def measure_turns(self):
-        begin = time.monotonic_ns()
-        end = begin + TURNS_NS
-        replies = ask(self.drivers, f"turns {end}")
-        turns, waits = [], []
-        for client, times in enumerate(replies):
-            grants, releases = times[::2], times[1::2]
-            turns += [(grant, release, client) for grant, release in zip(grants, releases)]
-            waits += [length_of_wait(since, grant, end / 1e9) for grant, since in zip(grants, [begin / 1e9, *releases])]
-        turns.sort()
-        for (_, release, previous), (grant, _, client) in zip(turns, turns[1:]):
+    def measure_turns(self, longest_pause):
+        end = time.monotonic_ns() + TURNS_NS
+        replies = ask(self.drivers, f"turns {end} {longest_pause}")
+        clients = [list(zip(times[::3], times[1::3], times[2::3], strict=True)) for times in replies]
+        holds = sorted((grant, release) for turns in clients for _, grant, release in turns)
+        for (_, release), (grant, _) in zip(holds, holds[1:]):
             if grant < release:
                 raise SystemExit(f"{self.name}: two clients held the lock at once")
-            if client != previous:
-                self.gaps.append(grant - release)
-        self.longest_waits.append(max(waits))
-        # After the end the lock is idle while the last waiters sleep. That must not lower the rate.
-        self.rates.append(sum(grant * 1e9 < end for grant, _, _ in turns) * 1e9 / TURNS_NS)
-        self.fewest.append(min(map(len, replies)) / 2)
-        self.most.append(max(map(len, replies)) / 2)
+        self.turns[longest_pause].add_round(clients, end / 1e9)
+
+
+def in_rotation(libraries, rounds):
+    """Yields each library once in every round, so that a slow moment of the machine does not fall on one of them alone."""
+    for index in range(rounds):
+        first = index % len(libraries)
+        yield from libraries[first:] + libraries[:first]
+
+
+class Comparison:
+    """Libraries that are measured in turns at one server."""
+
+    def __init__(self, stack, commands, get_port):
+        """`commands` has the command of each driver under a short name. `get_port` is called once for each library."""
+        # Each library has its own key, so that none meets what another has left on the server.
+        self.libraries = {name: Library(stack, [*command, get_port(), f"mutex:bench:{index}", "30000"])
+                          for index, (name, command) in enumerate(commands.items())}
+        self.round_trip = None
+        self.thread_round_trips = {}  # by the number of threads whose connections were open
+
+    def measure_round_trip(self):
+        floor = self.libraries["floor"].drivers[:1]
+        return median(ping for _ in range(20) for ping in ask(floor, "pings 200")[0])
+
+    def measure_cycles_and_turns(self, rounds):
+        libraries = list(self.libraries.values())
+        for library in in_rotation(libraries, 12 * rounds):
+            library.measure_cycles()
+        for library in in_rotation(libraries, rounds):
+            library.measure_turns(WITH_PAUSES)
+            library.measure_turns(WITHOUT_PAUSES)
+        self.round_trip = self.measure_round_trip()
+
+    def measure_threads(self, rounds):
+        libraries = [self.libraries[name] for name in WITH_THREADS]
+        for threads in THREADS:
+            for library in libraries:
+                library.thread_rate(threads)  # opens the connections before anything counts
+            for library in in_rotation(libraries, rounds):
+                library.thread_rates[threads].append(library.thread_rate(threads))
+            self.thread_round_trips[threads] = self.measure_round_trip()
 
 
 def name_in(library, baseline):
@@ -120,34 +185,40 @@ def name_in(library, baseline):
     return f"hiredis, {baseline}" if library.name.startswith("hiredis") else library.name
 
 
-def tables(libraries, machine):
-    cycles = table(["one cycle over TCP", "median", "99th percentile"], [
-        [name_in(each, "SET NX"), duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])]
-        for each in libraries])
-    turns = table([f"{CLIENTS} clients, one key, for {RUN_LENGTH}", "hand-over", "longest wait", "turns a second", "turns per client"], [
-        [name_in(each, "BLPOP"), duration(median(each.gaps)), duration(median_wait(each.longest_waits)),
-         number(median(each.rates)), f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
-    return "\n\n".join([machine, cycles, turns])
+def turns_table(heading, libraries, longest_pause):
+    rows = []
+    for each in libraries:
+        turns = each.turns[longest_pause]
+        rows.append([name_in(each, "BLPOP"), duration(turns.median_wait()), duration(turns.longest_wait()),
+                     number(turns.rate()), f"{median(turns.fewest):.0f}–{median(turns.most):.0f}"])
+    return table([heading, "median wait", "longest wait", "turns a second", "turns per client"], rows)
+
+
+def tables(comparison):
+    libraries = comparison.libraries.values()
+    return "\n\n".join([
+        f"A bare round trip, which is a `PING` by hiredis, took {duration(comparison.round_trip)}.",
+        table(["a free lock", "mean", "99th percentile"],
+              [[name_in(each, "SET NX"), duration(each.mean_cycle()), duration(each.p99_cycle())] for each in libraries]),
+        turns_table(f"{CLIENTS} clients that pause for {PAUSES}", libraries, WITH_PAUSES),
+        turns_table(f"{CLIENTS} clients that ask again at once", libraries, WITHOUT_PAUSES)])
 
 
 def summary(near, far):
-    """The table that README shows, and with which docs/performance.md opens. `far` has some of the libraries in `near`."""
-    on_loopback = {each.name: each for each in near}
+    """The table that README shows, and with which docs/performance.md opens."""
     rows = []
-    for each in far:
-        both = on_loopback[each.name], each
-        label = each.name if each.name.startswith("redlease") else f"{each.name}, no fence"
-        rows.append([label.replace("await_release = false", "`await_release = false`"),
-                     *(duration(median(one.cycles)) for one in both),
-                     *(duration(median_wait(one.longest_waits)) for one in both),
-                     *(number(median(one.rates)) for one in both)])
-    return table(["library", "free lock, loopback", "free lock, 1 ms away", "longest wait, loopback",
-                  "longest wait, 1 ms away", "turns a second, loopback", "turns a second, 1 ms away"], rows)
+    for name in IN_SUMMARY:
+        library = near.libraries[name]
+        turns = library.turns[WITH_PAUSES]
+        rows.append([library.name, duration(turns.median_wait()), duration(turns.longest_wait()), number(turns.rate()),
+                     duration(library.mean_cycle()), duration(far.libraries[name].mean_cycle())])
+    return table(["library", "median wait", "longest wait", "turns a second", "free lock",
+                  f"free lock, {far.round_trip * 1e3:.1f} ms away"], rows)
 
 
-def threads_table(libraries):
-    """The last library is redis-plus-plus. The ratios to it are computed within each round."""
-    *ours, theirs = libraries
+def threads_table(comparison):
+    """The ratios to redis-plus-plus are computed within each round."""
+    *ours, theirs = (comparison.libraries[name] for name in WITH_THREADS)
     rows = []
     for threads, their_rates in theirs.thread_rates.items():
         row = [f"{threads} threads"]
@@ -155,44 +226,23 @@ def threads_table(libraries):
             rates = each.thread_rates[threads]
             ratio = median(rate / their_rate for rate, their_rate in zip(rates, their_rates))
             row.append(f"{number(median(rates))} ({ratio:.2f})")
-        rows.append([*row, number(median(their_rates))])
-    return table(["cycles a second, 1 ms away", "redlease", "no fence", "`await_release = false`", "redis-plus-plus"], rows)
+        rows.append([*row, number(median(their_rates)), duration(comparison.thread_round_trips[threads])])
+    return table(["free locks a second", "redlease", "no fence", "`await_release = false`", "redis-plus-plus, `try_lock()` first",
+                  "bare round trip, without load"], rows)
 
 
-def draw_picture(libraries):
-    draw("peers.svg", "What a lock costs on loopback (medians)", [
-        ("Acquire and release a free key (shorter is better)", duration,
-         [(name_in(each, "SET NX"), median(each.cycles)) for each in libraries]),
-        (f"{CLIENTS} clients, one key: longest wait (shorter is better)", duration,
-         [(name_in(each, "BLPOP"), median_wait(each.longest_waits)) for each in libraries]),
-        (f"{CLIENTS} clients, one key: turns a second (longer is better)", number,
-         [(name_in(each, "BLPOP"), median(each.rates)) for each in libraries]),
-        (f"{CLIENTS} clients, one key: hand-over (shorter is better)", duration,
-         [(name_in(each, "BLPOP"), median(each.gaps)) for each in libraries])],
-        note=f"The {CLIENTS} clients take turns for {RUN_LENGTH}. The sign ≥ marks a lower bound, "
-             "where the end of a run cut a wait short.")
-
-
-def measure_all(commands, rounds, delay=None):
-    """The libraries take turns, so that a slow moment of the machine does not fall on one of them alone."""
-    with ExitStack() as stack:
-        port = start_server(stack)
-        if delay:
-            port = start_delay(stack, delay, port)
-        # Each library has its own key, so that none meets what another has left on the server.
-        libraries = [Library(stack, [*command, port, f"mutex:bench:{index}", "30000"])
-                     for index, command in enumerate(commands)]
-        measurements = [(Library.measure_cycles, 12 * rounds), (Library.measure_turns, rounds)]
-        if delay:
-            for library in libraries:
-                library.thread_rate(max(THREADS))  # opens the connections before anything counts
-            measurements.append((Library.measure_threads, rounds))
-        for measure, count in measurements:
-            for index in range(count):
-                first = index % len(libraries)
-                for library in libraries[first:] + libraries[:first]:
-                    measure(library)
-    return libraries
+def draw_picture(comparison):
+    libraries = [library for name, library in comparison.libraries.items() if name != "unawaited"]
+    labels = [name_in(each, "the baseline").replace("`", "") for each in libraries]
+    turns = [each.turns[WITH_PAUSES] for each in libraries]
+    draw_rows("peers.svg", "What a lock costs on loopback", labels, [
+        ("Longest wait", "shorter is better", duration, [each.longest_wait() for each in turns]),
+        ("Turns a second", "more is better", number, [each.rate() for each in turns]),
+        ("Free lock", "shorter is better", duration, [each.mean_cycle() for each in libraries])],
+        notes=[f"Waits and turns: {CLIENTS} clients share a lock for {TURNS_NS / 1e9:g} s. Each holds it for 1 ms, and then pauses "
+               f"for {PAUSES}. Free lock: acquire and release.",
+               "The other libraries poll, with their default delays. Those of redis-py, node-redlock and redis-semaphore can be shortened.",
+               "For waits and turns, the baseline only passes a token through a list, which is no lock."])
 
 
 def main():
@@ -205,24 +255,47 @@ def main():
 
     programs = arguments.programs.resolve()
     peers = Path(__file__).resolve().parent / "peers"
-    in_summary = [[programs / "peer_redlease", *mode] for mode in ([], ["unfenced"], ["unawaited"])]
+    in_cpp = {"floor": [programs / "peer_floor"],
+              "fenced": [programs / "peer_redlease"],
+              "unfenced": [programs / "peer_redlease", "unfenced"],
+              "unawaited": [programs / "peer_redlease", "unawaited"]}
     if arguments.redis_plus_plus:
-        in_summary.append([programs / "peer_redis_plus_plus"])
-    commands = [[programs / "peer_floor"], *in_summary, [peers / "redis_py.py"], [peers / "symfony_lock.php"],
-                [peers / "node.js", "redlock"], [peers / "node.js", "redis-semaphore"]]
+        in_cpp |= {way: [programs / "peer_redis_plus_plus", way] for way in ("try_lock", "lock")}
+    in_other_languages = {"redis-py": [peers / "redis_py.py"],
+                          "symfony": [peers / "symfony_lock.php"],
+                          "redlock": [peers / "node.js", "redlock"],
+                          "redis-semaphore": [peers / "node.js", "redis-semaphore"]}
 
-    libraries = measure_all(commands, arguments.rounds)
-    text = tables(libraries, arguments.machine)
-    if arguments.redis_plus_plus:
-        far = measure_all(in_summary, arguments.rounds, programs / "peer_delay")
-        replace_section("performance.md", "peers", f"{text}\n\n{threads_table(far)}")
-        for page in "performance.md", "../README.md":
-            replace_section(page, "summary", summary(libraries, far))
-        draw_picture([each for each in libraries if "await_release" not in each.name])
-    else:
+    with ExitStack() as stack:
+        server = start_server(stack)
+        near = Comparison(stack, in_cpp | in_other_languages, lambda: server)
+        near.measure_cycles_and_turns(arguments.rounds)
+    text = f"{arguments.machine}\n\n{tables(near)}"
+    if not arguments.redis_plus_plus:
         print(text, end="\n\n")
         print("redis-plus-plus was not measured, so docs/performance.md and docs/images/peers.svg are unchanged.")
         print("To include it, install it and run: scripts/bench peers --redis-plus-plus PREFIX")
+        return
+
+    # Whenever the proxy wakes up, it reads all its connections, from the oldest to the newest. So each library gets a proxy
+    # of its own. Otherwise the server would be further away for the library that has connected last.
+    with ExitStack() as stack:
+        server = start_server(stack)
+        far = Comparison(stack, in_cpp, lambda: start_delay(stack, programs / "peer_delay", server))
+        far.measure_cycles_and_turns(arguments.rounds)
+
+    # redis-plus-plus has a connection for each thread. Here the libraries share a proxy, so that its work for those
+    # connections delays all of them, and not redis-plus-plus alone.
+    with ExitStack() as stack:
+        proxy = start_delay(stack, programs / "peer_delay", start_server(stack))
+        threaded = Comparison(stack, {name: in_cpp[name] for name in ("floor", *WITH_THREADS)}, lambda: proxy)
+        threaded.measure_threads(arguments.rounds)
+
+    replace_section("performance.md", "peers", text)
+    replace_section("performance.md", "far", f"{tables(far)}\n\n{threads_table(threaded)}")
+    for page in "performance.md", "../README.md":
+        replace_section(page, "summary", summary(near, far))
+    draw_picture(near)
 
 
 main()

@@ -57,17 +57,13 @@ def replace_section(page, name, text):
 class Picture:
     """An SVG of panels in two columns. Its own white background keeps it legible on a dark page."""
 
-    def __init__(self, title, panel_count, panel_height, note=""):
+    def __init__(self, title, panel_count, panel_height):
         self.panel_height = panel_height
         height = 44 + panel_height * math.ceil(panel_count / 2)
-        if note:
-            height += 28
         self.elements = [f'<svg xmlns="http://www.w3.org/2000/svg" role="img" viewBox="0 0 920 {height}" width="920" '
                          f'height="{height}" font-family="sans-serif" font-size="13" fill="#1b1f24">',
                          f"<title>{title}</title>", '<rect width="100%" height="100%" fill="#fff"/>']
         self.text(16, 28, title, 'font-size="17" font-weight="bold"')
-        if note:
-            self.text(16, height - 14, note)
 
     def panel(self, index, heading):
         """Writes a panel's heading, and returns its position."""
@@ -81,6 +77,12 @@ class Picture:
     def rect(self, x, y, width, height, color):
         self.elements.append(f'<rect x="{x:.0f}" y="{y:.0f}" width="{width:.1f}" height="{height:.0f}" fill="{color}"/>')
 
+    def bar(self, x, y, width, label, figure):
+        """Draws a bar with its figure behind it. The label decides only the colour."""
+        width = max(1, width)
+        self.rect(x, y - 12, width, 15, BLUE if label.startswith("redlease") else GREY)
+        self.text(x + 6 + width, y, figure)
+
     def line(self, points, style):
         coordinates = " ".join(f"{x:.1f},{y:.1f}" for x, y in points)
         self.elements.append(f'<polyline points="{coordinates}" fill="none" {style}/>')
@@ -89,16 +91,32 @@ class Picture:
         (DOCS / "images" / file).write_text("\n".join([*self.elements, "</svg>\n"]), "utf-8")
 
 
-def draw(file, title, panels, note=""):
-    """Bar charts. Panels are (heading, format, [(label, value)]). Each has a linear scale from zero. The note goes below them."""
-    picture = Picture(title, len(panels), 42 + 22 * max(len(bars) for _, _, bars in panels), note)
+def draw(file, title, panels):
+    """Bar charts. Panels are (heading, format, [(label, value)]). Each has a linear scale from zero."""
+    picture = Picture(title, len(panels), 42 + 22 * max(len(bars) for _, _, bars in panels))
     for index, (heading, show, bars) in enumerate(panels):
         x, y = picture.panel(index, heading)
         largest = max(value for _, value in bars)
         for label, value in bars:
             y += 22
-            width = max(1, 180 * value / largest)
             picture.text(x, y, label)
-            picture.rect(x + 175, y - 12, width, 15, BLUE if label.startswith("redlease") else GREY)
-            picture.text(x + 181 + width, y, show(value))
+            picture.bar(x + 175, y, 180 * value / largest, label, show(value))
+    picture.save(file)
+
+
+def draw_rows(file, title, labels, columns, notes):
+    """A table of bars, with a row for each label, and lines of notes below it. Its three columns are (heading, hint, format,
+    values). Each has a linear scale from zero."""
+    top = 98
+    picture = Picture(title, 1, 56 + 22 * (len(labels) + len(notes)))
+    for row, label in enumerate(labels):
+        picture.text(16, top + 22 * row, label)
+    for column, (heading, hint, show, values) in enumerate(columns):
+        x = 285 + 212 * column
+        picture.text(x, top - 42, heading, 'font-weight="bold"')
+        picture.text(x, top - 25, hint)
+        for row, (label, value) in enumerate(zip(labels, values, strict=True)):
+            picture.bar(x, top + 22 * row, 135 * value / max(values), label, show(value))
+    for row, note in enumerate(notes, start=len(labels)):
+        picture.text(16, top + 10 + 22 * row, note)
     picture.save(file)

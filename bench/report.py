@@ -133,7 +133,7 @@ separate = {side: number(median(samples)) for side, samples in per_core_of_proce
 shared = {side: number(median(samples)) for side, samples in per_core.items()}
 costs = f"""\
 - One core of the server handles {separate["redlease"]} leases a second from 32 processes, or {separate["redlease, no fence"]} without a fence.
-  From 256 threads that share a connection, it handles {shared["redlease"]} or {shared["redlease, no fence"]}.
+  From 256 threads that share a connection, it handles {shared["redlease"]}, or {shared["redlease, no fence"]} without.
 - Renewing 100,000 leases takes about {share_of_core(renewal["redlease"])} of a core in the client, and {share_of_core(server_renewal["redlease"])} in the server.
 - A released name occupies {memory["bytes_per_name"]:.0f} bytes on the server for {memory["retention"] / 60:,.0f} minutes."""
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <iostream>
 #include <map>
+#include <random>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -56,15 +57,24 @@ inline Numbers count_cycles(std::size_t threads, std::int64_t end, const std::fu
   return {completed.load()};
 }
 
-inline Numbers take_turns(std::int64_t end, const std::function<void()>& acquire,
+// Carries out the line `turns`, whose arguments are in `words`.
+inline Numbers take_turns(std::istream& words, const std::function<void()>& acquire,
                           const std::function<void()>& release) {
+  std::int64_t end = 0;
+  std::int64_t longest_pause = 0;
+  words >> end >> longest_pause;
+  std::mt19937 random(std::random_device{}());
+  std::uniform_int_distribution<std::int64_t> pause(0, longest_pause);
+
   Numbers times;
   while (now_ns() < end) {
+    times.push_back(now_ns());
     acquire();
     times.push_back(now_ns());
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     times.push_back(now_ns());
     release();
+    if (longest_pause > 0) std::this_thread::sleep_for(std::chrono::nanoseconds(pause(random)));
   }
   return times;
 }

@@ -17,14 +17,18 @@ void run(const std::string& port, const std::string& key) {
     words >> maximum;
     return bench::time_each(maximum, [&] { bench::replay(connection, lock); });
   };
+  const auto pings = [&](std::istream& words) {
+    std::size_t maximum = 0;
+    words >> maximum;
+    const std::string ping = bench::encode({"PING"});
+    return bench::time_each(maximum, [&] { connection.round_trip(ping); });
+  };
   const auto turns = [&](std::istream& words) {
-    std::int64_t end = 0;
-    words >> end;
     return bench::take_turns(
-        end, [&] { connection.round_trip(bench::pop_token); }, [&] { connection.round_trip(bench::push_token); });
+        words, [&] { connection.round_trip(bench::pop_token); }, [&] { connection.round_trip(bench::push_token); });
   };
   bench::drive(fmt::format("hiredis {}.{}.{}", HIREDIS_MAJOR, HIREDIS_MINOR, HIREDIS_PATCH),
-               {{"cycles", cycles}, {"turns", turns}});
+               {{"cycles", cycles}, {"pings", pings}, {"turns", turns}});
 }
 
 }  // namespace

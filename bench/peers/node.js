@@ -16,6 +16,9 @@ const unlessOfAnotherType = (error) => {
   if (!error.message.startsWith('WRONGTYPE')) throw error;
 };
 const sleep = (length) => new Promise((resolve) => setTimeout(resolve, length));
+// A timer counts in whole milliseconds, so the holds and pauses of turns would differ from those of the other drivers.
+const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+const block = (nanoseconds) => Atomics.wait(neverNotified, 0, 0, nanoseconds / 1e6);
 
 // A lock has acquire(), which waits; tryAcquire(), which does not, and returns whether it got it; until(), extend() and
 // release(), which return false if the lock turned out to be lost.
@@ -90,15 +93,17 @@ const commands = {
     return times;
   },
 
-  async turns(end) {
+  async turns(end, longestPause) {
     const times = [];
     while (now() < BigInt(end)) {
+      times.push(now());
       const lock = newLock();
       await lock.acquire();
       times.push(now());
-      await sleep(1);
+      block(1e6);
       times.push(now());
       await lock.release();
+      if (Number(longestPause) > 0) block(Math.random() * Number(longestPause));
     }
     return times;
   },

@@ -1,5 +1,5 @@
 // The driver of redis-plus-plus' RedMutex. README.md says what a driver does.
-//   peer_redis_plus_plus <port> <key> <ttl>
+//   peer_redis_plus_plus lock|try_lock <port> <key> <ttl>
 //   peer_redis_plus_plus --version
 #include <fmt/format.h>
 #include <sw/redis++/patterns/redlock.h>
@@ -9,7 +9,6 @@
 #include <exception>
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <string_view>
 #include <vector>
 
@@ -22,7 +21,16 @@ std::string name_and_version() {
                      sw::redis::VERSION_PATCH);
 }
 
-void run(const std::string& port, const std::string& key, std::chrono::milliseconds ttl) {
+// lock(), which std::lock_guard calls, sleeps for 0 to 5 ms before each attempt, even the first. That gives the other
+// waiters their chance. Calling try_lock() first skips the first sleep, so it is the fastest use of a RedMutex.
+enum class Way { plain_lock, try_lock_first };
+
+void take(sw::redis::RedMutex& mutex, Way way) {
+  if (way == Way::try_lock_first && mutex.try_lock()) return;
+  mutex.lock();
+}
+
+void run(Way way, const std::string& port, const std::string& key, std::chrono::milliseconds ttl) {
   // Each thread that takes locks has a connection of its own, so that it never has to wait for one.
   const auto connect = [&] { return std::make_shared<sw::redis::Redis>("tcp://127.0.0.1:" + port); };
   const auto redis = connect();
@@ -34,16 +42,16 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
   // Each acquisition gets a new RedMutex. The watcher keeps a timer for every acquisition, even after the unlock, so
   // it would renew a reused mutex many times over.
   std::optional<sw::redis::RedMutex> mutex;
-  const auto try_lock = [&](const std::string& name) {
+  const auto acquire = [&](const std::string& name) {
     mutex.emplace(redis, name, /*auto_extend_err_callback=*/nullptr, options, watcher);
-    return mutex->try_lock();
+    take(*mutex, way);
   };
 
   const auto cycles = [&](std::istream& words) {
     std::size_t maximum = 0;
     words >> maximum;
     return bench::time_each(maximum, [&] {
-      if (!try_lock(bench::next_free_key(key))) throw std::runtime_error("a key that should be free is held");
+      acquire(bench::next_free_key(key));
       mutex->unlock();
     });
   };
@@ -55,35 +63,33 @@ void run(const std::string& port, const std::string& key, std::chrono::milliseco
     return bench::count_cycles(count, end, [&](std::size_t thread) {
       sw::redis::RedMutex own(redis_of_thread[thread], bench::next_free_key(key + ':' + std::to_string(thread)),
                               /*auto_extend_err_callback=*/nullptr, options, watcher);
-      if (!own.try_lock()) throw std::runtime_error("a key that should be free is held");
+      take(own, way);
       own.unlock();
     });
   };
   const auto turns = [&](std::istream& words) {
-    std::int64_t end = 0;
-    words >> end;
-    const auto acquire = [&] {
-      // lock() sleeps for up to 5 ms before its first attempt, even if the key is free.
-      if (!try_lock(key)) mutex->lock();
-    };
-    return bench::take_turns(end, acquire, [&] { mutex->unlock(); });
+    return bench::take_turns(
+        words, [&] { acquire(key); }, [&] { mutex->unlock(); });
   };
-  bench::drive(name_and_version(), {{"cycles", cycles}, {"threads", threads}, {"turns", turns}});
+  bench::drive(name_and_version() + (way == Way::plain_lock ? ", plain `lock()`" : ", `try_lock()` first"),
+               {{"cycles", cycles}, {"threads", threads}, {"turns", turns}});
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc == 2 && std::string_view(argv[1]) == "--version") {
+  const std::string_view first = argc > 1 ? argv[1] : "";
+  if (argc == 2 && first == "--version") {
     std::cout << name_and_version() << '\n';
     return 0;
   }
-  if (argc != 4) {
-    std::cerr << "usage: peer_redis_plus_plus <port> <key> <ttl>, or --version\n";
+  if (argc != 5 || (first != "lock" && first != "try_lock")) {
+    std::cerr << "usage: peer_redis_plus_plus lock|try_lock <port> <key> <ttl>, or --version\n";
     return 2;
   }
   try {
-    run(argv[1], argv[2], std::chrono::milliseconds(std::stoi(argv[3])));
+    const Way way = first == "lock" ? Way::plain_lock : Way::try_lock_first;
+    run(way, argv[2], argv[3], std::chrono::milliseconds(std::stoi(argv[4])));
     return 0;
   } catch (const std::exception& e) {
     std::cerr << "peer_redis_plus_plus: " << e.what() << '\n';

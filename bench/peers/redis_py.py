@@ -32,13 +32,16 @@ def cycles(most):
     return times
 
 
-def turns(end):
+def turns(end, longest_pause):
     times = []
     while now() < int(end):
+        times.append(now())
         with new_lock():
             times.append(now())
             time.sleep(0.001)
             times.append(now())
+        if int(longest_pause) > 0:
+            time.sleep(random.uniform(0, int(longest_pause) / 1e9))
     return times
 
 

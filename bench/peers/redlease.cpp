@@ -128,13 +128,11 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
     });
   };
   const auto turns = [&](std::istream& words) {
-    std::int64_t end = 0;
-    words >> end;
     redlease::LeaseOptions waiting = options;
     waiting.wait = redlease::forever;
     std::optional<redlease::LeaseGuard> lease;
     const auto acquire = [&] { lease.emplace(client, key, waiting); };
-    return bench::take_turns(end, acquire, [&] { lease.reset(); });
+    return bench::take_turns(words, acquire, [&] { lease.reset(); });
   };
   const auto contend = [&](std::istream& words) -> bench::Numbers {
     unsigned seed = 0;
@@ -146,7 +144,7 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
                               '.' + std::to_string(REDLEASE_VERSION_PATCH);
   std::string name = "redlease " + version;
   if (!options.fenced) name += ", no fence";
-  if (!options.await_release) name += ", await_release = false";
+  if (!options.await_release) name += ", `await_release = false`";
   bench::drive(name, {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"contend", contend}});
 }
 

@@ -33,17 +33,21 @@ function cycles($most): array
     return $times;
 }
 
-function turns($end): array
+function turns($end, $longest_pause): array
 {
     global $factory, $key, $ttl;
     $times = [];
     while (hrtime(true) < $end) {
+        $times[] = hrtime(true);
         $lock = $factory->createLock($key, $ttl);
         $lock->acquire(true);
         $times[] = hrtime(true);
         usleep(1000);
         $times[] = hrtime(true);
         $lock->release();
+        if ($longest_pause > 0) {
+            usleep(mt_rand(0, intdiv((int) $longest_pause, 1000)));
+        }
     }
     return $times;
 }
