@@ -219,27 +219,20 @@ TEST_F(ToolRunOnce, InvalidOptionsAreUsageErrors) {
   EXPECT_TRUE(raw_.keys().empty());
 }
 
-TEST_F(ToolRunOnce, PeriodIdThatNoShellHasExpandedIsAUsageError) {
-  for (const std::string id : {"$TODAY", "${TODAY}", "$(TODAY)", "%Y-%m-%d", "`date`", "day-$N", "$(date +%F)"}) {
-    SCOPED_TRACE(id);
-    const ToolResult result = script("echo ran", {"-q", "--period-id", id});
-    EXPECT_EQ(result.exit, 64);
-    EXPECT_EQ(result.out, "");
-    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id: '" + id + "'", result.err);
-    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id \"$(date +%F)\"", result.err);
-  }
-  EXPECT_TRUE(raw_.keys().empty());
-}
-
-TEST_F(ToolRunOnce, PeriodIdThatIsStillATemplateIsAUsageError) {
-  for (const std::string id : {"{{ds}}", "{{ ds }}", "day-{date}", "{date:%F}", "{{", "ds}}", "v1.2_(a){b}#@"}) {
-    SCOPED_TRACE(id);
-    const ToolResult result = script("echo ran", {"-q", "--period-id", id});
-    EXPECT_EQ(result.exit, 64);
-    EXPECT_EQ(result.out, "");
-    EXPECT_PRED_FORMAT2(IsSubstring, "--period-id: '" + id + "'", result.err);
-    EXPECT_PRED_FORMAT2(IsSubstring, "template", result.err);
-  }
+TEST_F(ToolRunOnce, PeriodIdThatWasNotExpandedIsAUsageError) {
+  const auto expect_refused = [&](const Words& ids, const std::string& advice) {
+    for (const std::string& id : ids) {
+      SCOPED_TRACE(id);
+      const ToolResult result = script("echo ran", {"-q", "--period-id", id});
+      EXPECT_EQ(result.exit, 64);
+      EXPECT_EQ(result.out, "");
+      EXPECT_PRED_FORMAT2(IsSubstring, "--period-id: '" + id + "'", result.err);
+      EXPECT_PRED_FORMAT2(IsSubstring, advice, result.err);
+    }
+  };
+  expect_refused({"$TODAY", "${TODAY}", "$(TODAY)", "%Y-%m-%d", "`date`", "day-$N", "$(date +%F)"},
+                 "--period-id \"$(date +%F)\"");
+  expect_refused({"{{ds}}", "{{ ds }}", "day-{date}", "{date:%F}", "{{", "ds}}", "v1.2_(a){b}#@"}, "template");
   EXPECT_TRUE(raw_.keys().empty());
 }
 
