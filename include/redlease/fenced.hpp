@@ -16,10 +16,17 @@ namespace redlease::inline v0 {
 /// step on the server. An equal fence is accepted: one holder may write many times. A stale fence is no error, so
 /// check Fenced::accepted. The key must not be the name of a lease.
 ///
-/// Stores a hash with the fields `version`, `fence` and `value` that never expires, since it is your data. A key that
-/// holds anything else is left alone, and the call fails with Errc::not_a_lease. If a sent request gets no reply,
-/// the error is Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no
-/// LeaseKey, a value above 15 MiB and a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
+/// If a sent request gets no reply, the error is Errc::unknown_outcome, and you may repeat the call or go on. The
+/// unanswered write may still happen, but it never replaces one that this process has begun afterwards with the same
+/// fence, on any thread and with any Client. If two threads write at once, both are accepted, and either value may
+/// stay. The writes of different processes with one fence have no order.
+///
+/// Stores a hash that never expires, since it is your data; docs/protocol.md lists its fields. A key that holds
+/// anything else is left alone, and the call fails with Errc::not_a_lease. ClientOptions::acks does not apply, so a
+/// failover can undo an accepted write.
+///
+/// Throws std::invalid_argument for a name that is no LeaseKey, a value above 15 MiB and a fence above 2^53 - 2, and
+/// std::system_error if the kernel gives no randomness. Takes at most ClientOptions::call_timeout. Thread-safe.
 REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
                                           FencingToken);
 
@@ -27,8 +34,9 @@ REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resour
 /// former holder can write between this read and your fenced_set(). The fence is stored even if there is no value yet.
 ///
 /// Fails with Errc::lost if the value has seen a newer fence. If a sent request gets no reply, the error is
-/// Errc::unknown_outcome, and the call may be repeated. Throws as fenced_set() does, and is otherwise like the overload
-/// without a fence.
+/// Errc::unknown_outcome, and the call may be repeated. ClientOptions::acks does not apply, so a failover can lose
+/// the stored fence. Throws std::invalid_argument as fenced_set() does, and is otherwise like the overload without a
+/// fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key,
                                                               FencingToken);
 

@@ -77,7 +77,7 @@ class OldClient {
            "released";
   }
   bool fenced_set(const std::string& fence, const std::string& value) {
-    return word_of(run("fenced/set.lua", {"stock"}, {fence, value})) == "written";
+    return word_of(run("fenced/set.lua", {"stock"}, {fence, value, "an-older-writer", "1"})) == "written";
   }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {

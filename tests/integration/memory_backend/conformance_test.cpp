@@ -265,7 +265,7 @@ class MemoryModel {
   ComparedStep write(FrozenClockServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
     const std::string value = "value " + std::to_string(dice.one_of(100));
-    encode_fenced_set(server.script(), names[1], value, fence);
+    encode_fenced_set(server.script(), names[1], value, fence, next_write_id());
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
             text_of(backend_.fenced_set(names[1], value, fence, generous_timeout())),
             [](FrozenClockServer& at) { return text_of(decode_fenced_set(at.response())); }};

@@ -363,13 +363,15 @@ TEST_F(ScriptRules, BreakSucceedsIfTheNextWaiterCannotBeNotified) {
 }
 
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new"}), "[written, 7]");
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old"}), "[stale, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new", "writer", "1"}), "[written, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old", "writer", "1"}), "[stale, 7]");
   EXPECT_EQ(raw.command({"HGET", key, "value"}).text, "new");
   raw.command({"HDEL", key, "fence"});
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "a hash of somebody else";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer", "writer", "1"}), "[not_a_fenced_value]")
+      << "a hash of somebody else";
   raw.command({"HSET", key, "fence", "high"});
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "and this is no number";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer", "writer", "1"}), "[not_a_fenced_value]")
+      << "and this is no number";
 }
 
 // These tests run the scripts of a quorum on a single server.

@@ -74,7 +74,8 @@ TEST(Commands, CommandsEncodeKeysAndArguments) {
                   .ends_with("lease:queue $1 t $5 22002 $1 0 "));
   EXPECT_TRUE(
       release({.key = "k", .token = "t", .fence = FencingToken{0}}).ends_with("lease:queue $1 t $4 keep $1 0 "));
-  EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v $1 0 "));
+  EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}, WriteId{"w", 3})
+                  .ends_with("$1 1 $1 k $1 7 $1 v $1 w $1 3 $1 0 "));
 }
 
 TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {

@@ -186,7 +186,7 @@ class RedisModel {
         return encode_inspect(out_, key, flag ? InspectScope::holders : InspectScope::all);
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
-        if (flag) return encode_fenced_set(out_, resource, token, fence);
+        if (flag) return encode_fenced_set(out_, resource, token, fence, {"writer", ttl.count()});
         return encode_fenced_get(out_, resource, to_integer(fence) % 2 == 0 ? std::optional(fence) : std::nullopt);
       }
       case 5:

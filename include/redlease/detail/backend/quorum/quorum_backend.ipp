@@ -174,7 +174,8 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
                                                const Cancellation& cancellation) {
   if (auto error = reason_not_to_send(cancellation)) co_return named("write", key, *std::move(error));
   FencingToken highest = fence;
-  const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence); };
+  const WriteId id = next_write_id();
+  const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence, id); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
     const Result<Fenced> written = decode_fenced_set(result);
     if (!written.has_value()) return vote_of_result(written, why);

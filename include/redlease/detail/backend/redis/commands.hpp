@@ -8,6 +8,7 @@
 
 #include "redlease/detail/backend/backend.hpp"
 #include "redlease/detail/backend/redis/script_choice.hpp"
+#include "redlease/detail/backend/write_id.hpp"
 #include "redlease/detail/resp/encoder.hpp"
 
 namespace redlease::inline v0::detail {
@@ -44,7 +45,7 @@ void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, s
 // none, and has_too_many_shares() recognizes that reply.
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, InspectScope = InspectScope::all,
                                     bool large_reply = false);
-void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
+void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken, WriteId);
 void encode_fenced_get(Encoder&, std::string_view key, std::optional<FencingToken>);
 
 }  // namespace redlease::inline v0::detail

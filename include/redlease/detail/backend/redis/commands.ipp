@@ -180,8 +180,8 @@ void encode_inspect(Encoder& out, std::string_view key, InspectScope scope, bool
   out.script(Scripts::inspect, 4, {key, names.meta(), names.queue(), names.seen(), max_shares, scope_name});
 }
 
-void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {
-  out.script(Scripts::fenced_set, 1, {key, Decimal(fence), value});
+void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence, WriteId id) {
+  out.script(Scripts::fenced_set, 1, {key, Decimal(fence), value, id.writer, Decimal(id.sequence)});
 }
 
 void encode_fenced_get(Encoder& out, std::string_view key, std::optional<FencingToken> fence) {

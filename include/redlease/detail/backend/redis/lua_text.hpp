@@ -1248,9 +1248,9 @@ inline constexpr std::string_view fenced_get_sha = "d70387edc0c5c7891b95c26220e0
 
 inline constexpr std::string_view fenced_set_script = R"lua(-- Writes a value, unless a writer with a higher fence has been there before.
 --
--- The key is a hash with the fields version, fence and value. Any other key is left alone.
+-- The key is a hash with the fields version, fence, value, writer and sequence. Any other key is left alone.
 local key = KEYS[1]
-local fence, value, request_id = unpack(ARGV)
+local fence, value, writer_id, sequence, request_id = unpack(ARGV)
 
 local highest = redis.call('HGET', key, 'fence')
 if highest then
@@ -1260,10 +1260,19 @@ if highest then
 elseif redis.call('EXISTS', key) == 1 then
   return {'not_a_fenced_value', request_id}
 end
-redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value)
+
+-- A request that has timed out can still arrive after the later ones of its process, and must not replace their value.
+-- We skip it, and reply as if it had come just before them. Only writes with the same fence are compared. A read can
+-- raise the field `fence`, so the field `writer` has its own copy.
+local writer = fence .. ' ' .. writer_id
+if redis.call('HGET', key, 'writer') == writer then
+  local last_sequence = tonumber(redis.call('HGET', key, 'sequence')) or 0
+  if last_sequence > tonumber(sequence) then return {'written', fence, request_id} end
+end
+redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value, 'writer', writer, 'sequence', sequence)
 return {'written', fence, request_id}
 )lua";
-inline constexpr std::string_view fenced_set_sha = "fa208438a749af618eca957edb92ceec6095fec4";
+inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
 
 inline constexpr std::string_view if_held_script = R"lua(-- Runs an application's commands, but only if it still holds its leases. The application sends this script itself.
 --

@@ -243,7 +243,8 @@ Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional
 
 Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
                                               const Cancellation& cancellation) {
-  const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence); };
+  const WriteId id = next_write_id();
+  const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence, id); };
   const Command command{.key = key,
                         .encode = encode,
                         .priority = Link::Priority::acquire,
