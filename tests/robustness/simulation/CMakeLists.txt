@@ -3,7 +3,7 @@ if(NOT TARGET redlease_sim_server)  # tests/framework/sim/CMakeLists.txt says wh
 endif()
 add_executable(simulate history.cpp main.cpp world.cpp
   call.cpp checker.cpp formats.cpp ledger.cpp write_check.cpp
-  convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp worker.cpp
+  convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp value_update.cpp worker.cpp
   fault.cpp server_faults.cpp topology_faults.cpp
   connection_experiments.cpp crowd.cpp experiment.cpp lease_experiments.cpp load_experiments.cpp)
 target_link_libraries(simulate PRIVATE redlease_sim_server redlease_sim_libc)

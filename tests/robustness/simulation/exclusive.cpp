@@ -4,6 +4,7 @@
 #include "history.hpp"
 #include "loss_check.hpp"
 #include "redlease/redlease.hpp"
+#include "value_update.hpp"
 #include "worker.hpp"
 
 namespace redlease::sim {
@@ -166,7 +167,6 @@ struct Attempt {
 
   // Simulates work under the guard, with all the checks on a holder. Returns false if the lease was lost.
   bool work(const LeaseGuard& guard) const {
-    const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
     const Checker::Holder holder(worker.world.checker, call, options, guard);
     const StopSignalCheck signal(call, options, guard);
     ProgressCheck progress(call, options, guard);
@@ -175,12 +175,7 @@ struct Attempt {
     // Work that ends right at the deadline may notice the loss before the library's own threads do.
     if (one_in(4)) hold_time = std::min<Duration>(hold_time, guard.deadline() - LeaseClock::now());
     progress.work_for(hold_time, signal);
-    if (one_in(16)) {
-      const auto written = worker.within(1s, call.key, "fenced_set", [&] {
-        return fenced_set(worker.client, "data:" + call.key, worker.name, fence);
-      });
-      if (!written.has_value()) expect_fault("fenced_set");
-    }
+    if (one_in(worker.lingers ? 2 : 16)) update_value(worker, call, options, guard);
     const bool held = guard.held();
     update.finish(held);
     // Waiting for the stop token also gives on_lost time to run. So after a loss we sometimes skip the wait, to test

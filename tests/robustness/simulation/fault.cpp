@@ -59,6 +59,23 @@ void stall_connections(Fault& fault) {
   }
 }
 
+// Simulates what follows an outage. The kernel has backed off on the open connections, and retransmits their requests
+// only after seconds, even if the client has closed them. New connections work at once.
+//
+// Few requests are writes of a fenced value, so the fault waits a while for one of those.
+void retransmit_late(Fault& fault) {
+  constexpr Duration max_backoff = 4s;
+  Process& process = pick(fault.world.processes);
+  if (!fault.claim(&process.before_next_write)) return;
+  fault.strike_network(process.name + " retransmits late on its open connections");
+  process.before_next_write = [&] {
+    for (const auto& socket : connections(process.host)) socket->stall(between(1s, max_backoff));
+  };
+  sleep_for(2s);
+  if (const auto stall = std::exchange(process.before_next_write, nullptr)) stall();
+  sleep_for(max_backoff);
+}
+
 // Simulates a program that writes its log to a connection's file descriptor by mistake. The server replies to the stray
 // line, which shifts all later replies by one. Hosts with short writes are skipped, because there the line could land
 // in the middle of a request and change it.
@@ -148,8 +165,8 @@ void restart_client(Fault& fault) {
 std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
   std::vector<FaultKind> all = server_faults(scenario);
   std::ranges::copy(topology_faults(scenario), std::back_inserter(all));
-  all.insert(all.end(),
-             {delay_packets, cut_connections, stall_connections, write_stray_lines, partition_network, restart_client});
+  all.insert(all.end(), {delay_packets, cut_connections, stall_connections, retransmit_late, write_stray_lines,
+                         partition_network, restart_client});
   if (one_in(2)) all.push_back(silence_connection);
   if (scenario.passwords) all.push_back(disturb_provider);
   // Clients are paused only in runs without host names. All simulated processes share the library's resolver, so a

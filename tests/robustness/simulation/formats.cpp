@@ -95,4 +95,12 @@ std::optional<FencingToken> fence_of_value(const Entry& entry) {
   return take_fence(text);
 }
 
+std::optional<NumberedValue> numbered_value_in(const Entry& entry) {
+  const auto field = entry.fields.find("value");
+  if (field == entry.fields.end()) return std::nullopt;
+  std::string_view text = field->second;
+  const std::string_view token = take_word(text);
+  return NumberedValue{token, take_number(text)};
+}
+
 }  // namespace redlease::sim

@@ -56,4 +56,12 @@ StoredRecord record_in(const Entry& once);
 /// Returns the fence of a value that fenced_set has written, or nothing for any other entry.
 std::optional<FencingToken> fence_of_value(const Entry&);
 
+/// A value as update_value() writes it: the holder's owner token, and a number that grows with its writes.
+struct NumberedValue {
+  std::string_view token;
+  std::int64_t number;
+};
+/// Returns the value that fenced_set has written, or nothing if the entry has none.
+std::optional<NumberedValue> numbered_value_in(const Entry&);
+
 }  // namespace redlease::sim

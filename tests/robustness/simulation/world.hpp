@@ -28,6 +28,7 @@ struct Process : Machine {
   std::jthread thread{};
   bool exiting{false};
   Duration started{0};
+  std::function<void()> before_next_write{};  ///< lets a fault strike just before a call of fenced_set
   /// The most that this process's Client has got from the real cluster so far. reuse_address() in topology_faults.cpp
   /// uses it to decide whether the Client may mistake another cluster for the real one.
   enum class Contact : std::uint8_t { none, was_sent_slot_map, ran_script } contact{Contact::none};

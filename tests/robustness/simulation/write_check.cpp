@@ -115,6 +115,15 @@ class Step {
       report("fence", key, fmt::format("was overwritten with the stale fence {}", to_integer(*fence)));
   }
 
+  // Checks that a value written by fenced_set is never replaced by an earlier write of the same holder.
+  void check_write_order(const std::string& key, const Entry& value) const {
+    const Entry* const old_value = find_before(key);
+    if (old_value == nullptr) return;
+    const std::optional<NumberedValue> replaced = numbered_value_in(*old_value), written = numbered_value_in(value);
+    if (replaced && written && replaced->token == written->token && replaced->number > written->number)
+      report("fenced_set", key, fmt::format("lost write {} to the late write {}", replaced->number, written->number));
+  }
+
  private:
   std::span<const std::string_view> command() const { return node_.redis().running_command(); }
 
@@ -190,6 +199,7 @@ void WriteCheck::on_changes(Node& node, const Changes& changes, Clocks clocks) {
       if (key.ends_with(detail::once_suffix)) step.check_record(key, *entry);
       if (detail::is_helper_name(key)) continue;
       step.check_fenced_value(key, *entry);
+      step.check_write_order(key, *entry);
       step.check_extension(key, *entry);
       step.check_order(key, *entry, arrivals_);
       if (clocks == Clocks::agree) step.check_shares(key, *entry);
