@@ -356,6 +356,20 @@ script 'what is no fenced value is left alone' fenced/set "s/redis.call('EXISTS'
   scripts_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 script 'a value whose fence is no number is left alone' fenced/set 's/ or not string.match(highest, [^)]*)//' \
   scripts_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
+script 'a late write does not replace a later one' fenced/set '/if last_sequence > /d' \
+  fencing_test WriteOrder.LateWriteDoesNotReplaceThatOfAnotherThreadAndClient
+script 'a write that another thread has overtaken is accepted' fenced/set "/if last_sequence > /s/'written'/'stale'/" \
+  fencing_test WriteOrder.SimultaneousWritesAreBothAccepted
+script 'only writes with the same fence are ordered' fenced/set "s/writer = fence .. ' ' .. /writer = /" \
+  fencing_test WriteOrder.LaterWriteWithAFormerFenceDoesNotCountAfterARead
+script 'only writes of the same process are ordered' fenced/set "s/ .. ' ' .. writer_id//" \
+  fencing_test WriteOrder.ForkedProcessesCanShareAFence
+mutant 'a forked child is another writer' backend/write_id.hpp 's/Writer& writer = process_wide.*/static Writer writer;/' \
+  fencing_test WriteOrder.ForkedProcessesCanShareAFence
+mutant 'all threads are one writer' backend/write_id.hpp 's/Writer& writer = process_wide.*/thread_local Writer writer;/' \
+  fencing_test WriteOrder.LateWriteDoesNotReplaceThatOfAnotherThreadAndClient
+mutant "a quorum's writes are numbered" backend/quorum/quorum_backend.ipp 's/ = next_write_id()/{"writer", 1}/' \
+  fencing_virtual_test WriteOutage.RetransmittedWriteDoesNotReplaceLaterOnes/quorum
 
 # --- Formats of a later release ---
 script 'a newer meta grants nothing' lib/meta "/return nil, 'newer_format'/d" \
@@ -1060,6 +1074,16 @@ mutant 'a lease that is handed over needs its acks' backend/redis/redis_queue.ip
 mutant "a release on another connection does not settle a quorum's failed attempt" backend/quorum/quorum_acquire.ipp \
   's/ || result->connection != round.requests.connection(result->index)//' \
   quorum_virtual_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
+mutant 'distant rivals pause for different times' backend/quorum/quorum_acquire.ipp 's/(released_at, attempt_took)/(released_at, {})/' \
+  quorum_virtual_test QuorumSplitVotes.OneOfSeveralDistantClientsWins
+mutant 'the release before a retry may be slower than the attempt' backend/quorum/quorum_acquire.ipp 's/attempt_took + Millis(10)/attempt_took/' \
+  quorum_virtual_test QuorumSplitVotes.ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt
+mutant 'no retry starts just before the timeout' backend/quorum/quorum_acquire.ipp 's/expired(retries)/expired(cancellation)/' \
+  quorum_virtual_test QuorumSplitVotes.HeldLeaseIsBusyInTimeWhileAServerOfItsHolderFails
+mutant 'a stop request ends the pause before a retry' backend/quorum/quorum_acquire.ipp 's/pause, retries)/pause)/' \
+  quorum_virtual_test QuorumSplitVotes.StopRequestEndsAPause
+mutant 'pauses do not count as a round trip' backend/quorum/quorum_acquire.ipp '/round_trip.record/s/begun/connected/' \
+  quorum_virtual_test QuorumSplitVotes.PausesDoNotProlongAWait
 mutant 'each request of a waiter at a quorum has a new token' backend/quorum/quorum_acquire.ipp '/if (waiter.has_requested) waiter.token = /d' \
   quorum_virtual_test QuorumLimits.WaiterUsesFreshTokenForEachRequest
 mutant "a quorum's lease is not used before a server's clock has reached its fence" backend/quorum/quorum_acquire.ipp \
@@ -1104,6 +1128,8 @@ script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.c
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
 simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not is_held(.*) then/if false then/'
 simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
+simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'
+simulated 'fenced_set: an accepted write is stored' lua/fenced/set.lua 's/if last_sequence > /if last_sequence ~= /'
 simulated 'exclusion: a held lease is not granted' lua/acquire.lua "s/'EXISTS', key, queue_key/'EXISTS', queue_key/; s/'NX', //" 2
 simulated 'exclusion: a plain SET does not overwrite' backend/redis/commands.ipp 's/request.token, "NX", /request.token, /'
 simulated 'exclusion: only the holder releases' lua/release.lua '/^if stored_token ~= owner_token/d'

@@ -340,5 +340,20 @@ TEST(QuorumRound, FenceIsNoLowerThanARaiseInFlight) {
   EXPECT_EQ(round.fence(), FencingToken{50});
 }
 
+TEST(QuorumRound, PauseAfterSplitVotesGrowsWithTheAttemptsAndTheDistance) {
+  SplitVoteBackoff backoff(begun, begun + 900ms);
+  EXPECT_EQ(backoff.next_limit(begun, 100us), 500us);
+  EXPECT_EQ(backoff.next_limit(begun, 100us), 1ms);
+  EXPECT_EQ(backoff.next_limit(begun, 30ms), 120ms);
+}
+
+TEST(QuorumRound, PauseAfterSplitVotesLeavesTimeForTheNextAttempt) {
+  SplitVoteBackoff backoff(begun, begun + 900ms);
+  EXPECT_EQ(backoff.retry_deadline(30ms), begun + 600ms);
+  EXPECT_EQ(backoff.retry_deadline(200ms), begun + 500ms);
+  EXPECT_EQ(backoff.next_limit(begun + 400ms, 200ms), 100ms);
+  EXPECT_EQ(backoff.next_limit(begun + 600ms, 200ms), 0ms);
+}
+
 }  // namespace
 }  // namespace redlease

@@ -1,16 +1,19 @@
 #pragma once
-// The voting rules of a quorum. Ballot counts the servers' replies to any request, and AcquireRound decides whether an
-// acquire has succeeded and with which fence. The quorum backend creates them for each request, and uses them under its
-// loop's lock. They do no I/O and read no clock, so tests can try every order of replies.
+// The voting rules of a quorum. Ballot counts the servers' replies to any request, AcquireRound decides whether an
+// acquire has succeeded and with which fence, and SplitVoteBackoff when it is tried again. The quorum backend creates
+// them for each request, and uses them under its loop's lock. They do no I/O and read no clock, so tests can try every
+// order of replies.
 //
 // A "node" is one server of the quorum, identified by its index.
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
 #include "redlease/clock.hpp"
 #include "redlease/detail/base/assertion.hpp"
+#include "redlease/detail/base/backoff.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
@@ -172,6 +175,23 @@ class AcquireRound {
   Deadline straggler_deadline_{Deadline::max()};
   std::optional<FencingToken> fence_{};
   std::array<Node, max_nodes> nodes_{};
+};
+
+// Decides when a call tries again after competing clients have split the votes. `attempt_took` is always the duration
+// of the attempt that has just failed.
+class SplitVoteBackoff {
+ public:
+  // The call's first attempt starts at `begun`, and the call must return by `deadline`.
+  SplitVoteBackoff(Deadline begun, Deadline deadline) noexcept : begun_(begun), deadline_(deadline) {}
+
+  // Returns the time from which it is too late to start another attempt.
+  Deadline retry_deadline(LeaseClock::duration attempt_took) const noexcept;
+  // Returns the upper limit of a random pause that begins `now`.
+  LeaseClock::duration next_limit(Deadline now, LeaseClock::duration attempt_took) noexcept;
+
+ private:
+  const Deadline begun_, deadline_;
+  Backoff backoff_{std::chrono::microseconds(500), Millis(32)};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -145,4 +145,17 @@ AcquireRound::Outcome AcquireRound::outcome() const noexcept {
   return leading_holder().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
 }
 
+// An attempt that runs into the call's deadline would turn the outcome `busy` into `unknown`. So we leave it twice the
+// time of the last one, and at least a third of the call's time, which covers delays in a busy process.
+Deadline SplitVoteBackoff::retry_deadline(LeaseClock::duration attempt_took) const noexcept {
+  return deadline_ - std::max(2 * attempt_took, time_left(deadline_, begun_) / 3);
+}
+
+// A client wins if its requests reach the servers before its rivals try again. So their pauses must differ by more than
+// the time on the network, and the limit has to grow with the distance.
+LeaseClock::duration SplitVoteBackoff::next_limit(Deadline now, LeaseClock::duration attempt_took) noexcept {
+  const LeaseClock::duration wanted = std::max(backoff_.next(), 4 * attempt_took);
+  return std::min(wanted, time_left(retry_deadline(attempt_took), now));
+}
+
 }  // namespace redlease::inline v0::detail

@@ -176,9 +176,7 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
   waiter.has_requested = true;
   waiter.request.token = waiter.token.str();
 
-  const Deadline begun = loop().now();
   Acquisition outcome = co_await win_majority(waiter, cancellation);
-  if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.record(loop().now() - begun);
   waiter.in_doubt = std::holds_alternative<InDoubt>(outcome);
   co_return WaitReply{std::move(outcome)};
 }
@@ -194,7 +192,7 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
   if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
-  Backoff backoff(std::chrono::microseconds(500), Millis(32));
+  SplitVoteBackoff backoff(connected, cancellation.deadline);
   std::uint64_t previous_holder = 0;
   int attempts_against_holder = 0;
   for (;;) {
@@ -242,16 +240,18 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
     }
 
     if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
-      // Before retrying, we release the lease at the servers that granted it. This release may take as long as the
-      // attempt took, or 10 ms if that is longer. If a server does not confirm it in time, we report the lease as busy,
-      // and a caller that waits will try again with a new token.
-      const Cancellation soon{
-          std::min(cancellation.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
-          cancellation.stop};
+      // Before retrying, we release the lease at the servers that granted it. This release may take 10 ms longer than
+      // the attempt took. If a server does not confirm it in time, we report the lease as busy, and a caller that waits
+      // will try again with a new token.
+      const LeaseClock::duration attempt_took = now - begun;
+      const Cancellation soon{std::min(cancellation.deadline, now + attempt_took + Millis(10)), cancellation.stop};
       const bool reusable = co_await release_for_retry(request, attempt.round, soon);
       if (reusable) {
-        co_await loop().sleep_until(now + loop().random_below(backoff.next()), cancellation);
-        if (!loop().expired(cancellation)) continue;
+        const Deadline released_at = loop().now();
+        const LeaseClock::duration pause = loop().random_below(backoff.next_limit(released_at, attempt_took));
+        const Cancellation retries{backoff.retry_deadline(attempt_took), cancellation.stop};
+        co_await loop().sleep_until(released_at + pause, retries);
+        if (!loop().expired(retries)) continue;
       }
     }
 
@@ -264,6 +264,8 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
                   .unanswered = unanswered},
                  attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
+    // A waiter may outlast its wait by a few round trips, so this sample must not include the earlier attempts.
+    waiter.round_trip.record(loop().now() - begun);
     waiter.holder_age = attempt.holder_age;
     co_return attempt.busy();
   }
