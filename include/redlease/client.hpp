@@ -136,6 +136,9 @@ class REDLEASE_EXPORT Client {
   ///
   /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
   /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.
+  ///
+  /// Never adopt a token after an attempt to release it, even a failed one, or one by a destructor. That release may
+  /// still arrive, and free the lease while you hold it.
   Lease adopt(const LeaseKey&, const OwnerToken&, const LeaseOptions& = {}) const;
 
   /// Reports who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
@@ -152,6 +155,9 @@ class REDLEASE_EXPORT Client {
   /// redlease, the call leaves the key alone and fails with Errc::not_a_lease. To remove another library's lock, pass
   /// BreakMode::force. Even that never deletes an empty string, a string of more than 256 bytes, or a foreign key of
   /// another type, such as a hash or a list.
+  ///
+  /// A break that got no reply may still arrive later, and remove the next holder, so prefer the overload with a fence.
+  /// At a quorum, even a successful break can do that at a server that was unreachable.
   Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
   /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was such a
   /// holder. Other readers, or other holders of a semaphore, keep their leases. A quorum fails with Errc::unsupported.

@@ -16,7 +16,7 @@ namespace redlease::inline v0 {
 /// What can go wrong. docs/errors.md says what to do about each.
 enum class Errc {
   busy = 1,         ///< somebody else holds the lease
-  unknown_outcome,  ///< the request was sent and got no reply, so it may have been executed
+  unknown_outcome,  ///< the request was sent and got no reply, so it may have been executed, or may still be
   lost,             ///< the caller no longer holds the lease
   /// The deadline has passed, and the request has had no effect: it was not executed, or it was undone.
   timed_out,

@@ -65,6 +65,9 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 /// Your client must send the command only once. If it repeats the command after a lost reply, the commands may run
 /// twice, or `LEASELOST` may hide that the first attempt has run them.
 ///
+/// If the command gets no reply, end the guard, acquire again, and read again. As long as you keep the lease, the
+/// unanswered command may still run, even after your next ones, and overwrite them.
+///
 /// A command that fails does not undo those before it, and its error is the whole reply. `MULTI` differs in two ways:
 /// it runs the commands after a failed one, and it runs none at all if one is unknown, forbidden or has the wrong
 /// number of words. The replies pass through Lua, which rounds integers above 2^53.

@@ -19,6 +19,9 @@ namespace redlease::inline v0 {
 /// at once, whereas the guard's stop_token() stops only when another thread has noticed the loss. That token also stops
 /// on `stop`. The guard's fence is the number of this leader's term.
 ///
+/// That fence orders the leaders, but not the writes of one leader (see FencingToken). After a write has timed out,
+/// throw LeaseLost to end the term, and read with the new fence when `work` is called again.
+///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
 /// Here its default of zero means no limit. LeaseOptions::long_lived is always set. Set LeaseOptions::progress_timeout
 /// too, so that a leader whose work hangs is replaced.

@@ -82,10 +82,12 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// After the deadline it returns `not_held` too, but still removes this lease's owner token from the server. It never
   /// removes another holder's token. After `unknown` and `unavailable` the Client repeats the release in the background
   /// until the server has replied or the ttl has passed. Allocates no memory in steady state, except at a quorum.
+  ///
+  /// Whatever the outcome, nobody may adopt or renew the token afterwards, since the release may still arrive.
   ReleaseOutcome release() noexcept;
 
   /// Gives up the lease without telling the server, which keeps it until its ttl. Call it before another process takes
-  /// over the token (Client::adopt).
+  /// over the token (Client::adopt). Otherwise the destructor sends a release, and the token must not be used again.
   void abandon() noexcept;
 
   /// Why the last renew() or release() did not succeed, for example because the lease was lost. The error has no code

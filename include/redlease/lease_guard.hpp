@@ -41,8 +41,9 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// meet. After any exception the Lease is destroyed, which releases it unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
-  /// The number to pass to the resource with every write. Throws LeaseLost if this guard was moved from, and
-  /// std::logic_error if it was acquired with LeaseOptions::fenced = false.
+  /// The number to pass to the resource with every write. It does not order your own writes, so see FencingToken for
+  /// what to do after a timeout. Throws LeaseLost if this guard was moved from, and std::logic_error if it was acquired
+  /// with LeaseOptions::fenced = false.
   FencingToken fencing_token() const& { return FencingToken{fence_of(nullptr)}; }
   FencingToken fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 

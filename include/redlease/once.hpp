@@ -181,7 +181,8 @@ concept CanBeEmpty = std::is_pointer_v<Work> ||
 /// LeaseOptions::wait is how long to wait for the server and for a run in progress. The server's time in its first
 /// reply decides which period the call belongs to. The call keeps its place in the queue for the whole wait. If it
 /// turns out meanwhile that nothing is left to run, the call returns within a few seconds, even if it cannot get the
-/// lease. `stop` ends the waiting, and during the work it stops the guard's stop token. Recording the result is retried
+/// lease. `stop` ends the waiting, and during the work it stops the guard's stop token. If the start cannot be
+/// recorded, the call gives up after about two op_timeouts, however long its wait is. Recording the result is retried
 /// for up to 30 s, within the ttl.
 ///
 /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if LeaseOptions::min_hold is set,

@@ -184,7 +184,7 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
   /// error is Errc::too_few_acks. A new lease is then released, and a renewal has the outcome `unknown` and does not
   /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
-  /// the URLs `quorum:` and `memory:`.
+  /// the URLs `quorum:` and `memory:`. It does not cover fenced_set() and fenced_get().
   unsigned acks{0};
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.

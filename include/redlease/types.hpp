@@ -74,6 +74,9 @@ class REDLEASE_EXPORT OwnerToken {
 /// A number that grows with every grant of a name. Pass it to the resource with every write. The resource refuses a
 /// number that is lower than the highest it has seen: nothing else stops a process that was paused until its lease had
 /// ended. At most 2^53 - 2, which every language can represent exactly.
+///
+/// A fence orders holders, but not the writes of one holder: a write that has timed out may still run after the next
+/// ones. So after a timeout, acquire again, and read with the new fence. Only fenced_set() keeps that order itself.
 enum class FencingToken : std::uint64_t {};
 
 /// The fence of a reader, or of one holder of a semaphore. It comes from the same counter as the name's FencingToken,

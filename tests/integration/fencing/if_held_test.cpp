@@ -138,6 +138,28 @@ TEST_F(IfHeld, WriteThatArrivesAfterTheReleaseIsRefusedDespiteMinHold) {
   expect_lost(write);
 }
 
+// The network holds a write back until its holder has given up on it and has written again. Only a new lease protects
+// the second write, which is why the documentation demands one.
+TEST_F(IfHeld, LateWriteIsRefusedOnlyIfItsHolderHasAcquiredAgain) {
+  for (const bool acquires_again : {true, false}) {
+    auto lease = client.acquire("lock", patient);
+    FaultProxy proxy(server.unix_url());
+    proxy.stall();
+    RawClient delayed(proxy.url());
+    const auto unanswered = if_held(lease, {{"SET", "count", "1"}});
+    delayed.send({unanswered.begin(), unanswered.end()});
+
+    if (acquires_again) {
+      lease.release();
+      lease = client.acquire("lock", patient);
+    }
+    ASSERT_EQ(to_string(send(data, if_held(lease, {{"SET", "count", "2"}}))), "[OK]");
+    proxy.heal();
+    EXPECT_EQ(delayed.receive().text.starts_with("LEASELOST "), acquires_again);
+    EXPECT_EQ(data.get("count"), acquires_again ? "2" : "1");
+  }
+}
+
 // A duplicate of the acquire arrives late, and puts the old owner token back into the key. That can happen on a
 // connection which the Client has given up, or behind a proxy.
 TEST_F(IfHeld, TokenThatReturnsAfterAnotherHolderCannotWrite) {

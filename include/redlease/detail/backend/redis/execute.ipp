@@ -307,8 +307,9 @@ void mark_as_resent(Execution& execution) {
   execution.resent = true;
   if (execution.delivery != Delivery::not_executed) return;
   execution.delivery = Delivery::in_doubt;
-  execution.error.detail.insert(
-      0, "the connection broke after the request was sent, so it may have been executed; the retry was not: ");
+  execution.error.detail.insert(0,
+                                "the connection broke after the request was sent, so it may have been executed, or may "
+                                "still be; the retry was not executed: ");
 }
 
 }  // namespace redlease::inline v0::detail

@@ -114,9 +114,9 @@ void reject_reply(Response& response) {
 
 Error failure_of(const Response& response) {
   if (response.delivery != Delivery::in_doubt) return response.error;
-  const std::string_view consequence = response.was_received()
-                                           ? "It may have been executed"
-                                           : "The request was sent but no reply arrived: it may have been executed";
+  const std::string_view consequence =
+      response.was_received() ? "It may have been executed, or may still be"
+                              : "The request was sent but no reply arrived: it may have been executed, or may still be";
   return {Errc::unknown_outcome, with_sentence(response.error.detail, consequence)};
 }
 
