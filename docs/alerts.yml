@@ -108,7 +108,7 @@ groups:
         expr: sum by (job) (redlease_eviction_risks_total) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A server of {{ $labels.job }} may evict leases that are held. Run redlease doctor, and set maxmemory-policy to noeviction"
+          summary: "A server of {{ $labels.job }} may evict leases that are held. Run redlease doctor for the remedy"
       - alert: LeaseProcessStalls
         # Each Client counts the same pause: with several in a process, raise the 5 s.
         expr: sum by (job, instance) (increase(redlease_stalled_seconds_total[10m])) > 5

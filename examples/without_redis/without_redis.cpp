@@ -21,7 +21,7 @@ class Cache {
     redis_.try_acquire("refresh:rates", {.ttl = 10s, .op_timeout = 100ms})
         .match([](redlease::LeaseGuard) { ask_source("with the lease"); },  // The guard then releases the lease.
                [](redlease::Busy) { std::cout << "kept, since another process refreshes it" << std::endl; },
-               // The server may have granted the lease. The Client withdraws it in the background.
+               // The server may have granted the lease. While the Client exists, it tries to withdraw it.
                [this](redlease::Unknown unknown) { go_without(unknown.error); },
                [this](redlease::Unavailable unavailable) { go_without(unavailable.error); });
   }

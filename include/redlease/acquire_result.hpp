@@ -19,8 +19,9 @@ class LeaseGuard;
       "this is a temporary, so its lease is released before the work begins. Keep it in a variable: " \
       "if (auto result = client.try_acquire(name); result) work();")]]
 
-/// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. The Client
-/// withdraws the request in the background, until the server has replied or the ttl has passed.
+/// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. While the
+/// Client exists, it tries to withdraw the request in the background. If that fails, the lease may stay busy for its
+/// ttl, or its min_hold if that is longer.
 struct Unknown {
   Error error;  ///< what happened; its code is Errc::unknown_outcome
 };

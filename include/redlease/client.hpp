@@ -48,7 +48,7 @@ class REDLEASE_EXPORT Client {
   /// - `unix://[user[:password]@]/path[?db=n]`: a Unix socket.
   /// - `redis+sentinel://host,host,host/name[/db]`: the primary `name` that these sentinels watch.
   /// - `redis+cluster://host,host`: a cluster, by some of its nodes.
-  /// - `quorum:redis://a,redis://b,redis://c`: a majority of 3 to 15 independent servers.
+  /// - `quorum:redis://a,redis://b,redis://c`: a majority of an odd number of independent servers, from 3 to 15.
   /// - `memory:`: leases in this process, for tests. `memory:name` is shared by all Clients with that name, which must
   ///   have the same ClientOptions::clock. A forked child starts with no leases there.
   ///
@@ -147,9 +147,9 @@ class REDLEASE_EXPORT Client {
   /// The server checks up to 512 waiters for each call. To ask often who holds a lease, use current_leader() instead.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
-  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was a holder. Takes
-  /// at most ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid
-  /// LeaseKey.
+  /// Takes the lease from its holder, who learns of it at the next renewal. That stops no work, so first make sure that
+  /// the holder's work has ended. Returns whether there was a holder. Takes at most ClientOptions::call_timeout. Throws
+  /// std::invalid_argument if prefix and name together are no valid LeaseKey.
   ///
   /// A name is a Redis key, so it may hold the application's data. If the key's value is not an owner token of
   /// redlease, the call leaves the key alone and fails with Errc::not_a_lease. To remove another library's lock, pass

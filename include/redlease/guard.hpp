@@ -39,7 +39,8 @@ struct GuardState;
 ///
 /// To shut the program down at a loss, let on_lost call `kill(getpid(), SIGTERM)`, which signals the whole process.
 /// `std::raise(SIGTERM)` does nothing on the library's threads, because it signals only the calling thread, and they
-/// block all signals except those of faults, such as SIGSEGV.
+/// block all signals except those of faults, such as SIGSEGV. If the program is PID 1 of a container, it must handle
+/// SIGTERM, because Linux otherwise discards the signal.
 ///
 /// A guard ends with release(), cancel(), an asynchronous release, an assignment to it, or its destructor. If it was
 /// lost before such a call began, on_lost has run when that returns, and it never runs later. The call waits for an
@@ -138,7 +139,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. Before the first
   /// byte leaves, stop_token() has stopped, and held() and owns() are false. on_lost is not called after the return. If
-  /// the server does not confirm a release, the Client repeats it in the background.
+  /// the server does not confirm a release, the Client repeats it in the background, for as long as it exists.
   ///
   /// Returns `released` if all leases were released. Returns `not_held` if any of them was not held, as after a loss or
   /// a second release.

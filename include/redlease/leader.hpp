@@ -23,8 +23,9 @@ namespace redlease::inline v0 {
 /// throw LeaseLost to end the term, and read with the new fence when `work` is called again.
 ///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
-/// Here its default of zero means no limit. LeaseOptions::long_lived is always set. Set LeaseOptions::progress_timeout
-/// too, so that a leader whose work hangs is replaced.
+/// Here its default of zero means no limit. LeaseOptions::long_lived is always set. To have a leader replaced when its
+/// work hangs, set LeaseOptions::progress_timeout, and let the work call Guard::report_progress(), also while it is
+/// idle.
 ///
 /// If `work` throws LeaseLost, that counts as a loss. Any other exception is passed on, after the release. Throws as
 /// LeaseGuard's constructor does if a limited wait ends, or if waiting cannot help, as with a wrong password. An outage

@@ -71,6 +71,9 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   ///
   ///     if (lease.renew(10min) == RenewOutcome::renewed) import_large_file();
   ///
+  /// If the server can fail over, this needs ClientOptions::acks. Otherwise a failover can undo the renewal unnoticed,
+  /// and the lease has a second holder for the rest of that time.
+  ///
   /// No renewal shortens a lease, so deadline() stays if it is later already. The time applies to this call only, and
   /// renew() goes on asking for LeaseOptions::ttl. At a quorum, the outcome is `unavailable` if `ttl` is longer than
   /// ClientOptions::quarantine. Throws std::invalid_argument, and sends nothing, unless `ttl` is 10 ms to 24 h.
@@ -81,7 +84,8 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   ///
   /// After the deadline it returns `not_held` too, but still removes this lease's owner token from the server. It never
   /// removes another holder's token. After `unknown` and `unavailable` the Client repeats the release in the background
-  /// until the server has replied or the ttl has passed. Allocates no memory in steady state, except at a quorum.
+  /// until the server has replied, the lease has expired or the Client is destroyed. Allocates no memory in steady
+  /// state, except at a quorum.
   ///
   /// Whatever the outcome, nobody may adopt or renew the token afterwards, since the release may still arrive.
   ReleaseOutcome release() noexcept;

@@ -53,7 +53,8 @@ struct Busy {
   Share::Kind kind{};      ///< the kind of lock that the holders have
 
   /// The key's value is not an owner token of redlease, and the key never expires. So the name is probably that of the
-  /// application's own data, and waiting will not help. Choose another name, or set ClientOptions::key_prefix.
+  /// application's own data, and waiting will not help. But it may also be another library's lock, which another name
+  /// would bypass, so first find out which program writes the key.
   bool may_be_data{false};
 };
 

@@ -78,7 +78,7 @@ struct LeaseMetrics {
   /// Tokens that a failed or unanswered request may have left on the server, and that the Client has removed since.
   std::uint64_t withdrawn{};
   /// Tokens that a failed or unanswered request may have left on the server, and that the Client could not remove. If
-  /// one is on the server, its name stays busy until the ttl ends.
+  /// one is on the server, its name stays busy until its ttl ends, or its min_hold if that is longer.
   std::uint64_t withdraw_failed{};
 
   std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0

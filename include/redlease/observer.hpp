@@ -32,7 +32,7 @@ struct Event {
     release_failed,   ///< a release's outcome was `not_held`, `unknown` or `unavailable`
     abandoned,        ///< the program has given up a held lease without releasing it
     withdrawn,        ///< the Client has removed what an unanswered call may have left on the server
-    withdraw_failed,  ///< the Client has given up a withdrawal, so the name may be busy until its ttl ends
+    withdraw_failed,  ///< the Client has given up a withdrawal, so the name may be busy until its ttl or min_hold ends
     connected,        ///< a connection was made, or an old one works again after `connect_failed`
     connect_failed,   ///< an attempt to connect has failed
     polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once

@@ -95,11 +95,11 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// it has seen 23, acquire again with 23. If the server then loses its data, use a higher floor than before, or two
   /// grants may get the same fence.
   std::optional<FencingToken> fence_floor{};
-  /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less than
-  /// half as much, and nothing of the name is left after the release. Everything else works as usual, even if other
-  /// callers acquire the same name with a fence, but you give up four things. The lease has no fencing token. Others
-  /// may not learn its holder. The server does not refuse an acquire that arrives after its timeout. And the call may
-  /// overtake waiters when a ttl or min_hold ends.
+  /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less, and
+  /// nothing of the name is left after the release. Everything else works as usual, even if other callers acquire the
+  /// same name with a fence, but you give up four things. The lease has no fencing token. Others may not learn its
+  /// holder. The server does not refuse an acquire that arrives after its timeout. And the call may overtake waiters
+  /// when a ttl or min_hold ends.
   ///
   /// False cannot be combined with min_hold, fence_floor, label, semaphores, readers or run_once. It saves nothing at a
   /// quorum, which always uses scripts, and it is unsafe on Kvrocks. See "Without a fence" in docs/limits.md.
@@ -153,7 +153,7 @@ struct TlsOptions {
   std::string ca_file{};      ///< the trusted certificates, which must include the root of the server's chain
   std::string cert_file{};    ///< the client's certificate
   std::string key_file{};     ///< the private key of the client's certificate
-  std::string server_name{};  ///< the name that the server's certificate must have
+  std::string server_name{};  ///< the name that the certificate of every server and sentinel must have
   /// If false, any certificate is accepted: the connection is encrypted, but anybody may be at the other end. For
   /// tests.
   bool verify{true};
@@ -172,7 +172,9 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// The name that the connections get with CLIENT SETNAME: printable characters without spaces. If it is empty, they
   /// get none.
   std::string name{"redlease"};
-  std::string key_prefix{};  ///< put before every name, so end it with a colon; up to 511 bytes
+  /// This text is put before every name, so end it with a colon; up to 511 bytes. Choose it before the first use, and
+  /// keep it: Clients with different prefixes do not exclude each other, and share no job records or fenced values.
+  std::string key_prefix{};
   /// By what fraction the clocks of client and server may differ in speed; at least 0, and below 0.5. The holder counts
   /// its lease as ended ttl * drift + 2 ms before the server does.
   double drift{0.01};

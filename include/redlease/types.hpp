@@ -108,7 +108,7 @@ enum class LossCause : std::uint8_t {
 enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
     acquired,     ///< the lease is held from now on
     busy,         ///< somebody else holds the lease
-    unknown,      ///< the request was sent and no reply came; the Client withdraws it in the background
+    unknown,      ///< the request was sent and no reply came; while the Client exists, it tries to withdraw it
     unavailable,  ///< nothing is left on the server: the request was not executed, or was undone
 };
 
@@ -124,8 +124,8 @@ enum class RenewOutcome : std::uint8_t {
 enum class ReleaseOutcome : std::uint8_t {
   released,     ///< the lease was held until now, and the server has released it
   not_held,     ///< the lease had been lost or released before
-  unknown,      ///< the request was sent and no reply came; the server may still hold the lease, until its ttl
-  unavailable,  ///< the request was certainly not executed; the server holds the lease until its ttl
+  unknown,      ///< the request was sent and no reply came; while the Client exists, it retries the release
+  unavailable,  ///< the request was certainly not executed; while the Client exists, it retries the release
 };
 
 /// For logs: "acquired", "busy", "unknown" or "unavailable"; "?" for any other value.

@@ -12,7 +12,6 @@
 #include "cli/commands/kinds.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
 #include "cli/input/lease_options.hpp"
 #include "cli/leases/release_retries.hpp"
 #include "cli/process/stop_on_signal.hpp"
@@ -106,7 +105,7 @@ int renew(const Context& context, const HeldLeaseArguments& held) {
       if (context.json()) Context::print_json(renewed);
       return number(Exit::ok);
     case RenewOutcome::lost: throw not_held(held.key, cause);
-    case RenewOutcome::unknown: throw Failure(Exit::unknown, "unknown_outcome", user_message(error));
+    case RenewOutcome::unknown: throw failure({Errc::unknown_outcome, error.detail});
     case RenewOutcome::unavailable: break;
   }
   throw failure(error);
@@ -151,7 +150,7 @@ void add_acquire(CLI::App& app, Context& context) {
   };
   auto given = std::make_shared<Given>();
   CLI::App* command = app.add_subcommand("acquire", "Acquire a lease and print its token, for renew and release");
-  command->footer("REDLEASE_TOKEN=$(redlease acquire deploy --ttl 10m) && export REDLEASE_TOKEN");
+  command->footer("REDLEASE_TOKEN=$(redlease acquire deploy --ttl 10m) || exit\n  export REDLEASE_TOKEN");
   const auto kind_options = add_kind_options(*command, KeyCount::one);
   add_lease_options(*command, given->options);
   add_busy_exit(*command, given->busy_exit);

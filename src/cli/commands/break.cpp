@@ -68,16 +68,18 @@ std::string aim_text(const Aim& aim, const LeaseInfo& seen) {
 
 Failure not_confirmed(const Context& context, const std::string& key, const Aim& aim, const LeaseInfo& seen,
                       Context::Login login) {
-  std::string next_step = "add --yes";
+  const std::string check_holder = "Make sure that this holder has ended, and so has any command that it started. ";
+  std::string next_step =
+      "Without a fence, it can hit a healthy successor. Add --yes only after you have stopped all processes that use "
+      "this lease, and their commands";
   if (aim.fence) {
-    next_step = "run: " + context.break_line(key, aim.fence, login);
+    next_step = check_holder + "Only then run: " + context.break_line(key, aim.fence, login);
   } else if (is_shared(seen)) {
-    next_step = "add --yes, and --fence with that holder's fence";
+    next_step = "Choose one holder. " + check_holder + "Only then add --yes, and --fence with its fence";
   }
   return {Exit::usage, "usage",
-          fmt::format("break would take {} from {}. A holder that is alive keeps working until its next renewal. Check "
-                      "it with `{}`, and if the holder is dead, {}",
-                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
+          fmt::format("break would take {} from {}; see `{}`. A break stops no work. {}", printable(key),
+                      aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
 }
 
 std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
@@ -101,7 +103,7 @@ int break_one(const Context& context, const BreakArguments& given) {
   const std::optional<FencingToken> fence = given.fence;
   context.require_server();
   if (fence == FencingToken{})
-    throw Failure(Exit::usage, "usage", "0 is not a valid fence: omit --fence to break the lease for all holders");
+    throw Failure(Exit::usage, "usage", "0 is not a valid fence: give the one that show prints for the holder");
   if (fence && context.on_quorum()) {
     throw Failure(Exit::usage, "usage",
                   "--fence cannot be used with a quorum, whose servers may store different fences for one holder");
@@ -151,7 +153,7 @@ void add_break(CLI::App& app, Context& context) {
           "Only from the holder with this fence, as show prints it, so that a successor is spared; default all holders")
       ->check(whole_number)
       ->type_name("N");
-  command->add_flag("--yes", given->yes, "Confirm, although the holder may still be working");
+  command->add_flag("--yes", given->yes, "Confirm that the holder and its command have ended");
   command->add_flag("--force", given->force, "Also delete a value that is not a redlease token")->excludes("--fence");
   command->callback([&context, given] { context.action = [&context, given] { return break_one(context, *given); }; });
 }

@@ -39,13 +39,12 @@ Exit exit_for_skip(const OnceResult& result) {
   }
 }
 
-std::string advice_for(Exit exit, const OnceResult& result, const Context& context, const std::string& key) {
-  if (exit == Exit::overrun) {
-    return "If it hangs, end that process. If it is dead and you cannot wait for its lease to expire, run: " +
-           context.break_line(key, result.last_run->fence);
-  }
-  return (exit == Exit::superseded ? "If that record is wrong, run: " : "To repeat it, raise --attempts, or run: ") +
-         context.command_line({"reset", "--yes"}, key);
+std::string advice_for(Exit exit, const Context& context, const std::string& key) {
+  if (exit == Exit::overrun) return "If it hangs, send that process SIGTERM. If it is dead, let its lease expire";
+  if (exit == Exit::superseded)
+    return "Only if that record is wrong, and the job can do without its last success, run: " +
+           context.command_line({"reset", "--yes"}, key);
+  return "Check how far it got. To repeat it, raise --attempts";
 }
 
 struct ResetArguments {
@@ -61,7 +60,8 @@ int reset_one(const Context& context, const ResetArguments& given) {
     throw Failure(
         Exit::usage, "usage",
         fmt::format(
-            "reset lets {} run again in a period in which it has already run: check it with `{}`, then add --yes",
+            "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
+            "a failed run, raise --attempts instead. Check the record with `{}`, and add --yes only if it is wrong",
             printable(key.str()), context.command_line({"show"}, key.str(), Context::Login::unconfirmed)));
   }
   const auto reset = reset_last_run(client, key);
@@ -251,7 +251,7 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   if (exit == Exit::ok) {
     context_.remark(message);
   } else {
-    message += ". " + advice_for(exit, result, context_, key_);
+    message += ". " + advice_for(exit, context_, key_);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }
@@ -285,7 +285,7 @@ void add_reset(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand("reset", "Forget the last run of a job that runs once per period");
   command->footer("redlease reset invoices --yes");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
-  command->add_flag("--yes", given->yes, "Confirm that the job may run again");
+  command->add_flag("--yes", given->yes, "Confirm that the job may run again, and forgets its last success");
   command->callback([&context, given] { context.action = [&context, given] { return reset_one(context, *given); }; });
 }
 

@@ -232,8 +232,9 @@ void add_run(CLI::App& app, Context& context) {
   command->footer("redlease run backup --ttl 1m --wait 10m -- ./backup.sh");
   const auto kind_options = add_kind_options(*command, KeyCount::several);
   add_lease_options(*command, given->options);
-  add_duration(*command, "--stop-before", given->options.stop_before,
-               "Send SIGTERM this long before the lease would expire");
+  add_duration(
+      *command, "--stop-before", given->options.stop_before,
+      "If renewals fail, send SIGTERM this long before the lease expires, or --grace before if that is longer");
   add_duration(*command, "--grace", given->grace,
                "The time between SIGTERM and SIGKILL; default a third of the ttl, at most 10s");
   add_duration(*command, "--max-hold", given->max_hold,

@@ -49,8 +49,7 @@ std::string share_rows(const LeaseInfo& info, const Screen& screen) {
 
 std::string data_rows(const Screen& screen) {
   return row("state", screen.tinted(Tint::bad, "busy, but this key may be data: its value is not a redlease token")) +
-         row("expires", "never") +
-         row("advice", "a lease's name is a Redis key, so give the lease another name or a --prefix");
+         row("expires", "never") + row("advice", "a lease's name is a Redis key, so find out which program writes it");
 }
 
 std::string_view unknown_holder(const LeaseInfo& info) {

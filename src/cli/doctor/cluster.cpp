@@ -132,11 +132,12 @@ Verdict moves(Cluster& cluster) {
   }
   if (!reported) return refused(cluster, "NODES");
   if (open.empty()) return ok("no slot is migrating at the primaries checked");
-  return warn(
-      "slots are migrating: " + listed(open),
-      "until the migration ends, leases in them can be renewed and released, but not acquired",
-      cluster.advise("wait for the migration to end; if it was interrupted, redis-cli --cluster fix completes it",
-                     managed_repair));
+  return warn("slots are migrating: " + listed(open),
+              "a failover during the migration can give a lease two holders. Until it ends, leases in these slots can "
+              "be renewed and released, but not acquired",
+              cluster.advise("let the migration end before any failover or restart; if it was interrupted, redis-cli "
+                             "--cluster fix completes it",
+                             managed_repair));
 }
 
 Verdict primaries(Cluster& cluster) {

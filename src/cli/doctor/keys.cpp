@@ -92,12 +92,14 @@ std::string removal_advice(const Probe& probe, const std::string& key, bool was_
   const std::string name = key.substr(context.prefix().size());
   const std::string show = context.command_line({"show"}, name);
   if (was_leased) {
-    return fmt::format("inspect it with `{}`. If it is a lease, remove it with `{}`. Do the same for the others", show,
-                       context.break_line(name, holders_fence(probe, name)));
+    return fmt::format(
+        "inspect it with `{}`. If it is a lease, stop all processes that use it, and their commands, and then remove "
+        "it with `{}`. Do the same for the others",
+        show, context.break_line(name, holders_fence(probe, name)));
   }
   return fmt::format(
-      "inspect it with `{}`. It may be data, which belongs under another prefix. Only if you are sure that it is a "
-      "lock, delete it with `{}`. Do the same for the others",
+      "inspect it with `{}`. It may be data, so find out which program writes it. Only if it is a lock whose users "
+      "have all stopped, delete it with `{}`. Do the same for the others",
       show, context.command_line({"break", "--yes", "--force"}, name));
 }
 
@@ -162,8 +164,8 @@ Verdict fences(Probe& probe) {
       fmt::format("{} up to {} ahead of the clock: {}", counted(std::ssize(ahead), "fence"), show(by), some_of(ahead)),
       "the server's clock was set back, or a fence_floor was too high. Fences still grow. But if the server loses its "
       "data before its clock has caught up, new fences are lower, and the resource refuses new holders",
-      fmt::format("correct the clock, and keep the data for another {} (durability.persistence); after data loss, "
-                  "acquire once with --fence-floor",
+      fmt::format("keep the data for another {} (durability.persistence); after data loss, acquire once with "
+                  "--fence-floor. Do not set the clock forward, which ends held leases",
                   show(by)));
 }
 

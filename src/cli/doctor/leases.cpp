@@ -49,7 +49,9 @@ Verdict silent(Probe& probe) {
   if (!probe.time()) return probe.unknown();
   Verdict verdict = unknown("the server replies to TIME, but not to scripts: writes seem to be paused (CLIENT PAUSE)");
   verdict.risk = "nothing is granted, renewed or released, and leases expire meanwhile";
-  verdict.fix = "`CLIENT UNPAUSE`, unless a failover is under way, which ends the pause";
+  verdict.fix =
+      "if a FAILOVER is stuck (see master_failover_state in INFO), run FAILOVER ABORT, and check that only one server "
+      "is a primary. If no failover is under way, `CLIENT UNPAUSE`";
   return verdict;
 }
 

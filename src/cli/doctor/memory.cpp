@@ -26,21 +26,20 @@ Verdict policy(Probe& probe) {
           ? "when memory is full, the server evicts keys with a ttl, and every lease is one: an evicted lease can "
             "have two holders"
           : "when memory is full, the server evicts any key: an evicted lease can have two holders",
-      probe.advise_settings({"maxmemory-policy noeviction"}) +
-          ". All writes then fail when memory is full; if this server is a cache, or its policy cannot be changed, use "
-          "a separate one for leases");
+      "if this server is a cache, or its policy cannot be changed, move the leases as \"Moving to a new server\" in "
+      "redlease's docs/limits.md says. Only if all its writes may fail when memory is full: " +
+          probe.advise_settings({"maxmemory-policy noeviction"}));
 }
 
 Verdict evictions(Probe& probe) {
   const auto evicted = probe.number("evicted_keys");
   if (!evicted) return probe.unknown();
   if (*evicted == 0) return ok("none since the server started");
-  const std::string reset = probe.config("maxmemory-policy")
-                                ? "; `CONFIG RESETSTAT` resets this count"
-                                : "; after that, ignore this count with --accept memory.evictions";
+  const std::string reset = probe.config("maxmemory-policy") ? "`CONFIG RESETSTAT` resets this count"
+                                                             : "ignore this count with --accept memory.evictions";
   return warn(counted(*evicted, "key") + " since the server started",
               "leases may have been evicted while their holders were still working",
-              probe.advise_settings({"maxmemory-policy noeviction"}) + reset);
+              "see memory.policy; after that, " + reset);
 }
 
 Verdict free_memory(Probe& probe) {
@@ -52,8 +51,8 @@ Verdict free_memory(Probe& probe) {
   const std::string found = fmt::format("{} of {} used", show_bytes(*used), show_bytes(*limit));
   if (*used < *limit / 10 * 9) return ok(found);
   return warn(found, "when memory is full, no lease is granted (OOM); renewals and releases still work",
-              "move other data elsewhere, or give the server more memory: " +
-                  probe.advise_settings({fmt::format("maxmemory {}", *limit * 2)}, "choose a larger node or plan"));
+              probe.advise("move other data elsewhere, or add memory to the machine and only then raise maxmemory",
+                           "choose a larger node or plan"));
 }
 
 }  // namespace

@@ -275,9 +275,15 @@ Verdict shares(Probe& probe) {
 Verdict cluster(Probe& probe) {
   const RuleResults asked = ask(probe, cluster_rules);
   if (asked.all_allowed()) return ok("leases can follow their slots to other nodes");
-  return judged(probe, asked, Status::warn,
-                contains(asked.refused, "+asking") ? "a lease can be lost while its slot moves to another node"
-                                                   : "the first request to each slot takes one more round trip");
+  Words risks;
+  if (contains(asked.refused, "+asking"))
+    risks.emplace_back("a lease can be lost while its slot moves to another node");
+  if (risks.empty() || contains(asked.refused, "+cluster|slots")) {
+    risks.emplace_back(
+        "clients cannot notice that a node belongs to another cluster, so a lease can have two holders, and they open "
+        "many connections in an outage");
+  }
+  return judged(probe, asked, Status::warn, fmt::format("{}", fmt::join(risks, "; ")));
 }
 
 Verdict name(Probe& probe) {

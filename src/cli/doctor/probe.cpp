@@ -1,6 +1,7 @@
 #include "cli/doctor/probe.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>
@@ -66,11 +67,20 @@ Verdict Probe::unknown(const std::string& before) const {
   Verdict verdict = doctor::unknown(before + last_error_.why);
   verdict.rule = last_error_.rule;
   if (!last_error_.rule.empty()) {
-    verdict.fix = fmt::format("`ACL SETUSER {} {}`, to allow this check", context_.user(), last_error_.rule);
+    verdict.fix = advise_rules({last_error_.rule});
   } else if (last_error_.hung_up) {
     verdict.fix = "run doctor against the server itself, not a proxy that forwards only some commands";
   }
   return verdict;
+}
+
+std::string Probe::advise_rules(const std::set<std::string>& rules) const {
+  if (!rules.contains("+config|get"))
+    return fmt::format("`ACL SETUSER {} {}`, so that doctor can check this", context_.user(), fmt::join(rules, " "));
+  return fmt::format(
+      "create a user for operators, with this user's rules and {}, and run doctor as that one. Applications must not "
+      "have it, because CONFIG GET shows passwords",
+      fmt::join(rules, " "));
 }
 
 Millis Probe::op_timeout() const {

@@ -130,6 +130,8 @@ class Probe {
   /// Advice to change settings that managed services do not let their customers change. If the server may be managed,
   /// the advice begins with `managed`, which says what a customer can do instead.
   std::string advise_settings(const Names& settings, std::string_view managed);
+  /// Advice on how to get the ACL rules, such as "+info", that doctor needs for its own checks.
+  std::string advise_rules(const std::set<std::string>& rules) const;
   /// Returns the settings that must change before the server is durable, which means that it has each write on disk
   /// before it replies. Each is given as "name value", so a durable server has none. Returns nothing if the server
   /// hides a setting and all the others are right.

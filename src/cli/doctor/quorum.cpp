@@ -191,14 +191,18 @@ Verdict clocks(Quorum& quorum) {
     if (&clock != &*slow) each.push_back(fmt::format("{} by {}", clock.server, show(ahead(clock))));
   }
   const std::string found = fmt::format("{} apart: ahead of {} are {}", spread, slow->server, listed(each));
-  const std::string fix = quorum.advise("run chrony or ntpd on all of them", "report the difference to your provider");
+  const std::string fix =
+      quorum.advise("run chrony or ntpd on all of them, set to slew the clock and never step it while the server runs",
+                    "report the difference to your provider");
   if (ahead(*fast) >= quorum.context.fence_retention()) {
     return fail(
         found,
         "that is more than --fence-retention (ClientOptions::fence_retention), so fencing tokens can go backwards",
         fix);
   }
-  return warn(found, "the servers choose different fences, so most leases take a second round trip to agree on one",
+  return warn(found,
+              "if a server loses its data, fencing tokens can go backwards. Most leases also take a second round trip "
+              "to agree on a fence",
               fix);
 }
 

@@ -15,6 +15,9 @@ constexpr std::string_view cut_off =
     "holders";
 constexpr std::string_view acks =
     "ClientOptions::acks makes clients wait until replicas have the lease, so that a failover rarely loses it";
+// A primary that has been replaced lacks its replicas too, and must not be made to accept writes again.
+constexpr std::string_view find_replicas =
+    "check whether a failover has replaced this primary. If so, use the new one. If not, bring the replicas back";
 constexpr std::string_view upgrade =
     "upgrade to Redis 7.0 or newer or to Valkey, which apply min-replicas-to-write to scripts as well";
 
@@ -52,11 +55,10 @@ Verdict replicas(Probe& probe) {
                                      : "none of the replicas that min-replicas-to-write requires";
     if (!*obeyed) {
       return warn(found + ", and leases are granted anyway: this server lets scripts write", std::string(cut_off),
-                  fmt::format("bring the replicas back, and {}", upgrade));
+                  fmt::format("{}. Then {}", find_replicas, upgrade));
     }
-    return fail(
-        found, "the server refuses all writes (NOREPLICAS): nothing is granted, renewed or released",
-        "bring the replicas back, or " + probe.advise_settings({fmt::format("min-replicas-to-write {}", *good)}));
+    return fail(found, "the server refuses all writes (NOREPLICAS): nothing is granted, renewed or released",
+                std::string(find_replicas));
   }
   const std::string replicas = counted(*count, "replica");
   if (!wanted && !good) {

@@ -97,14 +97,13 @@ Status worst_of(const Shown& shown) {
 
 using Probes = std::vector<const Probe*>;
 
-// Suggests one ACL SETUSER command that allows all the checks which these servers have denied.
+// Says in one line how to allow all the checks which these servers have denied.
 std::string missing_rules(const Shown& shown, const Probes& probes) {
   if (std::ranges::all_of(shown, [](const Finding* finding) { return finding->verdict.rule.empty(); })) return "";
   std::set<std::string> rules;
   for (const Probe* probe : probes) rules.insert(probe->missing_rules().begin(), probe->missing_rules().end());
   if (rules.contains("+info")) rules.erase("+role");  // INFO reports the role as well
-  return line("fix", fmt::format("`ACL SETUSER {} {}`, to allow these checks; or connect as another user",
-                                 probes.front()->context().user(), fmt::join(rules, " ")));
+  return line("fix", probes.front()->advise_rules(rules));
 }
 
 // Suggests a command line with --accept for the checks whose unknown results make doctor's exit code nonzero.
@@ -148,9 +147,7 @@ std::string how_to_reach(const Shown& shown, const Probes& probes) {
                   is_one ? "" : " and likewise on the others");
   if (fails_over) text += fmt::format(" {} replicas need the same settings for a failover.", is_one ? "Its" : "Their");
   if (probe.may_be_managed()) {
-    text +=
-        " A managed service may refuse them. There, add ACL rules to the user in your provider's console, and leave "
-        "out +config|get if it is not offered.";
+    text += " A managed service may refuse them. There, add ACL rules to the user in your provider's console.";
   }
   return wrapped_at(0, text);
 }

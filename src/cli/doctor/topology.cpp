@@ -164,10 +164,10 @@ Verdict connections(Probe& probe) {
   if (!used) return probe.unknown();
   const std::string found = fmt::format("{} of {} connections in use", *used, *limit);
   if (*used * 10 < *limit * 9) return ok(found);
-  return warn(found, "at maxclients the server rejects new clients, and running ones cannot reconnect",
-              "close idle connections, or raise the limit: " +
-                  probe.advise_settings({fmt::format("maxclients {}", *limit * 2)},
-                                        "choose a plan with more connections, or give leases their own server"));
+  return warn(
+      found, "at maxclients the server rejects new clients, and running ones cannot reconnect",
+      "close idle connections, or raise the limit: " +
+          probe.advise_settings({fmt::format("maxclients {}", *limit * 2)}, "choose a plan with more connections"));
 }
 
 }  // namespace

@@ -72,7 +72,9 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
       ->check(whole_number)
       ->envname("REDLEASE_ACKS")
       ->type_name("N");
-  app.add_option("--prefix", prefix_, "A prefix for every key")->envname("REDLEASE_PREFIX")->type_name("TEXT");
+  app.add_option("--prefix", prefix_, "A prefix for every key; must be the same for all clients")
+      ->envname("REDLEASE_PREFIX")
+      ->type_name("TEXT");
   add_duration(app, "--op-timeout", op_timeout_, "The timeout of one request; default a third of the ttl, at most 1s");
   app.add_option("--tls-ca", tls_.ca_file, "CA certificates (PEM) to trust instead of the system's")
       ->envname("REDLEASE_TLS_CA")
@@ -84,7 +86,7 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
       ->envname("REDLEASE_TLS_KEY")
       ->type_name("FILE");
   app.add_option("--tls-name", tls_.server_name,
-                 "The name expected in the server's certificate; default the URL's host")
+                 "The name expected in the certificate of every server and sentinel; default the URL's host")
       ->envname("REDLEASE_TLS_NAME")
       ->type_name("NAME");
   app.add_flag("--tls-any-name", tls_any_name_,

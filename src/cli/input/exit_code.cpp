@@ -2,12 +2,25 @@
 
 #include <fmt/format.h>
 
+#include <string>
+#include <utility>
+
 #include "cli/input/flags.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::cli {
 namespace {
 
 bool is_errc(const std::error_code& code) noexcept { return code.category() == make_error_code(Errc::busy).category(); }
+
+// The tool's first request must also connect, which at a distant server can use up the default timeout each time. The
+// error's code does not reveal every timeout, since it may also be `unknown_outcome` or `no_quorum`.
+std::string with_timeout_advice(std::string message) {
+  const bool has_timed_out = message.find(" in time") != message.npos;
+  const bool has_advice = message.find("--op-timeout") != message.npos;
+  if (!has_timed_out || has_advice) return message;
+  return detail::with_sentence(std::move(message), "If the server is far away, raise --op-timeout");
+}
 
 }  // namespace
 
@@ -33,7 +46,7 @@ Failure interrupted(int signal, std::string_view what) {
 }
 
 Failure failure(const Error& error) {
-  Failure converted(exit_for(error.code), code_name(error.code), user_message(error));
+  Failure converted(exit_for(error.code), code_name(error.code), with_timeout_advice(user_message(error)));
   converted.is_transient = !error.is_final();
   return converted;
 }

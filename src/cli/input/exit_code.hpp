@@ -18,7 +18,7 @@ enum class Exit : std::uint8_t {
   usage = 64,        ///< EX_USAGE: the command line is invalid
   not_a_lease = 65,  ///< EX_DATAERR: the key holds no lease, or the server lacks a needed feature
   unavailable = 69,  ///< EX_UNAVAILABLE: the request failed, and certainly had no effect
-  unknown = 74,      ///< EX_IOERR: the request was sent but got no reply, so it may have taken effect
+  unknown = 74,      ///< EX_IOERR: the request was sent but got no reply, so it may have run, or may still run
   busy = 75,         ///< EX_TEMPFAIL: another holder has the lease, or the wait timed out
   denied = 77,       ///< EX_NOPERM: the server refused the login or a command
   lost = 79,         ///< the lease was lost, or is not held

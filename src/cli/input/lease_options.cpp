@@ -102,7 +102,7 @@ void add_lease_options(CLI::App& app, LeaseOptions& options) {
 }
 
 void add_busy_exit(CLI::App& app, int& into) {
-  app.add_option("--busy-exit", into, "The exit code if the lease is busy; default 75. Use 0 under cron")
+  app.add_option("--busy-exit", into, "The exit code if the lease is busy; default 75")
       ->check(whole_number)
       ->check(CLI::Range(0, 255))
       ->type_name("CODE");
@@ -119,7 +119,7 @@ void throw_unless_released(ReleaseOutcome outcome, const Lease& lease) {
   switch (outcome) {
     case ReleaseOutcome::released: return;
     case ReleaseOutcome::not_held: throw not_held(lease.key().str(), lease.loss());
-    case ReleaseOutcome::unknown: throw Failure(Exit::unknown, "unknown_outcome", user_message(lease.last_error()));
+    case ReleaseOutcome::unknown: throw failure({Errc::unknown_outcome, lease.last_error().detail});
     case ReleaseOutcome::unavailable: throw failure(lease.last_error());
   }
 }

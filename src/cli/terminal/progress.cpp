@@ -55,7 +55,7 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
     // A free lease can be refused for a while, for example by servers of a quorum that have just restarted.
     line += "free, but not granted yet";
   } else if (info.may_be_data) {
-    line += "this key may be data, and never expires. Use another name or --prefix";
+    line += "this key may be data, and never expires. Find out which program writes it";
   } else if (is_shared(info)) {
     line += "held by " + holders_summary(info);
   } else {

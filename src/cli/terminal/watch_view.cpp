@@ -31,7 +31,8 @@ std::string sentence(const std::string& key, const Change& change) {
       own_fence(holder) == FencingToken{} ? "" : fmt::format(", fence {}", static_cast<std::uint64_t>(holder.fence));
   const std::string name = printable(key);
   if (change.may_be_data)
-    return name + " may be data: its value is not a redlease token, and it never expires. Use another name or a prefix";
+    return name +
+           " may be data: its value is not a redlease token, and it never expires. Find out which program writes it";
   switch (change.kind) {
     case ChangeKind::held: return fmt::format("{} held by {}{}", name, who, fence);
     case ChangeKind::acquired: return fmt::format("{} acquired by {}{}", name, who, fence);

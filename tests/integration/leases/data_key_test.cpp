@@ -52,8 +52,8 @@ TEST_P(DataKey, AcquireSaysThatAForeignValueWithoutExpiryMayBeData) {
   EXPECT_TRUE(result.busy()->may_be_data);
   const Error& error = result.error();
   EXPECT_TRUE(contains(error.detail, "may be data")) << error.detail;
-  EXPECT_TRUE(contains(error.detail, "lock:user:1")) << error.detail;
-  EXPECT_TRUE(contains(error.detail, "key_prefix")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "which program writes")) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "key_prefix")) << error.detail;
   EXPECT_FALSE(contains(error.detail, "private")) << error.detail;
 
   const LeaseInfo info = client.inspect(key).value();

@@ -56,7 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: shop}
             exp_annotations:
-              summary: "A server of shop may evict leases that are held. Run redlease doctor, and set maxmemory-policy to noeviction"
+              summary: "A server of shop may evict leases that are held. Run redlease doctor for the remedy"
 
   - name: An instance that connects does not hide one that is cut off. A server that is no longer tried is forgotten.
     interval: 1m

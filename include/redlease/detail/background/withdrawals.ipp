@@ -50,8 +50,8 @@ void Withdrawals::on_end(const PendingWithdrawal& withdrawal, const Error& why_n
   Error error{why_not.code, {}};
   if (why_not.code) {
     error.detail = fmt::format(
-        "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl at the "
-        "latest",
+        "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl, or "
+        "its min_hold if that is longer",
         in_quotes(withdrawal.key), backend_.server(), why_not.detail);
     event.kind = Event::Kind::withdraw_failed;
     event.error = &error;

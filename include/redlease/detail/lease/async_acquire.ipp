@@ -146,8 +146,8 @@ class AcquireOperation final : public Dispatcher::Operation {
 
   void complete_unknown(std::string_view why) noexcept {
     Error error{Errc::unknown_outcome,
-                fmt::format("acquire {} at {}: {}; the request is withdrawn in the background",
-                            in_quotes(request_.target.keys().front().str()), core_->server, why)};
+                fmt::format("acquire {} at {}: {}. {}", in_quotes(request_.target.keys().front().str()), core_->server,
+                            why, withdrawal_may_fail)};
     completion_.post(
         [owned = std::move(error)](Receiver<GuardResult>& receiver) { receiver.complete(Unknown{owned}); });
   }

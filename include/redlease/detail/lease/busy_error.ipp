@@ -60,11 +60,12 @@ std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view
 
 Error busy_error(const Busy& busy, const LeaseContext& context, const Share& wanted) {
   if (busy.may_be_data) {
-    return {Errc::busy,
-            fmt::format("lease {} at {} is busy, but that key may be data: its value is not a redlease token, and it "
-                        "never expires. A lease's name is a Redis key, so choose another name, such as {}, or set "
-                        "ClientOptions::key_prefix",
-                        in_quotes(context.key.str()), context.core->server, in_quotes("lock:" + context.key.str()))};
+    return {
+        Errc::busy,
+        fmt::format(
+            "lease {} at {} is busy, but that key may be data or another library's lock: its value is not a redlease "
+            "token, and it never expires. A lease's name is a Redis key, so find out which program writes that key",
+            in_quotes(context.key.str()), context.core->server)};
   }
   return {Errc::busy, fmt::format("lease {} at {} {}", in_quotes(context.key.str()), context.core->server,
                                   who_holds_it(busy, wanted, context.core->holder.get()))};

@@ -252,9 +252,8 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_failure(AcquireFailure
   if (failure.outcome == AcquireOutcome::busy) return Access::refused<Guard>(std::move(failure));
   // The loss has stopped the Wait, whose own error would blame a stop request that the caller never made.
   if (failure.outcome == AcquireOutcome::unavailable) return *std::move(loss);
-  return Unknown{
-      {Errc::unknown_outcome, fmt::format("{}. The request for {} got no reply, and is withdrawn in the background",
-                                          loss->error.detail, in_quotes(key().str()))}};
+  return Unknown{{Errc::unknown_outcome, fmt::format("{}. The request for {} got no reply. {}", loss->error.detail,
+                                                     in_quotes(key().str()), withdrawal_may_fail)}};
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {

@@ -88,9 +88,7 @@ Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {
     if (!left.has_value()) return named("reset", key, left.error());
     if (left.value().text.empty()) return true;
   }
-  return named(
-      "reset", key,
-      {Errc::busy, fmt::format("{} has a run in progress. Wait for its end, or break its lease", core->server)});
+  return named("reset", key, {Errc::busy, fmt::format("{} has a run in progress. Wait for its end", core->server)});
 }
 
 }  // namespace redlease::inline v0

@@ -4,11 +4,17 @@
 #include <cstdint>
 #include <optional>
 #include <stop_token>
+#include <string_view>
 
 #include "redlease/detail/lease/lease_state.hpp"
 #include "redlease/detail/plan/wait_plan.hpp"
 
 namespace redlease::inline v0::detail {
+
+// The last sentence of the error of an acquire whose outcome is unknown. It promises no withdrawal, because that needs
+// the server, and ends with the Client.
+inline constexpr std::string_view withdrawal_may_fail =
+    "Unless the request can be withdrawn, the lease may stay busy until it expires";
 
 // Why a caller waits. The observers are told if it need not get the lease, so that a healthy caller raises no alert.
 enum class Need : std::uint8_t {

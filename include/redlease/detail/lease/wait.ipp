@@ -145,7 +145,7 @@ AcquireFailure Wait::take_failure() {
 AcquireFailure Wait::latest_failure() {
   if (const auto* const in_doubt = std::get_if<InDoubt>(&latest_))
     return {AcquireOutcome::unknown,
-            {{Errc::unknown_outcome, with_sentence(in_doubt->error.detail, "It is withdrawn in the background")}}};
+            {{Errc::unknown_outcome, with_sentence(in_doubt->error.detail, withdrawal_may_fail)}}};
   if (auto* const busy = std::get_if<Busy>(&latest_))
     return {AcquireOutcome::busy, {busy_error(*busy, context_, share_)}, std::move(*busy)};
   return {AcquireOutcome::unavailable, {std::get<Error>(std::move(latest_))}};

@@ -40,7 +40,7 @@ std::optional<Error> eviction_risk_in(std::string_view info, const ServerConfig&
   return Error{
       Errc::unsupported,
       fmt::format("{} has maxmemory-policy {}: when its memory is full, it may evict a lease that is held, and "
-                  "grant it to a second client. Set the policy to noeviction",
+                  "grant it to a second client. Run redlease doctor for the remedy",
                   to.display, in_quotes(policy))};
 }
 

@@ -25,10 +25,12 @@ constexpr std::array<Row, 20> error_table{{
      "The server runs in protected mode: give it a password, and put that into the URL"},
     {"LOADING", {Errc::not_ready, Proof::not_executed}, "The server is loading its data: try again"},
     {"READONLY", {Errc::not_ready, Proof::not_executed}, "This is a replica: use the URL of its primary"},
-    {"OOM", {Errc::not_ready, Proof::not_executed}, "The server's memory is used up: raise maxmemory"},
+    {"OOM",
+     {Errc::not_ready, Proof::not_executed},
+     "The server's memory is used up: add memory, or move other data elsewhere"},
     {"NOREPLICAS",
      {Errc::not_ready, Proof::not_executed},
-     "The server has fewer replicas than it must have: start them, or lower min-replicas-to-write"},
+     "The server has fewer replicas than it must have: check first whether a failover has replaced it"},
     {"UNBLOCKED", {Errc::not_ready, Proof::may_have_run}, "The server has just become a replica: try again"},
     {"MASTERDOWN",
      {Errc::not_ready, Proof::not_executed},
@@ -49,7 +51,7 @@ constexpr std::array<Row, 20> error_table{{
     {"CROSSSLOT", {Errc::unsupported, Proof::not_executed}, "Names with these braces can not be leased on a cluster"},
     {"WRONGTYPE",
      {Errc::not_a_lease, Proof::not_executed},
-     "That key is used for something else, and may be data. Choose another name or a prefix"},
+     "That key is used for something else, and may be data. Find out which program writes it"},
     {"NOPROTO", {Errc::unsupported, Proof::not_executed}, ""},
 }};
 

@@ -113,7 +113,9 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
   std::string advice;
   const std::vector<std::string> names = host_names_in(stream.server_certificate());
   if (!names.empty()) advice = fmt::format(". Its names include '{}'", fmt::join(names, "', '"));
-  advice += ". If this is the right server, set TlsOptions::server_name to a name that its certificate has";
+  advice +=
+      ". If this is the right server, set TlsOptions::server_name to a name that is in the certificates of all your "
+      "servers and sentinels";
   if (options.ca_file.empty()) return advice;
   return advice + fmt::format(
                       ". If no name fits, and the authority in '{}' signs only for servers that you trust, use "

@@ -1,7 +1,9 @@
 // Tests the tool's commands acquire, renew and release.
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <sys/wait.h>
 
+#include <cstdlib>
 #include <nlohmann/json.hpp>
 
 #include "framework/servers/raw_client.hpp"
@@ -38,6 +40,37 @@ TEST_F(ToolAcquire, AcquirePrintsOnlyTokenAndKeepsLease) {
   EXPECT_EQ(result.err, "");
   EXPECT_EQ(result.out, raw_.get("nightly").value() + "\n");
   EXPECT_GT(raw_.pttl("nightly"), 50'000);
+}
+
+TEST_F(ToolAcquire, ExampleInTheHelpEndsItsScriptIfTheLeaseIsBusy) {
+  const std::string help = run({"acquire", "--help"}).out;
+  const std::size_t begin = help.find('\n', help.find("Example:"));
+  const std::string example = help.substr(begin, help.find("\n\n", begin) - begin);
+  const std::string script = "redlease() { '" REDLEASE_TOOL "' --url '" + server_.unix_url() +
+                             "' --op-timeout 10s \"$@\"; }" + example + "\nredlease acquire next-line >/dev/null";
+  const auto exit_code_of = [](const std::string& lines) {
+    const int status = std::system(lines.c_str());
+    return WEXITSTATUS(status);
+  };
+
+  acquired("deploy");
+  EXPECT_EQ(exit_code_of(script), 75);
+  EXPECT_FALSE(raw_.exists("next-line"));
+
+  raw_.flushall();
+  EXPECT_EQ(exit_code_of(script + "\nredlease release deploy"), 0);
+  EXPECT_TRUE(raw_.exists("next-line"));
+}
+
+TEST_F(ToolAcquire, TimeoutAtADistantServerNamesItsOption) {
+  FaultProxy proxy(server_.url());
+  proxy.delay(130ms);
+  // The first timeout ends during the handshake, and the second after the request was sent.
+  for (const char* const timeout : {"200ms", "500ms"}) {
+    const auto result =
+        run_tool({"acquire", "far", "--op-timeout", timeout}, {.url = proxy.url(), .exact_arguments = true});
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "--op-timeout", result.err);
+  }
 }
 
 TEST_F(ToolAcquire, AcquireJsonHasTokenFenceAndValidity) {

@@ -60,7 +60,10 @@ TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
       EXPECT_EQ(before.status(rule), "ok") << before.finding(rule);
     }
   }
-  EXPECT_EQ(apply_advice(before, missing.check, raw, url), 1) << before.finding(missing.check);
+  // CONFIG GET shows passwords, so no command in the advice may allow it. We treat this user as the operators' own.
+  const bool is_for_operators = missing.rule == "+config|get";
+  EXPECT_EQ(apply_advice(before, missing.check, raw, url), is_for_operators ? 0 : 1) << before.finding(missing.check);
+  if (is_for_operators) raw.command({"ACL", "SETUSER", "limited", missing.rule});
   const DoctorReport after = run_doctor(url, {"--prefix", "billing:"});
   EXPECT_EQ(after.status(missing.check), "ok") << after.finding(missing.check);
   EXPECT_EQ(after.json.at("summary").at("refused_commands"), 0) << after.json;

@@ -82,9 +82,16 @@ const std::vector<Bad>& bad_deployments() {
        "memory.evictions",
        "warn",
        "keys since the server started",
+       command({"CONFIG", "SET", "maxmemory-policy", "noeviction"})},
+      {"AlmostFull",
+       {"maxmemory 3mb"},
+       filled("used_memory"),
        {},
-       2},
-      {"AlmostFull", {"maxmemory 3mb"}, filled("used_memory"), {}, "memory.free", "warn", "of 3.0 MiB used"},
+       "memory.free",
+       "warn",
+       "of 3.0 MiB used",
+       command({"CONFIG", "SET", "maxmemory", "6mb"}),
+       0},
       {"NoPersistence", {}, nothing(), {}, "durability.persistence", "fail", "none"},
       {"EverySecond",
        {"appendonly yes", "appendfsync everysec"},
@@ -124,7 +131,6 @@ const std::vector<Bad>& bad_deployments() {
        "warn",
        "writes are still accepted",
        [](RedisServer& server, RawClient& raw) { raw.config_set("dir", server.dir()); }},
-      {"TooFewReplicas", {"min-replicas-to-write 1"}, nothing(), {}, "replication.replicas", "fail", "0 of the 1"},
       {"JustRestarted",
        {},
        [](RedisServer& server, RawClient&) { server.restart(); },
@@ -208,6 +214,18 @@ INSTANTIATE_TEST_SUITE_P(Rows, DoctorDeployment, ::testing::ValuesIn(bad_deploym
                          [](const auto& row) { return row.param.name; });
 
 void PrintTo(const Bad& bad, std::ostream* out) { *out << bad.name; }
+
+TEST(DoctorDeployments, TooFewReplicasAreReportedUntilOneIsBack) {
+  const RedisServer server({"min-replicas-to-write 1", "repl-diskless-sync-delay 0"});
+  RawClient raw(server.unix_url());
+  const DoctorReport report = run_doctor(server.unix_url());
+  expect_finding(report, "replication.replicas", "fail", "0 of the 1");
+  EXPECT_NE(report.status("lease.scratch"), "warn") << report.finding("lease.scratch");
+  // A primary that has been replaced looks the same, so the advice must not make this server accept writes.
+  EXPECT_EQ(apply_advice(report, "replication.replicas", raw, server.unix_url()), 0);
+  const RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});
+  expect_fixed(server.unix_url(), "replication.replicas");
+}
 
 TEST(DoctorDeployments, LoadingServerIsReportedAndPassesOnceLoaded) {
   RedisServer server({"key-load-delay 4000", "loading-process-events-interval-bytes 1024", "rdbcompression no"});

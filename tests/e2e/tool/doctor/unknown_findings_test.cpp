@@ -35,9 +35,11 @@ TEST_F(DoctorUnknownFindings, LeaseOnlyUserDoesNotPassAllChecks) {
   expect_unknown(report,
                  {"topology.product", "topology.mode", "topology.role", "memory.policy", "durability.persistence"});
   EXPECT_EQ(report.status("lease.cycle"), "ok");
-  // The report suggests a single command that grants all missing rules.
+  // The report names all missing rules at once, and does not give them to the application's user.
   const auto reported = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
-  EXPECT_NE(reported.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << reported;
+  EXPECT_NE(reported.find("for operators, with this user's rules and +config|get +info +scan"), std::string::npos)
+      << reported;
+  EXPECT_EQ(reported.find("ACL SETUSER"), std::string::npos) << reported;
   raw_.command({"ACL", "SETUSER", "limited", "+config|get", "+info", "+scan"});
   const DoctorReport granted = run_doctor(url_, {"--accept", accepted_checks});
   EXPECT_EQ(granted.exit, 0) << granted.json;

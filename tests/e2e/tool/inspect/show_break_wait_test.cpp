@@ -178,7 +178,7 @@ TEST_F(ToolShow, EveryCommandSaysThatAKeyMayBeDataAndLeavesItAlone) {
     const std::string said = result.out + result.err;
     EXPECT_EQ(result.exit, exit_code) << said;
     EXPECT_NE(said.find("may be data"), std::string::npos) << said;
-    EXPECT_NE(said.find("prefix"), std::string::npos) << said;
+    EXPECT_NE(said.find("which program writes"), std::string::npos) << said;
     EXPECT_EQ(said.find("private"), std::string::npos) << said;
     EXPECT_EQ(raw_.get("user:1"), data) << command[0];
   }

@@ -124,14 +124,14 @@ Error foreign_value(std::string_view server, long long remaining_ms) {
   if (remaining_ms < 0) {
     return {Errc::not_a_lease,
             fmt::format("the key at {} may be data: its value is not a redlease token, and it never expires. It was "
-                        "left alone. Give your lease another name or a prefix. If you are sure that the key is a "
-                        "lock, delete it with BreakMode::force",
+                        "left alone. Find out which program writes it. Use BreakMode::force only for a lock whose "
+                        "users have all stopped",
                         server)};
   }
   return {Errc::not_a_lease,
           fmt::format("the value of the key at {} is not a redlease token, so it was left alone. It is another "
-                      "library's lock or data, and expires in {} ms. If you are sure that it is a lock, delete it "
-                      "with BreakMode::force",
+                      "library's lock or data, and expires in {} ms. Use BreakMode::force only for a lock whose users "
+                      "have all stopped",
                       server, remaining_ms)};
 }
 
