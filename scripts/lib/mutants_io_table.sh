@@ -1074,15 +1074,19 @@ mutant 'a lease that is handed over needs its acks' backend/redis/redis_queue.ip
 mutant "a release on another connection does not settle a quorum's failed attempt" backend/quorum/quorum_acquire.ipp \
   's/ || result->connection != round.requests.connection(result->index)//' \
   quorum_virtual_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
-mutant 'distant rivals pause for different times' backend/quorum/quorum_acquire.ipp 's/(released_at, attempt_took)/(released_at, {})/' \
+mutant 'distant rivals pause for different times' backend/quorum/quorum_acquire.ipp 's/(released_at, round_trip)/(released_at, {})/' \
   quorum_virtual_test QuorumSplitVotes.OneOfSeveralDistantClientsWins
 mutant 'the release before a retry may be slower than the attempt' backend/quorum/quorum_acquire.ipp 's/attempt_took + Millis(10)/attempt_took/' \
   quorum_virtual_test QuorumSplitVotes.ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt
+mutant 'the time to connect does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(attempt_took, longest)/attempt_took/' \
+  quorum_virtual_test QuorumSplitVotes.NewClientsHaveAWinnerAlthoughTheyConnectSlowly
+mutant 'pauses do not push a retry to the timeout' backend/quorum/quorum_acquire.ipp '/backoff.on_pause/d' \
+  quorum_virtual_test QuorumSplitVotes.PausesLeaveTimeToSpare
 mutant 'no retry starts just before the timeout' backend/quorum/quorum_acquire.ipp 's/expired(retries)/expired(cancellation)/' \
   quorum_virtual_test QuorumSplitVotes.HeldLeaseIsBusyInTimeWhileAServerOfItsHolderFails
 mutant 'a stop request ends the pause before a retry' backend/quorum/quorum_acquire.ipp 's/pause, retries)/pause)/' \
   quorum_virtual_test QuorumSplitVotes.StopRequestEndsAPause
-mutant 'pauses do not count as a round trip' backend/quorum/quorum_acquire.ipp '/round_trip.record/s/begun/connected/' \
+mutant 'pauses do not count as a round trip' backend/quorum/quorum_acquire.ipp '/round_trip.record/s/attempt_took/now - connected/' \
   quorum_virtual_test QuorumSplitVotes.PausesDoNotProlongAWait
 mutant 'each request of a waiter at a quorum has a new token' backend/quorum/quorum_acquire.ipp '/if (waiter.has_requested) waiter.token = /d' \
   quorum_virtual_test QuorumLimits.WaiterUsesFreshTokenForEachRequest

@@ -120,11 +120,13 @@ rounds 'a contended attempt waits for the others for at least 10 ms' 's/min_stra
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
 rounds 'a later answer does not extend a contended attempt' 's/straggler_deadline_ == Deadline::max() \&\& //' \
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
-rounds 'the pause after split votes grows with the distance' 's/4 \* attempt_took/0 * attempt_took/' \
+rounds 'the pause after split votes grows with the distance' 's/4 \* round_trip/0 * round_trip/' \
   PauseAfterSplitVotesGrowsWithTheAttemptsAndTheDistance
-rounds 'a retry has twice the time of the last attempt' 's/2 \* attempt_took/attempt_took/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt
+rounds 'a retry has time for two round trips' 's/2 \* round_trip/round_trip/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt
 rounds "a retry has a third of the call's time" 's/begun_) \/ 3/begun_) * 0/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt
-rounds 'a pause ends in time for a retry' 's/return std::min(wanted, .*/return wanted;/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt
+rounds 'a call that has not paused may retry late' 's/clamp(paused_, /max(/' RetriesEndSoonerAfterLongPauses
+rounds 'no retry starts with less than a round trip left' 's/clamp(paused_, round_trip, /min(paused_, /' RetriesEndSoonerAfterLongPauses
+rounds 'a pause ends in time for a retry' 's/, spare_time)/, 9 * spare_time)/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt
 
 waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*//' \
   WaiterSendsFirstRequestEvenPastDeadline

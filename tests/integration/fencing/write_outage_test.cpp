@@ -1,6 +1,7 @@
 // Tests in each topology that a holder who repeats a failed fenced_set() loses no write in a network outage.
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/sim/kernel/network.hpp"
+#include "framework/test_kit.hpp"
 
 namespace redlease::each_backend {
 namespace {
@@ -13,9 +14,8 @@ TEST_P(WriteOutage, RetransmittedWriteDoesNotReplaceLaterOnes) {
   ASSERT_TRUE(write("1").value().accepted);
   for (const auto& socket : sim::connections(sim::Host::current())) socket->stall(10s);
   ASSERT_EQ(write("2").error().code, Errc::unknown_outcome);
-  for (const char* const value : {"2", "3", "4", "5"}) {
-    while (!write(value).has_value()) sleep_for(10ms);
-  }
+  for (const char* const value : {"2", "3", "4", "5"})
+    ASSERT_TRUE(eventually([&] { return write(value).has_value(); }));
 
   sim::Node& server = servers.primary(servers.shard_of("count"));
   bool has_arrived = false;

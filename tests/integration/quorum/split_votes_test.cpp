@@ -25,11 +25,15 @@ struct Sites {
     for (std::size_t i = 0; i < count; ++i) routes.emplace_back(servers[i].url()).delay(round_trip / 2);
   }
 
-  // Returns a connected Client that is beside this server.
-  Client client_at(std::size_t site) {
+  // Returns a Client that is beside this server, and has not connected yet.
+  Client new_client_at(std::size_t site) {
     std::vector<std::string> urls;
     for (std::size_t i = 0; i < servers.size(); ++i) urls.push_back(i == site ? servers[i].url() : routes[i].url());
-    Client client(quorum_url(urls), without_quarantine());
+    return Client(quorum_url(urls), without_quarantine());
+  }
+  // Returns a connected Client that is beside this server.
+  Client client_at(std::size_t site) {
+    Client client = new_client_at(site);
     (void)acquire_lease(client, "loads the scripts");
     std::this_thread::sleep_for(1s);
     return client;
@@ -82,6 +86,53 @@ TEST(QuorumSplitVotes, OneClientWinsWhileAServerIsDown) {
   expect_winners(5, 4, 30ms);
 }
 
+// The first attempt must wait for the connections, and so takes more than a third of the timeout.
+TEST(QuorumSplitVotes, NewClientsHaveAWinnerAlthoughTheyConnectSlowly) {
+  Sites sites(3, 140ms);
+  (void)sites.client_at(0);
+  int won = 0;
+  for (int race = 0; race < 30; ++race) {
+    const std::vector<Client> clients{sites.new_client_at(0), sites.new_client_at(1), sites.new_client_at(2)};
+    if (winners_of_race(clients, fmt::format("job:{}", race)) == 1) ++won;
+  }
+  EXPECT_GE(won, 15);
+}
+
+// The lease is held at the second server until its first reply, and the third server is down.
+class QuorumRetry : public ::testing::Test {
+ protected:
+  QuorumRetry() {
+    sites.take_down(2);
+    (void)client.try_acquire<Lease>("notices that a server is down");
+    std::this_thread::sleep_for(1s);
+    RawClient(sites.servers[1].url()).command({"SET", "job", "a rival", "PX", "20"});
+  }
+
+  Sites sites{3, 30ms};
+  const Client client{sites.client_at(0)};
+};
+
+TEST_F(QuorumRetry, LateRetryCanStillWin) {
+  sites.routes[1].withhold_replies();
+  const std::jthread end_of_stall([&] {
+    std::this_thread::sleep_for(700ms);
+    sites.routes[1].heal();
+  });
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
+}
+
+// A majority has granted the retry, so `busy` would be wrong, although the attempt before it found a rival.
+TEST_F(QuorumRetry, LateRetryWithoutAReplyIsUnknownAndLeavesNoKey) {
+  const std::jthread outage([&] {
+    std::this_thread::sleep_for(40ms);
+    sites.routes[1].withhold_replies();
+  });
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.op_timeout = 80ms})), AcquireOutcome::unknown);
+  EXPECT_TRUE(RawClient(sites.servers[1].url()).exists("job")) << "the retry was granted";
+  std::this_thread::sleep_for(1s);
+  for (const std::size_t site : {0U, 1U}) EXPECT_FALSE(RawClient(sites.servers[site].url()).exists("job"));
+}
+
 // Only a distant server grants the first attempt, so the release takes a whole round trip too.
 TEST(QuorumSplitVotes, ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt) {
   Sites sites(3, 30ms);
@@ -103,9 +154,23 @@ TEST(QuorumSplitVotes, HeldLeaseIsBusyInTimeWhileAServerOfItsHolderFails) {
     hangs ? sites.routes[2].stall() : sites.take_down(2);
     for (Millis timeout = 1s; timeout >= 100ms; timeout -= 30ms) {
       const Deadline deadline = LeaseClock::now() + timeout;
-      EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.op_timeout = timeout})), AcquireOutcome::busy);
+      const auto result = client.try_acquire<Lease>("job", {.op_timeout = timeout});
+      EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << timeout.count() << " ms: " << describe(result);
       EXPECT_LT(LeaseClock::now(), deadline + 1ms);
     }
+  }
+}
+
+// A try that ended just before its timeout would become `unknown` if one reply were a little late.
+TEST(QuorumSplitVotes, PausesLeaveTimeToSpare) {
+  Sites sites(3, 80ms);
+  const Client client = sites.client_at(0);
+  sites.hold_job();
+  sites.take_down(2);
+  for (int call = 0; call < 20; ++call) {
+    const Deadline begun = LeaseClock::now();
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.op_timeout = 1s})), AcquireOutcome::busy);
+    EXPECT_LT(LeaseClock::now(), begun + 850ms);
   }
 }
 
@@ -117,7 +182,7 @@ TEST(QuorumSplitVotes, PausesDoNotProlongAWait) {
   for (int call = 0; call < 10; ++call) {
     const Deadline end = LeaseClock::now() + 2s;
     EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.wait = 2s})), AcquireOutcome::busy);
-    EXPECT_LT(LeaseClock::now(), end + 50ms + 2 * 30ms);
+    EXPECT_LT(LeaseClock::now(), end + 50ms + 3 * 30ms);
   }
 }
 

@@ -349,10 +349,18 @@ TEST(QuorumRound, PauseAfterSplitVotesGrowsWithTheAttemptsAndTheDistance) {
 
 TEST(QuorumRound, PauseAfterSplitVotesLeavesTimeForTheNextAttempt) {
   SplitVoteBackoff backoff(begun, begun + 900ms);
-  EXPECT_EQ(backoff.retry_deadline(30ms), begun + 600ms);
-  EXPECT_EQ(backoff.retry_deadline(200ms), begun + 500ms);
+  EXPECT_EQ(backoff.next_limit(begun + 550ms, 30ms), 50ms);
   EXPECT_EQ(backoff.next_limit(begun + 400ms, 200ms), 100ms);
-  EXPECT_EQ(backoff.next_limit(begun + 600ms, 200ms), 0ms);
+  EXPECT_EQ(backoff.next_limit(begun + 600ms, 200ms), 2ms);
+}
+
+TEST(QuorumRound, RetriesEndSoonerAfterLongPauses) {
+  SplitVoteBackoff backoff(begun, begun + 900ms);
+  EXPECT_EQ(backoff.retry_deadline(30ms), begun + 870ms);
+  backoff.on_pause(100ms);
+  EXPECT_EQ(backoff.retry_deadline(30ms), begun + 800ms);
+  backoff.on_pause(250ms);
+  EXPECT_EQ(backoff.retry_deadline(30ms), begun + 600ms);
 }
 
 }  // namespace

@@ -177,21 +177,26 @@ class AcquireRound {
   std::array<Node, max_nodes> nodes_{};
 };
 
-// Decides when a call tries again after competing clients have split the votes. `attempt_took` is always the duration
-// of the attempt that has just failed.
+// Decides when a call tries again after competing clients have split the votes. `round_trip` is always the time that
+// the failed attempt has spent on the network.
 class SplitVoteBackoff {
  public:
   // The call's first attempt starts at `begun`, and the call must return by `deadline`.
   SplitVoteBackoff(Deadline begun, Deadline deadline) noexcept : begun_(begun), deadline_(deadline) {}
 
-  // Returns the time from which it is too late to start another attempt.
-  Deadline retry_deadline(LeaseClock::duration attempt_took) const noexcept;
   // Returns the upper limit of a random pause that begins `now`.
-  LeaseClock::duration next_limit(Deadline now, LeaseClock::duration attempt_took) noexcept;
+  LeaseClock::duration next_limit(Deadline now, LeaseClock::duration round_trip) noexcept;
+  // Records the pause that the caller has chosen.
+  void on_pause(LeaseClock::duration pause) noexcept { paused_ += pause; }
+  // Returns the time from which it is too late to start another attempt.
+  Deadline retry_deadline(LeaseClock::duration round_trip) const noexcept;
 
  private:
+  LeaseClock::duration reserve(LeaseClock::duration round_trip) const noexcept;
+
   const Deadline begun_, deadline_;
   Backoff backoff_{std::chrono::microseconds(500), Millis(32)};
+  LeaseClock::duration paused_{};
 };
 
 }  // namespace redlease::inline v0::detail

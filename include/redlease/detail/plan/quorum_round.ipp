@@ -145,17 +145,26 @@ AcquireRound::Outcome AcquireRound::outcome() const noexcept {
   return leading_holder().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
 }
 
-// An attempt that runs into the call's deadline would turn the outcome `busy` into `unknown`. So we leave it twice the
-// time of the last one, and at least a third of the call's time, which covers delays in a busy process.
-Deadline SplitVoteBackoff::retry_deadline(LeaseClock::duration attempt_took) const noexcept {
-  return deadline_ - std::max(2 * attempt_took, time_left(deadline_, begun_) / 3);
+// Returns the time that a long pause must leave for the next attempt, because an attempt that runs into the call's
+// deadline turns the outcome `busy` into `unknown`. The attempt may need a second round trip to agree on the fence, and
+// a third of the call's time covers delays in a busy process.
+LeaseClock::duration SplitVoteBackoff::reserve(LeaseClock::duration round_trip) const noexcept {
+  return std::max(2 * round_trip, time_left(deadline_, begun_) / 3);
 }
 
 // A client wins if its requests reach the servers before its rivals try again. So their pauses must differ by more than
 // the time on the network, and the limit has to grow with the distance.
-LeaseClock::duration SplitVoteBackoff::next_limit(Deadline now, LeaseClock::duration attempt_took) noexcept {
-  const LeaseClock::duration wanted = std::max(backoff_.next(), 4 * attempt_took);
-  return std::min(wanted, time_left(retry_deadline(attempt_took), now));
+LeaseClock::duration SplitVoteBackoff::next_limit(Deadline now, LeaseClock::duration round_trip) noexcept {
+  const LeaseClock::duration spare_time = time_left(deadline_ - reserve(round_trip), now);
+  const LeaseClock::duration for_distance = std::min(4 * round_trip, spare_time);
+  return std::max(backoff_.next(), for_distance);
+}
+
+// A call that has paused for long has had its chance, and stops at the reserve. But one that has hardly paused is late
+// for another reason, such as a slow connect. If it gave up, nobody might win, so it goes on while a round trip is
+// left.
+Deadline SplitVoteBackoff::retry_deadline(LeaseClock::duration round_trip) const noexcept {
+  return deadline_ - std::clamp(paused_, round_trip, reserve(round_trip));
 }
 
 }  // namespace redlease::inline v0::detail

@@ -156,6 +156,15 @@ class AcquireAttempt {
   bool quarantined_{false};  // At least one server was not asked, because it has started too recently.
 };
 
+// Returns how much of an attempt's duration is due to the distance of the servers. The rest was spent on connecting, or
+// on a server that stalled, and says little about the next attempt.
+LeaseClock::duration round_trip_of(LeaseClock::duration attempt_took, QuorumServers& servers) noexcept {
+  LeaseClock::duration longest{};
+  for (std::size_t i = 0; i < servers.size(); ++i)
+    longest = std::max(longest, servers[i].node.commands.round_trip().known());
+  return std::min(attempt_took, longest);
+}
+
 }  // namespace
 
 Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Cancellation& cancellation) {
@@ -226,6 +235,9 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
     attempts_against_holder = same_holder ? attempts_against_holder + 1 : 1;
     const bool is_last_attempt =
         loop().expired(cancellation) || attempts_against_holder == max_attempts_against_one_holder;
+    // A waiter may outlast its wait by a few round trips, so it must not take our pauses for time on the network.
+    const LeaseClock::duration attempt_took = now - begun;
+    if (contended) waiter.round_trip.record(attempt_took);
 
     if (outcome == Outcome::unknown && (is_last_attempt || !contended)) {
       // The caller will withdraw the token. We record which servers that withdrawal has to reach.
@@ -243,13 +255,14 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
       // Before retrying, we release the lease at the servers that granted it. This release may take 10 ms longer than
       // the attempt took. If a server does not confirm it in time, we report the lease as busy, and a caller that waits
       // will try again with a new token.
-      const LeaseClock::duration attempt_took = now - begun;
       const Cancellation soon{std::min(cancellation.deadline, now + attempt_took + Millis(10)), cancellation.stop};
       const bool reusable = co_await release_for_retry(request, attempt.round, soon);
       if (reusable) {
+        const LeaseClock::duration round_trip = round_trip_of(attempt_took, servers_);
         const Deadline released_at = loop().now();
-        const LeaseClock::duration pause = loop().random_below(backoff.next_limit(released_at, attempt_took));
-        const Cancellation retries{backoff.retry_deadline(attempt_took), cancellation.stop};
+        const LeaseClock::duration pause = loop().random_below(backoff.next_limit(released_at, round_trip));
+        backoff.on_pause(pause);
+        const Cancellation retries{backoff.retry_deadline(round_trip), cancellation.stop};
         co_await loop().sleep_until(released_at + pause, retries);
         if (!loop().expired(retries)) continue;
       }
@@ -264,8 +277,6 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
                   .unanswered = unanswered},
                  attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
-    // A waiter may outlast its wait by a few round trips, so this sample must not include the earlier attempts.
-    waiter.round_trip.record(loop().now() - begun);
     waiter.holder_age = attempt.holder_age;
     co_return attempt.busy();
   }
