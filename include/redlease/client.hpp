@@ -147,14 +147,14 @@ class REDLEASE_EXPORT Client {
   /// The server checks up to 512 waiters for each call. To ask often who holds a lease, use current_leader() instead.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
-  /// Takes the lease from its holder, who learns of it at the next renewal. That stops no work, so first make sure that
-  /// the holder's work has ended. Returns whether there was a holder. Takes at most ClientOptions::call_timeout. Throws
-  /// std::invalid_argument if prefix and name together are no valid LeaseKey.
+  /// Takes the lease from its holder, who learns of it at the next renewal. The next holder can start at once, so first
+  /// make sure that this one's work has ended. Returns whether there was a holder. Takes at most
+  /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   ///
   /// A name is a Redis key, so it may hold the application's data. If the key's value is not an owner token of
-  /// redlease, the call leaves the key alone and fails with Errc::not_a_lease. To remove another library's lock, pass
-  /// BreakMode::force. Even that never deletes an empty string, a string of more than 256 bytes, or a foreign key of
-  /// another type, such as a hash or a list.
+  /// redlease, the call leaves the key alone and fails with Errc::not_a_lease. To remove another library's lock whose
+  /// users have all stopped, pass BreakMode::force. Even that never deletes an empty string, a string of more than 256
+  /// bytes, or a foreign key of another type, such as a hash or a list.
   ///
   /// A break that got no reply may still arrive later, and remove the next holder, so prefer the overload with a fence.
   /// At a quorum, even a successful break can do that at a server that was unreachable.

@@ -20,7 +20,8 @@ namespace redlease::inline v0 {
 /// on `stop`. The guard's fence is the number of this leader's term.
 ///
 /// That fence orders the leaders, but not the writes of one leader (see FencingToken). After a write has timed out,
-/// throw LeaseLost to end the term, and read with the new fence when `work` is called again.
+/// end the term with `throw LeaseLost({Errc::lost, "a write timed out"})`, and read with the new fence when `work` is
+/// called again.
 ///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
 /// Here its default of zero means no limit. LeaseOptions::long_lived is always set. To have a leader replaced when its

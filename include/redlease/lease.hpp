@@ -72,7 +72,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   ///     if (lease.renew(10min) == RenewOutcome::renewed) import_large_file();
   ///
   /// If the server can fail over, this needs ClientOptions::acks. Otherwise a failover can undo the renewal unnoticed,
-  /// and the lease has a second holder for the rest of that time.
+  /// and the lease may have a second holder for the rest of that time.
   ///
   /// No renewal shortens a lease, so deadline() stays if it is later already. The time applies to this call only, and
   /// renew() goes on asking for LeaseOptions::ttl. At a quorum, the outcome is `unavailable` if `ttl` is longer than
@@ -90,8 +90,9 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// Whatever the outcome, nobody may adopt or renew the token afterwards, since the release may still arrive.
   ReleaseOutcome release() noexcept;
 
-  /// Gives up the lease without telling the server, which keeps it until its ttl. Call it before another process takes
-  /// over the token (Client::adopt). Otherwise the destructor sends a release, and the token must not be used again.
+  /// Gives up the lease without telling the server, which keeps it until it expires. Call it before another process
+  /// takes over the token (Client::adopt). Otherwise the destructor sends a release, and the token must not be used
+  /// again.
   void abandon() noexcept;
 
   /// Why the last renew() or release() did not succeed, for example because the lease was lost. The error has no code

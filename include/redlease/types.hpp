@@ -120,7 +120,7 @@ enum class RenewOutcome : std::uint8_t {
   unavailable,  ///< the request was certainly not executed; the deadline has not changed
 };
 
-/// What is known after a release.
+/// What is known after a release. If neither it nor a retry gets through, the lease stays busy until it expires.
 enum class ReleaseOutcome : std::uint8_t {
   released,     ///< the lease was held until now, and the server has released it
   not_held,     ///< the lease had been lost or released before

@@ -74,12 +74,16 @@ Failure not_confirmed(const Context& context, const std::string& key, const Aim&
       "this lease, and their commands";
   if (aim.fence) {
     next_step = check_holder + "Only then run: " + context.break_line(key, aim.fence, login);
+  } else if (seen.foreign) {
+    next_step =
+        "But the key may be data, which --force would delete. Add --yes and --force only for a lock whose users have "
+        "all stopped";
   } else if (is_shared(seen)) {
     next_step = "Choose one holder. " + check_holder + "Only then add --yes, and --fence with its fence";
   }
   return {Exit::usage, "usage",
-          fmt::format("break would take {} from {}; see `{}`. A break stops no work. {}", printable(key),
-                      aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
+          fmt::format("break would take {} from {}; see `{}`. The next holder could then start at once. {}",
+                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
 }
 
 std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {

@@ -40,7 +40,8 @@ Exit exit_for_skip(const OnceResult& result) {
 }
 
 std::string advice_for(Exit exit, const Context& context, const std::string& key) {
-  if (exit == Exit::overrun) return "If it hangs, send that process SIGTERM. If it is dead, let its lease expire";
+  if (exit == Exit::overrun)
+    return "If it hangs, end that process and its command. If the lease then stays held, let it expire";
   if (exit == Exit::superseded)
     return "Only if that record is wrong, and the job can do without its last success, run: " +
            context.command_line({"reset", "--yes"}, key);
@@ -61,7 +62,8 @@ int reset_one(const Context& context, const ResetArguments& given) {
         Exit::usage, "usage",
         fmt::format(
             "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
-            "a failed run, raise --attempts instead. Check the record with `{}`, and add --yes only if it is wrong",
+            "a failed run, raise --attempts instead. Check the record with `{}`, and add --yes only if the job can do "
+            "without it",
             printable(key.str()), context.command_line({"show"}, key.str(), Context::Login::unconfirmed)));
   }
   const auto reset = reset_last_run(client, key);
@@ -285,7 +287,7 @@ void add_reset(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand("reset", "Forget the last run of a job that runs once per period");
   command->footer("redlease reset invoices --yes");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
-  command->add_flag("--yes", given->yes, "Confirm that the job may run again, and forgets its last success");
+  command->add_flag("--yes", given->yes, "Confirm that the job may run again, and that its last success is forgotten");
   command->callback([&context, given] { context.action = [&context, given] { return reset_one(context, *given); }; });
 }
 

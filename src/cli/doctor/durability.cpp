@@ -13,9 +13,6 @@ namespace {
 
 constexpr std::string_view forgets =
     "a restart loses leases whose holders are still working, so a lease can have two holders";
-constexpr std::string_view own_durability =
-    "`CONFIG SET appendonly yes`, then CONFIG REWRITE to keep it. Do not edit the configuration file and restart "
-    "instead, which empties the server";
 // This advice ends with --accept because the warning never goes away: INFO does not show whether a managed service
 // keeps data durable by its own means.
 constexpr std::string_view managed_durability =
@@ -30,7 +27,10 @@ Verdict persistence(Probe& probe) {
   const bool on = *aof == "1" || *aof == "yes";
   if (!on && *aof != "0" && *aof != "no") return unknown("the append-only file is '" + *aof + "'");
   if (!on) {
-    const std::string fix = probe.advise(own_durability, managed_durability);
+    const std::string own = fmt::format(
+        "`CONFIG SET appendonly yes`, {}. Editing the configuration file and restarting instead empties the server",
+        keep_append_only);
+    const std::string fix = probe.advise(own, managed_durability);
     const auto save = probe.config("save");
     if (!save) {
       return warn("no append-only file; the snapshot settings are unknown: " + probe.last_error(), std::string(forgets),

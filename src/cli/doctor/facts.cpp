@@ -131,7 +131,9 @@ std::string Probe::advise_settings(const Names& settings) {
     }
   }
   if (!at_once.empty()) {
-    steps.insert(steps.begin(), fmt::format("{}, then CONFIG REWRITE to keep it", fmt::join(at_once, " and ")));
+    const bool turns_on_aof = std::ranges::count(settings, "appendonly yes") > 0;
+    const std::string_view keep = turns_on_aof ? keep_append_only : "then CONFIG REWRITE to keep it";
+    steps.insert(steps.begin(), fmt::format("{}, {}", fmt::join(at_once, " and "), keep));
   }
   return fmt::format("{}", fmt::join(steps, "; then "));
 }

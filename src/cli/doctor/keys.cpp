@@ -164,8 +164,8 @@ Verdict fences(Probe& probe) {
       fmt::format("{} up to {} ahead of the clock: {}", counted(std::ssize(ahead), "fence"), show(by), some_of(ahead)),
       "the server's clock was set back, or a fence_floor was too high. Fences still grow. But if the server loses its "
       "data before its clock has caught up, new fences are lower, and the resource refuses new holders",
-      fmt::format("keep the data for another {} (durability.persistence); after data loss, acquire once with "
-                  "--fence-floor. Do not set the clock forward, which ends held leases",
+      fmt::format("keep the data for another {} (durability.persistence); after data loss, acquire once with the "
+                  "resource's latest fence as --fence-floor. Do not set the clock forward, which ends held leases",
                   show(by)));
 }
 

@@ -49,9 +49,9 @@ Verdict silent(Probe& probe) {
   if (!probe.time()) return probe.unknown();
   Verdict verdict = unknown("the server replies to TIME, but not to scripts: writes seem to be paused (CLIENT PAUSE)");
   verdict.risk = "nothing is granted, renewed or released, and leases expire meanwhile";
-  verdict.fix =
-      "if a FAILOVER is stuck (see master_failover_state in INFO), run FAILOVER ABORT, and check that only one server "
-      "is a primary. If no failover is under way, `CLIENT UNPAUSE`";
+  verdict.fix = fmt::format(
+      "{}. Otherwise find out who has paused the server. Ending the pause of a failover can give a lease two holders",
+      abort_failover);
   return verdict;
 }
 

@@ -78,8 +78,8 @@ std::string Probe::advise_rules(const std::set<std::string>& rules) const {
   if (!rules.contains("+config|get"))
     return fmt::format("`ACL SETUSER {} {}`, so that doctor can check this", context_.user(), fmt::join(rules, " "));
   return fmt::format(
-      "create a user for operators, with this user's rules and {}, and run doctor as that one. Applications must not "
-      "have it, because CONFIG GET shows passwords",
+      "create a user for operators, with this user's rules and {}, and run doctor as that one. Do not allow "
+      "applications CONFIG GET, which shows passwords",
       fmt::join(rules, " "));
 }
 

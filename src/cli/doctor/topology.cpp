@@ -138,11 +138,12 @@ Verdict role(Probe& probe) {
   if (*role != "slave") return unknown(fmt::format("the role '{}'", *role));
   probe.wrong_server = "topology.role";
   const auto host = probe.info("master_host"), port = probe.info("master_port");
-  const std::string fix =
+  std::string fix =
       host && port
           ? fmt::format("use the URL of its primary, {}; if the old primary is gone for good, `REPLICAOF NO ONE`",
                         url_at(probe, *host, *port))
           : "use the URL of its primary; if that is gone for good, `REPLICAOF NO ONE`";
+  if (probe.info("master_failover_state") == "failover-in-progress") fix = abort_failover;
   return fail("a replica", "a replica refuses writes, so every lease is unavailable; a writable replica loses leases",
               probe.advise(fix, "use the primary endpoint, not that of the readers or of one node"));
 }

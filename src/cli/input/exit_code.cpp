@@ -3,23 +3,24 @@
 #include <fmt/format.h>
 
 #include <string>
-#include <utility>
 
 #include "cli/input/flags.hpp"
-#include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::cli {
 namespace {
 
 bool is_errc(const std::error_code& code) noexcept { return code.category() == make_error_code(Errc::busy).category(); }
 
-// The tool's first request must also connect, which at a distant server can use up the default timeout each time. The
-// error's code does not reveal every timeout, since it may also be `unknown_outcome` or `no_quorum`.
-std::string with_timeout_advice(std::string message) {
-  const bool has_timed_out = message.find(" in time") != message.npos;
+// The tool's first request must also connect, which at a distant server can use up the default timeout each time.
+std::string message_with_timeout_advice(const Error& error) {
+  std::string message = user_message(error);
+  const bool may_be_timeout =
+      error.code == Errc::timed_out || error.code == Errc::unknown_outcome || error.code == Errc::no_quorum;
+  const bool has_timed_out = may_be_timeout && message.find(" in time") != message.npos;
   const bool has_advice = message.find("--op-timeout") != message.npos;
   if (!has_timed_out || has_advice) return message;
-  return detail::with_sentence(std::move(message), "If the server is far away, raise --op-timeout");
+  if (!message.ends_with('?')) message += '.';
+  return message + " If the server is far away, raise --op-timeout";
 }
 
 }  // namespace
@@ -46,7 +47,7 @@ Failure interrupted(int signal, std::string_view what) {
 }
 
 Failure failure(const Error& error) {
-  Failure converted(exit_for(error.code), code_name(error.code), with_timeout_advice(user_message(error)));
+  Failure converted(exit_for(error.code), code_name(error.code), message_with_timeout_advice(error));
   converted.is_transient = !error.is_final();
   return converted;
 }

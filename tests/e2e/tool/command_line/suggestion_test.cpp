@@ -91,10 +91,11 @@ TEST_F(Suggestion, EverySuggestedBreakSparesTheSuccessor) {
   ASSERT_TRUE(eventually([&] { return !hung.out().empty(); }, 10s)) << hung.err();
   const std::string fence = std::to_string(to_integer(Client(setup.url).inspect("nightly").value().fence));
   here_.command({"PERSIST", "nightly"});  // makes doctor suggest a break
-  const std::vector<std::string> lines{
-      suggested(run_tool({"run", "nightly", "--period-id", "2", "--", "true"}, setup).err, "break --", '\n'),
-      suggested(run_tool({"break", "nightly"}, setup).err, "break --", '\n'),
-      suggested(run_tool({"doctor", "--server-only"}, setup).out, "break --", '`')};
+  const ToolResult overrun = run_tool({"run", "nightly", "--period-id", "2", "--", "true"}, setup);
+  EXPECT_EQ(overrun.exit, 83);
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "break", overrun.err) << "the job's command may still be running";
+  const std::vector<std::string> lines{suggested(run_tool({"break", "nightly"}, setup).err, "break --", '\n'),
+                                       suggested(run_tool({"doctor", "--server-only"}, setup).out, "break --", '`')};
 
   hung.signal(SIGTERM);
   ASSERT_EQ(run_tool({"acquire", "nightly", "--ttl", "10m", "--wait", "20s", "--label", "successor"}, setup).exit, 0);
@@ -195,7 +196,7 @@ TEST_F(Suggestion, SuggestedAcceptKeepsOtherDoctorOptions) {
   const std::string accepted = "durability.restart,lease.latency,lease.handover,clock,topology";
   const auto reported = run_tool({"doctor", "--server-only", "--ttl", "20s", "--accept", accepted}, {.url = url});
   EXPECT_EQ(reported.exit, 3) << reported.out;
-  const std::string line = suggested(reported.out, "doctor", '`');
+  const std::string line = suggested(reported.out, "doctor --", '`');
   ASSERT_NE(line, "") << reported.out;
   const Ran ran = paste(line, {"REDLEASE_URL='" + url + "'"});
   EXPECT_EQ(ran.exit, 0) << line << ran.out;

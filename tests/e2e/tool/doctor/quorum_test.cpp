@@ -146,7 +146,8 @@ TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
   const Words options{"--quarantine", "0"};
   const DoctorReport before = run_doctor(url, options);
   expect_finding(before, "quorum.persistence", "unknown", "CONFIG was refused (NOPERM)");
-  EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, url), 1);
+  expect_finding(before, "quorum.persistence", "unknown", "for operators, with this user's rules and +config|get");
+  raw.command({"ACL", "SETUSER", "limited", "+config|get"});
   expect_fixed(url, "quorum.persistence", options);
 }
 

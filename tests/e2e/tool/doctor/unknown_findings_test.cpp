@@ -55,7 +55,9 @@ TEST_F(DoctorUnknownFindings, ServerWithPausedWritesDoesNotPassAllChecks) {
   const DoctorReport paused = run_doctor(server_.unix_url(), {"--accept", accepted_checks});
   expect_unknown(paused, {"lease.cycle"});
   expect_finding(paused, "lease.cycle", "unknown", "CLIENT PAUSE");
-  EXPECT_EQ(apply_advice(paused, "lease.cycle", raw_, server_.unix_url()), 1);
+  // The pause may belong to a failover, so the advice must not end it.
+  EXPECT_EQ(apply_advice(paused, "lease.cycle", raw_, server_.unix_url()), 0);
+  raw_.command({"CLIENT", "UNPAUSE"});
   EXPECT_EQ(run_doctor(server_.unix_url(), {"--accept", accepted_checks}).exit, 0);
 }
 
