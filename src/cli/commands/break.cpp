@@ -70,8 +70,8 @@ Failure not_confirmed(const Context& context, const std::string& key, const Aim&
                       Context::Login login) {
   const std::string check_holder = "Make sure that this holder has ended, and so has any command that it started. ";
   std::string next_step =
-      "Without a fence, it can hit a healthy successor. Add --yes only after you have stopped all processes that use "
-      "this lease, and their commands";
+      "A break without a fence can also hit a healthy successor. Add --yes only after you have stopped all processes "
+      "that use this lease, and their commands";
   if (aim.fence) {
     next_step = check_holder + "Only then run: " + context.break_line(key, aim.fence, login);
   } else if (seen.foreign) {

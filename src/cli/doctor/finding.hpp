@@ -14,7 +14,7 @@ namespace redlease::cli::doctor {
 /// The advice that follows `CONFIG SET appendonly yes`. A server that starts with this setting loads only its
 /// append-only file, so the setting must not be in the configuration before that file is complete.
 inline constexpr std::string_view keep_append_only =
-    "wait until INFO shows that the AOF rewrite has succeeded, and only then CONFIG REWRITE to keep it";
+    "wait until INFO shows that the AOF rewrite has ended without an error, and only then CONFIG REWRITE to keep it";
 /// The advice for a server at which the command FAILOVER does not finish.
 inline constexpr std::string_view abort_failover =
     "if a FAILOVER is stuck (see master_failover_state in INFO), run FAILOVER ABORT, and check that only one server is "
