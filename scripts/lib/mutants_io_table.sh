@@ -364,9 +364,9 @@ script 'only writes with the same fence are ordered' fenced/set "s/writer = fenc
   fencing_test WriteOrder.LaterWriteWithAFormerFenceDoesNotCountAfterARead
 script 'only writes of the same process are ordered' fenced/set "s/ .. ' ' .. writer_id//" \
   fencing_test WriteOrder.ForkedProcessesCanShareAFence
-mutant 'a forked child is another writer' backend/write_id.hpp 's/Writer& writer = process_wide.*/static Writer writer;/' \
+mutant 'a forked child is another writer' backend/write_id.hpp 's/auto& writer = process_wide.*/static Writer writer;/' \
   fencing_test WriteOrder.ForkedProcessesCanShareAFence
-mutant 'all threads are one writer' backend/write_id.hpp 's/Writer& writer = process_wide.*/thread_local Writer writer;/' \
+mutant 'all threads are one writer' backend/write_id.hpp 's/auto& writer = process_wide.*/thread_local Writer writer;/' \
   fencing_test WriteOrder.LateWriteDoesNotReplaceThatOfAnotherThreadAndClient
 mutant "a quorum's writes are numbered" backend/quorum/quorum_backend.ipp 's/ = next_write_id()/{"writer", 1}/' \
   fencing_virtual_test WriteOutage.RetransmittedWriteDoesNotReplaceLaterOnes/quorum
@@ -1078,8 +1078,8 @@ mutant 'distant rivals pause for different times' backend/quorum/quorum_acquire.
   quorum_virtual_test QuorumSplitVotes.OneOfSeveralDistantClientsWins
 mutant 'the release before a retry may be slower than the attempt' backend/quorum/quorum_acquire.ipp 's/attempt_took + Millis(10)/attempt_took/' \
   quorum_virtual_test QuorumSplitVotes.ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt
-mutant 'the time to connect does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(attempt_took, longest)/attempt_took/' \
-  quorum_virtual_test QuorumSplitVotes.NewClientsHaveAWinnerAlthoughTheyConnectSlowly
+mutant 'a stall does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(attempt_took, longest)/attempt_took/' \
+  quorum_virtual_test QuorumRetry.LateRetryCanStillWin
 mutant 'pauses do not push a retry to the timeout' backend/quorum/quorum_acquire.ipp '/backoff.on_pause/d' \
   quorum_virtual_test QuorumSplitVotes.PausesLeaveTimeToSpare
 mutant 'no retry starts just before the timeout' backend/quorum/quorum_acquire.ipp 's/expired(retries)/expired(cancellation)/' \

@@ -86,7 +86,7 @@ TEST(QuorumSplitVotes, OneClientWinsWhileAServerIsDown) {
   expect_winners(5, 4, 30ms);
 }
 
-// The first attempt must wait for the connections, and so takes more than a third of the timeout.
+// The first attempt must wait for the connections, which leaves less time for the retries.
 TEST(QuorumSplitVotes, NewClientsHaveAWinnerAlthoughTheyConnectSlowly) {
   Sites sites(3, 140ms);
   (void)sites.client_at(0);

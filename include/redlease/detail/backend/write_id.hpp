@@ -25,7 +25,7 @@ inline WriteId next_write_id() {
     const std::string id{OwnerToken::generate().str().substr(17)};
     std::atomic<std::int64_t> writes{0};
   };
-  Writer& writer = process_wide<Writer>();
+  auto& writer = process_wide<Writer>();
   return {writer.id, ++writer.writes};
 }
 
