@@ -12,7 +12,6 @@
 #include "cli/commands/kinds.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
 #include "cli/input/lease_options.hpp"
 #include "cli/leases/release_retries.hpp"
 #include "cli/process/stop_on_signal.hpp"
@@ -106,7 +105,7 @@ int renew(const Context& context, const HeldLeaseArguments& held) {
       if (context.json()) Context::print_json(renewed);
       return number(Exit::ok);
     case RenewOutcome::lost: throw not_held(held.key, cause);
-    case RenewOutcome::unknown: throw failure({Errc::unknown_outcome, user_message(error)});
+    case RenewOutcome::unknown: throw unknown_outcome(error);
     case RenewOutcome::unavailable: break;
   }
   throw failure(error);

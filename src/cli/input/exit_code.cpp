@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cli/input/flags.hpp"
+#include "cli/terminal/text.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -19,8 +20,7 @@ std::string message_with_timeout_advice(const Error& error) {
   const bool has_timed_out = may_be_timeout && message.find(" in time") != message.npos;
   const bool has_advice = message.find("--op-timeout") != message.npos;
   if (!has_timed_out || has_advice) return message;
-  if (!message.ends_with('?')) message += '.';
-  return message + " If the server is far away, raise --op-timeout";
+  return with_sentence(message, "If the server is far away, raise --op-timeout");
 }
 
 }  // namespace
@@ -50,6 +50,11 @@ Failure failure(const Error& error) {
   Failure converted(exit_for(error.code), code_name(error.code), message_with_timeout_advice(error));
   converted.is_transient = !error.is_final();
   return converted;
+}
+
+Failure unknown_outcome(Error cause) {
+  cause.code = Errc::unknown_outcome;
+  return failure(cause);
 }
 
 }  // namespace redlease::cli

@@ -53,5 +53,7 @@ std::string_view code_name(const std::error_code&) noexcept;
 Failure interrupted(int signal, std::string_view what);
 /// Converts an error of the library. The message never holds a password, since the library's errors hold none.
 Failure failure(const Error&);
+/// The failure of a request that may have run. Its exit code is Exit::unknown, whatever the code of `cause` is.
+Failure unknown_outcome(Error cause);
 
 }  // namespace redlease::cli

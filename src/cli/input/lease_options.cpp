@@ -119,7 +119,7 @@ void throw_unless_released(ReleaseOutcome outcome, const Lease& lease) {
   switch (outcome) {
     case ReleaseOutcome::released: return;
     case ReleaseOutcome::not_held: throw not_held(lease.key().str(), lease.loss());
-    case ReleaseOutcome::unknown: throw failure({Errc::unknown_outcome, user_message(lease.last_error())});
+    case ReleaseOutcome::unknown: throw unknown_outcome(lease.last_error());
     case ReleaseOutcome::unavailable: throw failure(lease.last_error());
   }
 }

@@ -6,12 +6,15 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/printable.hpp"
 
 namespace redlease::cli {
 
 /// Makes text from a server, another process or the command line safe to show on a terminal.
 using detail::printable;
+/// Appends a sentence to an error message.
+using detail::with_sentence;
 
 /// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not
 /// change. The document must be valid UTF-8.
