@@ -139,7 +139,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
 
   /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. Before the first
   /// byte leaves, stop_token() has stopped, and held() and owns() are false. on_lost is not called after the return. If
-  /// the server does not confirm a release, the Client repeats it in the background, for as long as it exists.
+  /// the server does not confirm a release, that release is repeated in the background while the Client exists.
   ///
   /// Returns `released` if all leases were released. Returns `not_held` if any of them was not held, as after a loss or
   /// a second release.

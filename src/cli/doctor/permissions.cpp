@@ -278,7 +278,7 @@ Verdict cluster(Probe& probe) {
   Words risks;
   if (contains(asked.refused, "+asking"))
     risks.emplace_back("a lease can be lost while its slot moves to another node");
-  // A command that is disabled is not among the refused ones, and must not be left without a risk.
+  // If the server has disabled a command, `refused` does not list it. The warning must name a risk in that case too.
   if (risks.empty() || contains(asked.refused, "+cluster|slots")) {
     risks.emplace_back(
         "clients cannot notice that a node belongs to another cluster, so a lease can have two holders, and they open "

@@ -11,8 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The last sentence of the error of an acquire whose outcome is unknown. It promises no withdrawal, because that needs
-// the server, and ends with the Client.
+// If the outcome of an acquire is unknown, its error ends with this sentence. We cannot promise a withdrawal, because
+// the server may stay unreachable until the Client is destroyed.
 inline constexpr std::string_view withdrawal_may_fail =
     "Unless the request can be withdrawn, the lease may stay busy until it expires";
 

@@ -160,9 +160,10 @@ LeaseClock::duration SplitVoteBackoff::next_limit(Deadline now, LeaseClock::dura
   return std::max(backoff_.next(), for_distance);
 }
 
-// A call that has paused for long has had its chance, and stops at the reserve. But one that has hardly paused is late
-// for another reason, such as a slow connect. If it gave up, nobody might win, so it goes on while a round trip is
-// left.
+// The longer a call has paused, the sooner it stops retrying. After long pauses, it starts no attempt with less than
+// reserve() left, so that our own pauses do not cause a timeout. A call that has hardly paused is late for another
+// reason, such as a slow connect. Its rivals may be just as late, and if all of them gave up, nobody would win. So that
+// call retries as long as one round trip is left.
 Deadline SplitVoteBackoff::retry_deadline(LeaseClock::duration round_trip) const noexcept {
   return deadline_ - std::clamp(paused_, round_trip, reserve(round_trip));
 }

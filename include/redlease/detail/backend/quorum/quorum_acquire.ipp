@@ -235,7 +235,8 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
     attempts_against_holder = same_holder ? attempts_against_holder + 1 : 1;
     const bool is_last_attempt =
         loop().expired(cancellation) || attempts_against_holder == max_attempts_against_one_holder;
-    // A waiter may outlast its wait by a few round trips, so it must not take our pauses for time on the network.
+    // A waiter's last request may end a few round trips after its wait. We record each attempt by itself, because the
+    // wait would get longer if the pauses between attempts counted as part of a round trip.
     const LeaseClock::duration attempt_took = now - begun;
     if (contended) waiter.round_trip.record(attempt_took);
 
