@@ -87,8 +87,8 @@ enum class OnceOutcome : std::uint8_t {
   failed,               ///< the work returned another code than 0
   lost,                 ///< the lease was lost while the work ran, or the guard's stop token stopped
   succeeded_earlier,    ///< this period is done
-  failed_earlier,       ///< the period's last attempt failed
-  interrupted_earlier,  ///< the period's last attempt left no result
+  failed_earlier,       ///< the period's last attempt failed, and OnceOptions::attempts allows no more
+  interrupted_earlier,  ///< the period's last attempt left no result, and OnceOptions::attempts allows no more
   superseded,           ///< a later period has been started. Is a clock or a period_id wrong?
   overrun,              ///< an earlier period is still running, so this one was not started. Does it hang?
   busy,                 ///< another holds the lease, probably to run the job

@@ -128,6 +128,12 @@ int release(const Context& context, HeldLeaseArguments held) {
   // The Client retries a failed release for at most the lease's ttl, so it is useless to wait any longer.
   const Deadline give_up = deadline_in(std::min(held.ttl, ReleaseRetries::max_time));
   const ReleaseRetries::Report report = retries->release([&] { return lease.release(); }, give_up);
+  if (report.first_try == ReleaseOutcome::unknown && !report.may_be_held) {
+    throw failure({Errc::unknown_outcome,
+                   fmt::format("{} is no longer held with this token at {}. It is unknown whether it was still held "
+                               "before the release, because the first try was not confirmed",
+                               printable(held.key), client.server())});
+  }
   const bool released_by_retry = report.first_try == ReleaseOutcome::unavailable && !report.may_be_held;
   if (!released_by_retry) throw_unless_released(report.first_try, lease);
   if (context.json()) Context::print_json({{"key", held.key}, {"released", true}});

@@ -39,13 +39,14 @@ Exit exit_for_skip(const OnceResult& result) {
   }
 }
 
+// Returns the sentences that the tool adds to the library's message about a job that was not started.
 std::string advice_for(Exit exit, const Context& context, const std::string& key) {
   if (exit == Exit::overrun)
-    return "If it hangs, end that process and its command. If the lease then stays held, let it expire";
+    return ". If it hangs, end that process and its command. If the lease then stays held, let it expire";
   if (exit == Exit::superseded)
-    return "Only if that record is wrong, and the job can do without its last success, run: " +
+    return ". Only if that record is wrong, and the job can do without its last success, run: " +
            context.command_line({"reset", "--yes"}, key);
-  return "Check how far it got. To repeat it, raise --attempts";
+  return "";
 }
 
 struct ResetArguments {
@@ -249,11 +250,11 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   const Exit exit = exit_for_skip(result);
   const std::string outcome(to_string(result.outcome));
   Json out{{"key", key_}, {"outcome", outcome}, {"period", result.period}, {"last_run", run_json(result.last_run)}};
-  std::string message = printable(result.message);
+  std::string message = printable(with_flags(result.message));
   if (exit == Exit::ok) {
     context_.remark(message);
   } else {
-    message += ". " + advice_for(exit, context_, key_);
+    message += advice_for(exit, context_, key_);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }

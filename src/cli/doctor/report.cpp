@@ -204,7 +204,7 @@ std::string summary(const Report& report, std::size_t refusals, std::string_view
                                 counted(count(report, Status::warn), "warning"), count(report, Status::unknown),
                                 count(report, Status::ok));
   if (const auto open = std::ranges::count_if(report.findings, is_essential_unknown); open > 0) {
-    out += fmt::format("; {} of the unknown checks are essential", open);
+    out += fmt::format("; {} of the unknown checks {} essential", open, open == 1 ? "is" : "are");
   }
   if (!wrong_server.empty()) {
     out += fmt::format("; the other checks were skipped, since this server cannot grant leases ({})", wrong_server);

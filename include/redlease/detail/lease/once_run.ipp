@@ -134,7 +134,11 @@ bool OnceRun::State::skip(OnceOutcome reason) {
   // Most skipped calls never ask for the lease. Without this event, Metrics would not learn that an outage is over.
   core_->report({.kind = Event::Kind::run_skipped, .key = name_under(core_->prefix, key_)});
   const std::string last = last_ ? run_text(*last_) : "its record may have expired";
-  if (reason != OnceOutcome::superseded) return conclude(reason, "not started again: " + last);
+  if (reason == OnceOutcome::succeeded_earlier) return conclude(reason, "not started again: " + last);
+  if (reason != OnceOutcome::superseded) {
+    constexpr std::string_view advice = "Check how far it got. To repeat it, raise OnceOptions::attempts";
+    return conclude(reason, fmt::format("not started again: {}. {}", last, advice));
+  }
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);
   if (last_ && options_.period_id && may_sort_wrongly(period_.name, last_->period)) {
     text += fmt::format(

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "framework/contains.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"
@@ -268,6 +269,11 @@ TEST_F(ToolAcquire, UnreachableServerMeansNothingWasExecuted) {
   EXPECT_NE(result.err.find("unix:///nowhere/redis.sock"), std::string::npos) << result.err;
 }
 
+TEST_F(ToolAcquire, RenewCallsItselfRenewInErrors) {
+  for (const char* const url : {"unix:///nowhere/a", "quorum:unix:///nowhere/a,unix:///nowhere/b,unix:///nowhere/c"})
+    EXPECT_TRUE(contains(run_tool({"renew", "nightly", "--token", "t", "--url", url}).err, "renew \"nightly\""));
+}
+
 TEST_F(ToolAcquire, UnacceptedConnectionLeavesNoLease) {
   server_.pause();
   const auto result = run({"acquire", "nightly", "--op-timeout", "200ms"});
@@ -320,6 +326,19 @@ TEST_F(ToolAcquire, ReleaseIsRepeatedUntilTheServerIsBack) {
   proxy.refuse(false);
   const ToolResult result = release.wait();
   EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolAcquire, ReleaseSaysWhatIsKnownAfterItsRepeatWasConfirmed) {
+  const std::string token = acquired("nightly");
+  raw_.command({"CLIENT", "PAUSE", "100000", "WRITE"});
+  Tool release({"release", "nightly", "--token", token}, {.url = server_.unix_url()});
+  EXPECT_TRUE(is_repeating_release(release)) << release.err();
+  raw_.command({"CLIENT", "UNPAUSE"});
+  const ToolResult result = release.wait();
+  EXPECT_EQ(result.exit, 74) << result.err;
+  EXPECT_TRUE(contains(result.err, "nightly is no longer held with this token"));
+  EXPECT_TRUE(result.err.ends_with("because the first try was not confirmed\n")) << result.err;
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 

@@ -201,7 +201,7 @@ Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Cancellati
   co_await round.run(encode, count, FencedRound::Stragglers::wait);
 
   if (round.votes.outcome() != AcquireRound::Outcome::acquired) {
-    co_return not_renewed_by(round.votes.ballot(), taken, named("adopt", request.key, round.error("renewed it")));
+    co_return not_renewed_by(round.votes.ballot(), taken, named("renew", request.key, round.error("renewed it")));
   }
   const Deadline now = loop().now();
   grants_.put(request.token, {.fence = round.votes.fence(), .until = now + request.ttl, .granted_at = now}, now);

@@ -157,8 +157,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
       execution.node->commands.replace(execution.connection);
     }
   }
-  if (renewal.error.code)
-    renewal.error = named(request.adopt ? "adopt" : "renew", request.key, std::move(renewal.error));
+  if (renewal.error.code) renewal.error = named("renew", request.key, std::move(renewal.error));
   co_return std::move(renewal);
 }
 
