@@ -21,6 +21,9 @@ namespace redlease::inline v0 {
 /// fence, on any thread and with any Client. If two threads write at once, both are accepted, and either value may
 /// stay. The writes of different processes with one fence have no order.
 ///
+/// After an unanswered write, neither a refused repeat nor a lost lease shows that the first attempt has failed. If you
+/// redo the work, it may therefore count twice; "Applying an update only once" in docs/errors.md gives the remedy.
+///
 /// Stores a hash that never expires, since it is your data; docs/protocol.md lists its fields. A key that holds
 /// anything else is left alone, and the call fails with Errc::not_a_lease. ClientOptions::acks does not apply, so a
 /// failover can undo an accepted write.

@@ -66,7 +66,8 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 /// twice, or `LEASELOST` may hide that the first attempt has run them.
 ///
 /// If the command gets no reply, end the guard, acquire again, and read again. As long as you keep the lease, the
-/// unanswered command may still run, even after your next ones, and overwrite them.
+/// unanswered command may still run, even after your next ones, and overwrite them. It may also have run already, even
+/// if the lease was lost, so see "Applying an update only once" in docs/errors.md before you redo it.
 ///
 /// A command that fails does not undo those before it, and its error is the whole reply. `MULTI` differs in two ways:
 /// it runs the commands after a failed one, and it runs none at all if one is unknown, forbidden or has the wrong

@@ -108,7 +108,10 @@ struct LeaseInfo {
 
 /// What a fenced resource replied.
 struct [[nodiscard]] Fenced {
-  bool accepted{};              ///< whether the value was written; false if a newer fence was used before
+  /// Whether this request has written the value; false if a newer fence was used before. It says nothing about an
+  /// earlier attempt that got no reply, which may have been stored: see "Applying an update only once" in
+  /// docs/errors.md.
+  bool accepted{};
   FencingToken highest_seen{};  ///< the highest fence that the value has seen, including this one
 };
 

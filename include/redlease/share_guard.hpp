@@ -42,7 +42,7 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
   struct Slot {
     unsigned index{};  ///< the slot's number: the lowest that was free, and below the limit
     /// A fence that is higher than those of the slot's earlier holders. Use it only for a resource that belongs to this
-    /// slot. It does not order your own writes, so after a timeout, acquire again and read with the new fence.
+    /// slot. It does not order your own writes, so after a timeout, follow the advice at FencingToken.
     FencingToken fence{};
   };
 
