@@ -1076,9 +1076,15 @@ mutant "a release on another connection does not settle a quorum's failed attemp
   quorum_virtual_test QuorumSplit.DelayedRequestOfAFailedAttemptLeavesNoKey
 mutant 'distant rivals pause for different times' backend/quorum/quorum_acquire.ipp 's/(released_at, round_trip)/(released_at, {})/' \
   quorum_virtual_test QuorumSplitVotes.OneOfSeveralDistantClientsWins
-mutant 'the release before a retry may be slower than the attempt' backend/quorum/quorum_acquire.ipp 's/attempt_took + Millis(10)/attempt_took/' \
-  quorum_virtual_test QuorumSplitVotes.ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt
-mutant 'a stall does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(attempt_took, longest)/attempt_took/' \
+mutant 'the release before a retry waits for a distant server' backend/quorum/quorum_acquire.ipp \
+  's/attempt_took, longest_round_trip(servers_))/attempt_took, {})/' quorum_virtual_test QuorumRegions.OneOfTheHostsBesideTheNearServersWins
+mutant "a retry waits for a distant server's vote" backend/quorum/quorum_acquire.ipp '/be_patient_until/d' \
+  quorum_virtual_test QuorumTieBreaker.DistantServerDecidesIfTheNearOnesStaySplit
+mutant 'a retry has time for a distant server' backend/quorum/quorum_acquire.ipp 's/released_at - now), /attempt_took), /' \
+  quorum_virtual_test QuorumTieBreaker.NoRetryStartsTooLateForTheDistantServer
+mutant 'a quorum knows when the wait ends' lease/wait.ipp '/waiter.wait_ends = /d' \
+  quorum_virtual_test QuorumTieBreaker.WaiterWithTimeLeftDoesNotWaitForTheDistantServer
+mutant 'a stall does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(took, longest_.*)/took/' \
   quorum_virtual_test QuorumRetry.LateRetryCanStillWin
 mutant 'pauses do not push a retry to the timeout' backend/quorum/quorum_acquire.ipp '/backoff.on_pause/d' \
   quorum_virtual_test QuorumSplitVotes.PausesLeaveTimeToSpare

@@ -3,63 +3,16 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
-#include <deque>
-#include <optional>
 #include <stop_token>
-#include <string>
 #include <thread>
 #include <vector>
 
-#include "framework/fixtures/leases.hpp"
-#include "framework/servers/quorum_servers.hpp"
+#include "sites.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace testing_support;
-
-// A quorum whose servers are at different sites, with the same round trip between any two.
-struct Sites {
-  Sites(std::size_t count, Millis round_trip) : servers(count) {
-    for (std::size_t i = 0; i < count; ++i) routes.emplace_back(servers[i].url()).delay(round_trip / 2);
-  }
-
-  // Returns a Client that is beside this server, and has not connected yet.
-  Client new_client_at(std::size_t site) {
-    std::vector<std::string> urls;
-    for (std::size_t i = 0; i < servers.size(); ++i) urls.push_back(i == site ? servers[i].url() : routes[i].url());
-    return Client(quorum_url(urls), without_quarantine());
-  }
-  // Returns a connected Client that is beside this server.
-  Client client_at(std::size_t site) {
-    Client client = new_client_at(site);
-    (void)acquire_lease(client, "loads the scripts");
-    std::this_thread::sleep_for(1s);
-    return client;
-  }
-  void take_down(std::size_t site) {
-    servers[site].kill();
-    routes[site].refuse();
-  }
-  // Gives the lease "job" to somebody at the second and the third server.
-  void hold_job() {
-    for (const std::size_t site : {1U, 2U}) RawClient(servers[site].url()).set("job", "a holder");
-  }
-
-  QuorumServers servers;
-  std::deque<FaultProxy> routes;
-};
-
-// Lets all Clients try this name at the same moment, and returns how many have got it.
-std::ptrdiff_t winners_of_race(const std::vector<Client>& clients, const std::string& name) {
-  std::vector<std::optional<Lease>> leases(clients.size());
-  std::vector<std::jthread> threads;
-  for (std::size_t i = 0; i < clients.size(); ++i)
-    threads.emplace_back([&, i] { leases[i] = clients[i].try_acquire<Lease>(name).lease(); });
-  threads.clear();
-  return std::ranges::count_if(leases, [](const auto& lease) { return lease.has_value(); });
-}
 
 // Lets one Client beside each running server race for free names. Fewer than one race in a hundred has no winner, and
 // the test allows many more so that it passes with every seed.
@@ -69,8 +22,8 @@ void expect_winners(std::size_t servers, std::size_t running, Millis round_trip)
   for (std::size_t i = 0; i < running; ++i) clients.push_back(sites.client_at(i));
   for (std::size_t i = running; i < servers; ++i) sites.take_down(i);
   int won = 0;
-  for (int race = 0; race < 60; ++race) {
-    if (winners_of_race(clients, fmt::format("job:{}", race)) == 1) ++won;
+  for (int round = 0; round < 60; ++round) {
+    if (race(clients, fmt::format("job:{}", round)).winners == 1) ++won;
   }
   EXPECT_GE(won, 55) << running << " of " << servers << " servers, " << round_trip.count() << " ms apart";
 }
@@ -91,9 +44,9 @@ TEST(QuorumSplitVotes, NewClientsHaveAWinnerAlthoughTheyConnectSlowly) {
   Sites sites(3, 140ms);
   (void)sites.client_at(0);
   int won = 0;
-  for (int race = 0; race < 30; ++race) {
+  for (int round = 0; round < 30; ++round) {
     const std::vector<Client> clients{sites.new_client_at(0), sites.new_client_at(1), sites.new_client_at(2)};
-    if (winners_of_race(clients, fmt::format("job:{}", race)) == 1) ++won;
+    if (race(clients, fmt::format("job:{}", round)).winners == 1) ++won;
   }
   EXPECT_GE(won, 15);
 }
@@ -113,10 +66,10 @@ class QuorumRetry : public ::testing::Test {
 };
 
 TEST_F(QuorumRetry, LateRetryCanStillWin) {
-  sites.routes[1].withhold_replies();
+  sites.route(0, 1).withhold_replies();
   const std::jthread end_of_stall([&] {
     std::this_thread::sleep_for(700ms);
-    sites.routes[1].heal();
+    sites.route(0, 1).heal();
   });
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
 }
@@ -125,7 +78,7 @@ TEST_F(QuorumRetry, LateRetryCanStillWin) {
 TEST_F(QuorumRetry, LateRetryWithoutAReplyIsUnknownAndLeavesNoKey) {
   const std::jthread outage([&] {
     std::this_thread::sleep_for(40ms);
-    sites.routes[1].withhold_replies();
+    sites.route(0, 1).withhold_replies();
   });
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.op_timeout = 80ms})), AcquireOutcome::unknown);
   EXPECT_TRUE(RawClient(sites.servers[1].url()).exists("job")) << "the retry was granted";
@@ -141,7 +94,7 @@ TEST(QuorumSplitVotes, ClientRetriesAlthoughItsReleaseIsSlowerThanItsAttempt) {
   RawClient(sites.servers[1].url()).command({"SET", "job", "another rival", "PX", "40"});
   const std::jthread jitter([&] {
     std::this_thread::sleep_for(25ms);
-    sites.routes[2].delay(17ms);
+    sites.route(0, 2).delay(17ms);
   });
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
 }
@@ -151,7 +104,7 @@ TEST(QuorumSplitVotes, HeldLeaseIsBusyInTimeWhileAServerOfItsHolderFails) {
     Sites sites(3, 60ms);
     const Client client = sites.client_at(0);
     sites.hold_job();
-    hangs ? sites.routes[2].stall() : sites.take_down(2);
+    hangs ? sites.route(0, 2).stall() : sites.take_down(2);
     for (Millis timeout = 1s; timeout >= 100ms; timeout -= 30ms) {
       const Deadline deadline = LeaseClock::now() + timeout;
       const auto result = client.try_acquire<Lease>("job", {.op_timeout = timeout});

@@ -340,6 +340,40 @@ TEST(QuorumRound, FenceIsNoLowerThanARaiseInFlight) {
   EXPECT_EQ(round.fence(), FencingToken{50});
 }
 
+TEST(QuorumRound, APatientRoundWaitsForADistantServer) {
+  for (const auto& [patience, until] : {std::pair(160ms, 160ms), std::pair(5ms, 12ms)}) {
+    AcquireRound round(3, begun);
+    round.be_patient_until(begun + patience);
+    round.on_granted(0, FencingToken{low}, begun);
+    round.on_busy(1, alice, begun + 2ms);
+    EXPECT_EQ(round.until(), begun + until);
+  }
+}
+
+TEST(QuorumRound, OnlyTheFirstAttemptIsNotPatient) {
+  SplitVoteBackoff backoff(begun, begun + 1s);
+  EXPECT_EQ(backoff.attempt_patient_until(begun, 80ms), begun);
+  EXPECT_EQ(backoff.release_deadline(begun + 12ms, 12ms, 80ms), begun + 172ms);
+  backoff.on_pause(0ms);
+  EXPECT_EQ(backoff.attempt_patient_until(begun + 100ms, 80ms), begun + 260ms);
+}
+
+TEST(QuorumRound, AWaiterIsPatientOnlyNearTheEndOfItsWait) {
+  SplitVoteBackoff backoff(begun, begun + 1s, /*wait_ends=*/begun + 500ms);
+  backoff.on_pause(0ms);
+  EXPECT_EQ(backoff.attempt_patient_until(begun + 180ms, 80ms), begun + 180ms);
+  EXPECT_EQ(backoff.release_deadline(begun + 180ms, 12ms, 80ms), begun + 202ms);
+  EXPECT_EQ(backoff.attempt_patient_until(begun + 181ms, 80ms), begun + 341ms);
+}
+
+TEST(QuorumRound, PatienceMustFitBeforeTheDeadline) {
+  SplitVoteBackoff backoff(begun, begun + 1s);
+  backoff.on_pause(0ms);
+  EXPECT_EQ(backoff.attempt_patient_until(begun + 839ms, 80ms), begun + 999ms);
+  EXPECT_EQ(backoff.attempt_patient_until(begun + 840ms, 80ms), begun + 840ms);
+  EXPECT_EQ(backoff.release_deadline(begun + 990ms, 12ms, 80ms), begun + 1s);
+}
+
 TEST(QuorumRound, PauseAfterSplitVotesGrowsWithTheAttemptsAndTheDistance) {
   SplitVoteBackoff backoff(begun, begun + 900ms);
   EXPECT_EQ(backoff.next_limit(begun, 100us), 500us);

@@ -54,6 +54,7 @@ struct Waiter {
   // new time.
   std::optional<Sleepers::Sleeper> sleeper;
 
+  Deadline wait_ends{};  // when the caller's wait ends, by the loop's clock. It is set before each request.
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that

@@ -212,7 +212,9 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
       const LeaseClock::duration timeout = next_timeout(waiter, grace);
-      const Cancellation cancellation{backend_.loop().now() + timeout, stop_};
+      const Deadline asked_at = backend_.loop().now();
+      const Cancellation cancellation{asked_at + timeout, stop_};
+      waiter.wait_ends = deadline_after(asked_at, time_left(give_up_, step_begun_));
       const QueueMode how = lines_up ? next.how : QueueMode::once;
       const Task<WaitReply> request = backend_.acquire(waiter, how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();

@@ -124,6 +124,8 @@ class AcquireRound {
     return ballot_.vote(node) == Vote::yes && nodes_[node].stored < nodes_[node].wanted;
   }
 
+  // Keeps until() from being earlier than this time. Call it before the first reply is recorded.
+  void be_patient_until(Deadline time) noexcept { patient_until_ = time; }
   // Whether the caller can stop waiting for replies and read outcome().
   bool decided(Deadline now) const noexcept;
   // Returns when to stop waiting for further replies. There is such a limit only once a server has reported another
@@ -172,31 +174,42 @@ class AcquireRound {
 
   Ballot ballot_;
   const Deadline begun_;
+  Deadline patient_until_{Deadline::min()};
   Deadline straggler_deadline_{Deadline::max()};
   std::optional<FencingToken> fence_{};
   std::array<Node, max_nodes> nodes_{};
 };
 
-// Decides when a call tries again after competing clients have split the votes. `round_trip` is always the time that
-// the failed attempt has spent on the network.
+// Decides when a call tries again after competing clients have split the votes, and how long it then waits for distant
+// servers. `round_trip` is always the time that an attempt is expected to spend on the network, judging by the one that
+// has failed. `longest_round_trip` is the time that the most distant server usually takes to reply.
 class SplitVoteBackoff {
  public:
-  // The call's first attempt starts at `begun`, and the call must return by `deadline`.
-  SplitVoteBackoff(Deadline begun, Deadline deadline) noexcept : begun_(begun), deadline_(deadline) {}
+  // The call's first attempt starts at `begun`, and the call must return by `deadline`. If the lease is busy, a caller
+  // that has a wait makes further calls until `wait_ends`.
+  SplitVoteBackoff(Deadline begun, Deadline deadline, Deadline wait_ends = Deadline::min()) noexcept
+      : begun_(begun), deadline_(deadline), wait_ends_(wait_ends) {}
 
+  // Returns the time before which an attempt that starts `now` treats no server as a straggler.
+  Deadline attempt_patient_until(Deadline now, LeaseClock::duration longest_round_trip) const noexcept;
+  // Returns when to stop waiting for the release of an attempt that has failed `now`.
+  Deadline release_deadline(Deadline now, LeaseClock::duration attempt_took,
+                            LeaseClock::duration longest_round_trip) const noexcept;
   // Returns the upper limit of a random pause that begins `now`.
   LeaseClock::duration next_limit(Deadline now, LeaseClock::duration round_trip) noexcept;
-  // Records the pause that the caller has chosen.
-  void on_pause(LeaseClock::duration pause) noexcept { paused_ += pause; }
+  // Records the pause that the caller has chosen before its next attempt.
+  void on_pause(LeaseClock::duration pause) noexcept;
   // Returns the time from which it is too late to start another attempt.
   Deadline retry_deadline(LeaseClock::duration round_trip) const noexcept;
 
  private:
+  Deadline patient_until(Deadline sent, LeaseClock::duration longest_round_trip) const noexcept;
   LeaseClock::duration reserve(LeaseClock::duration round_trip) const noexcept;
 
-  const Deadline begun_, deadline_;
+  const Deadline begun_, deadline_, wait_ends_;
   Backoff backoff_{std::chrono::microseconds(500), Millis(32)};
   LeaseClock::duration paused_{};
+  bool is_retry_{false};
 };
 
 }  // namespace redlease::inline v0::detail

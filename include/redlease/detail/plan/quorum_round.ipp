@@ -12,6 +12,11 @@ namespace {
 // allows for scheduling delays on a fast network.
 constexpr int times_slower = 4;
 constexpr Millis min_straggler_timeout{10};
+// The release of a failed attempt may take this much longer than the attempt did.
+constexpr Millis release_slack{10};
+// A caller can count on its later calls while its wait lasts for this many round trips to the most distant server. Two
+// were too few: some races were then left without a winner.
+constexpr int round_trips_for_another_chance = 4;
 
 }  // namespace
 
@@ -27,7 +32,7 @@ void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
   ballot_.record(node, vote);
   const bool majority_has_voted = ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority();
   if (straggler_deadline_ == Deadline::max() && majority_has_voted) {
-    straggler_deadline_ = straggler_deadline(begun_, now);
+    straggler_deadline_ = std::max(straggler_deadline(begun_, now), patient_until_);
   }
   choose_fence();
 }
@@ -143,6 +148,38 @@ AcquireRound::Outcome AcquireRound::outcome() const noexcept {
   const std::size_t unavailable = ballot_.count(Vote::unavailable);
   if (ballot_.nodes() - unavailable < ballot_.majority()) return Outcome::unavailable;
   return leading_holder().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
+}
+
+// Returns the time before which no server counts as a straggler, for requests that are sent after the votes were split.
+//
+// A server that replies as fast as it usually does is no straggler for a caller that has no other chance. If rivals
+// beside two near servers all gave up on a distant third, none of them would win. So such a caller allows twice the
+// longest round trip. There are two exceptions:
+//
+// - A caller with enough of its wait left soon asks again, and the near servers usually decide that sooner.
+// - If that much time does not fit before the deadline, waiting could turn the outcome `busy` into `unknown`.
+Deadline SplitVoteBackoff::patient_until(Deadline sent, LeaseClock::duration longest_round_trip) const noexcept {
+  const Deadline replies_due = sent + 2 * longest_round_trip;
+  const bool has_another_chance = wait_ends_ >= sent + round_trips_for_another_chance * longest_round_trip;
+  if (has_another_chance || replies_due >= deadline_) return sent;
+  return replies_due;
+}
+
+// The first attempt is never patient, because a retry can follow it. While it waited, it would keep the near servers
+// from all its rivals, and do so in vain if the distant server has just begun to hang.
+Deadline SplitVoteBackoff::attempt_patient_until(Deadline now, LeaseClock::duration longest_round_trip) const noexcept {
+  return is_retry_ ? patient_until(now, longest_round_trip) : now;
+}
+
+Deadline SplitVoteBackoff::release_deadline(Deadline now, LeaseClock::duration attempt_took,
+                                            LeaseClock::duration longest_round_trip) const noexcept {
+  const Deadline like_the_attempt = now + attempt_took + release_slack;
+  return std::min(std::max(like_the_attempt, patient_until(now, longest_round_trip)), deadline_);
+}
+
+void SplitVoteBackoff::on_pause(LeaseClock::duration pause) noexcept {
+  paused_ += pause;
+  is_retry_ = true;
 }
 
 // Returns the time that a long pause must leave for the next attempt, because an attempt that runs into the call's

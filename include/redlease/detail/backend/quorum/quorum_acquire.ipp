@@ -156,13 +156,18 @@ class AcquireAttempt {
   bool quarantined_{false};  // At least one server was not asked, because it has started too recently.
 };
 
-// Returns how much of an attempt's duration is due to the distance of the servers. The rest was spent on connecting, or
-// on a server that stalled, and says little about the next attempt.
-LeaseClock::duration round_trip_of(LeaseClock::duration attempt_took, QuorumServers& servers) noexcept {
+// Returns how long the most distant of the connected servers usually takes to reply.
+LeaseClock::duration longest_round_trip(QuorumServers& servers) noexcept {
   LeaseClock::duration longest{};
   for (std::size_t i = 0; i < servers.size(); ++i)
     longest = std::max(longest, servers[i].node.commands.round_trip().known());
-  return std::min(attempt_took, longest);
+  return longest;
+}
+
+// Returns how much of the time that an attempt or its release took is due to the distance of the servers. The rest was
+// spent on connecting, or on a server that stalled, and says little about the next attempt.
+LeaseClock::duration round_trip_of(LeaseClock::duration took, QuorumServers& servers) noexcept {
+  return std::min(took, longest_round_trip(servers));
 }
 
 }  // namespace
@@ -201,13 +206,14 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
   if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
-  SplitVoteBackoff backoff(connected, cancellation.deadline);
+  SplitVoteBackoff backoff(connected, cancellation.deadline, waiter.wait_ends);
   std::uint64_t previous_holder = 0;
   int attempts_against_holder = 0;
   for (;;) {
     const Deadline begun = loop().cached_now();
     const Deadline counted_from = servers_[0].lease_time();
     AcquireAttempt attempt(servers_, request, cancellation);
+    attempt.round.votes.be_patient_until(backoff.attempt_patient_until(begun, longest_round_trip(servers_)));
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
     const Outcome outcome = votes.outcome();
@@ -253,17 +259,20 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
     }
 
     if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
-      // Before retrying, we release the lease at the servers that granted it. This release may take 10 ms longer than
-      // the attempt took. If a server does not confirm it in time, we report the lease as busy, and a caller that waits
-      // will try again with a new token.
-      const Cancellation soon{std::min(cancellation.deadline, now + attempt_took + Millis(10)), cancellation.stop};
+      // Before retrying, we release the lease at the servers that granted it. If a server does not confirm that in
+      // time, we report the lease as busy, and a caller that waits will try again with a new token.
+      const Cancellation soon{backoff.release_deadline(now, attempt_took, longest_round_trip(servers_)),
+                              cancellation.stop};
       const bool reusable = co_await release_for_retry(request, attempt.round, soon);
       if (reusable) {
         const LeaseClock::duration round_trip = round_trip_of(attempt_took, servers_);
         const Deadline released_at = loop().now();
         const LeaseClock::duration pause = loop().random_below(backoff.next_limit(released_at, round_trip));
         backoff.on_pause(pause);
-        const Cancellation retries{backoff.retry_deadline(round_trip), cancellation.stop};
+        // The attempt may have ended without a distant server's reply. Then only the release shows how long a retry
+        // takes if it needs that server.
+        const LeaseClock::duration retry_may_take = round_trip_of(std::max(attempt_took, released_at - now), servers_);
+        const Cancellation retries{backoff.retry_deadline(retry_may_take), cancellation.stop};
         co_await loop().sleep_until(released_at + pause, retries);
         if (!loop().expired(retries)) continue;
       }
