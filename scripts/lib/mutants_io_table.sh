@@ -1082,6 +1082,10 @@ mutant "a retry waits for a distant server's vote" backend/quorum/quorum_acquire
   quorum_virtual_test QuorumTieBreaker.DistantServerDecidesIfTheNearOnesStaySplit
 mutant 'a retry has time for a distant server' backend/quorum/quorum_acquire.ipp 's/released_at - now), /attempt_took), /' \
   quorum_virtual_test QuorumTieBreaker.NoRetryStartsTooLateForTheDistantServer
+mutant 'an outdated busy is followed by a last request' lease/wait.ipp '/plan.on_outdated_reply/d' \
+  quorum_virtual_test QuorumTieBreaker.LeaseThatIsFreedWithinAShortWaitIsAcquired
+mutant "a guard's later names do not wait for a distant server" lease/wait.ipp '/if (holds_earlier_names)/d' \
+  quorum_virtual_test QuorumTieBreaker.GuardOfSeveralNamesDoesNotWaitForTheDistantServer
 mutant 'a quorum knows when the wait ends' lease/wait.ipp '/waiter.wait_ends = /d' \
   quorum_virtual_test QuorumTieBreaker.WaiterWithTimeLeftDoesNotWaitForTheDistantServer
 mutant 'a stall does not count as distance' backend/quorum/quorum_acquire.ipp 's/std::min(took, longest_.*)/took/' \

@@ -120,7 +120,7 @@ rounds 'a contended attempt waits for the others for at least 10 ms' 's/min_stra
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
 rounds 'a later answer does not extend a contended attempt' 's/straggler_deadline_ == Deadline::max() \&\& //' \
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
-rounds 'a patient attempt waits for a distant server' 's/, now), patient_until_)/, now), now)/' APatientRoundWaitsForADistantServer
+rounds 'a patient attempt waits for a distant server' 's/std::max(impatient_until(), patient_until_)/impatient_until()/' APatientRoundWaitsForADistantServer
 rounds 'a distant server gets twice its usual time' 's/sent + 2 \* longest/sent + longest/' OnlyTheFirstAttemptIsNotPatient
 rounds 'the first attempt does not wait for a distant server' 's/return is_retry_ ?/return true ?/' OnlyTheFirstAttemptIsNotPatient
 rounds 'a retry waits for a distant server' '/is_retry_ = true/d' OnlyTheFirstAttemptIsNotPatient
@@ -131,6 +131,10 @@ rounds 'the wait for a distant server must fit before the deadline' 's/ || repli
 rounds 'the release before a retry may be slower than the attempt' 's/release_slack{10}/release_slack{0}/' \
   AWaiterIsPatientOnlyNearTheEndOfItsWait
 rounds 'the release before a retry ends by the deadline' 's/)), deadline_);/)), Deadline::max());/' PatienceMustFitBeforeTheDeadline
+rounds 'a busy from the end of the wait is its last word' 's/attempt.impatient_until() < wait_ends_/attempt.until() > begun_/' \
+  BusyIsOutdatedIfTheWaitHasEndedSinceTheNearServersHaveVoted
+rounds 'a busy is outdated only once the wait has ended' 's/wait_ends_ <= now/begun_ <= now/' \
+  BusyIsOutdatedIfTheWaitHasEndedSinceTheNearServersHaveVoted
 rounds 'the pause after split votes grows with the distance' 's/4 \* round_trip/0 * round_trip/' \
   PauseAfterSplitVotesGrowsWithTheAttemptsAndTheDistance
 rounds 'a retry has time for two round trips' 's/2 \* round_trip/round_trip/' PauseAfterSplitVotesLeavesTimeForTheNextAttempt

@@ -199,6 +199,21 @@ TEST_F(QuorumTieBreaker, WaiterWithTimeLeftDoesNotWaitForTheDistantServer) {
   }
 }
 
+// The wait ends while the release of the first attempt is still waiting for the distant server.
+TEST_F(QuorumTieBreaker, LeaseThatIsFreedWithinAShortWaitIsAcquired) {
+  split_near_servers(50ms);
+  regions.route(0, 2).stall();
+  expect_outcome_within(200ms, AcquireOutcome::acquired, {.wait = 100ms});
+}
+
+// The guard tries its later names without a wait, although the call has time left.
+TEST_F(QuorumTieBreaker, GuardOfSeveralNamesDoesNotWaitForTheDistantServer) {
+  split_near_servers(20ms);
+  const Deadline begun = LeaseClock::now();
+  const auto guard = regions.clients[0].acquire(multi_lease("first", "job", "last"), {.wait = 10s});
+  EXPECT_LT(LeaseClock::now(), begun + 80ms);
+}
+
 TEST_F(QuorumTieBreaker, ServerThatIsTooFarAwayForTheTimeoutIsNotWaitedFor) {
   split_near_servers(1min);
   for (const Millis timeout : {70ms, 150ms}) expect_outcome_within(50ms, AcquireOutcome::busy, {.op_timeout = timeout});

@@ -366,6 +366,21 @@ TEST(QuorumRound, AWaiterIsPatientOnlyNearTheEndOfItsWait) {
   EXPECT_EQ(backoff.attempt_patient_until(begun + 181ms, 80ms), begun + 341ms);
 }
 
+TEST(QuorumRound, BusyIsOutdatedIfTheWaitHasEndedSinceTheNearServersHaveVoted) {
+  AcquireRound attempt(3, begun);
+  attempt.be_patient_until(begun + 160ms);
+  attempt.on_granted(0, FencingToken{low}, begun);
+  attempt.on_busy(1, alice, begun + 2ms);
+  const auto is_outdated = [&](Millis wait) {
+    return SplitVoteBackoff(begun, begun + 1s, begun + wait).is_outdated(attempt, begun + 80ms);
+  };
+  EXPECT_FALSE(is_outdated(0ms));
+  EXPECT_FALSE(is_outdated(12ms));
+  EXPECT_TRUE(is_outdated(13ms));
+  EXPECT_TRUE(is_outdated(80ms));
+  EXPECT_FALSE(is_outdated(81ms)) << "the wait goes on anyway";
+}
+
 TEST(QuorumRound, PatienceMustFitBeforeTheDeadline) {
   SplitVoteBackoff backoff(begun, begun + 1s);
   backoff.on_pause(0ms);

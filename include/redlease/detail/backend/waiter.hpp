@@ -54,7 +54,9 @@ struct Waiter {
   // new time.
   std::optional<Sleepers::Sleeper> sleeper;
 
-  Deadline wait_ends{};  // when the caller's wait ends, by the loop's clock. It is set before each request.
+  // Until when the caller asks again if the lease is busy, by the loop's clock. It is set before each request. Near
+  // that time, a quorum waits longer for distant servers.
+  Deadline wait_ends{};
   RoundTrip round_trip;
   std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
@@ -65,6 +67,8 @@ struct Waiter {
   // names tells from this whether the holder may be a rival that is about to release it. So a holder that cannot be
   // such a rival, like a reader or another library, counts as very old.
   LeaseClock::duration holder_age{};
+  // The latest request has found the lease busy, but so long before the end of the wait that it cannot be the last one.
+  bool is_busy_outdated{false};
   bool has_requested{false};  // a server may have executed a request of this waiter
   // Whether a request has got no reply, and no later reply has shown whether the server executed it.
   bool in_doubt{false};

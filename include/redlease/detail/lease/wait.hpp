@@ -75,6 +75,7 @@ class Wait {
   void replace_token();
   void withdraw_if_in_doubt() const;
   Task<void> await_turn(Waiter&);
+  Deadline end_of_wait(Deadline asked_at) const noexcept;
   LeaseClock::duration next_timeout(const Waiter&, LeaseClock::duration grace) noexcept;
   Task<bool> on_not_granted(const Waiter&, WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   const Error* mark_as_stopped(Acquisition&) const noexcept;

@@ -214,7 +214,7 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
       const LeaseClock::duration timeout = next_timeout(waiter, grace);
       const Deadline asked_at = backend_.loop().now();
       const Cancellation cancellation{asked_at + timeout, stop_};
-      waiter.wait_ends = deadline_after(asked_at, time_left(give_up_, step_begun_));
+      waiter.wait_ends = end_of_wait(asked_at);
       const QueueMode how = lines_up ? next.how : QueueMode::once;
       const Task<WaitReply> request = backend_.acquire(waiter, how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();
@@ -278,6 +278,16 @@ Task<void> Wait::await_turn(Waiter& waiter) {
   }
 }
 
+// Returns Waiter::wait_ends for a request that is sent at this time of the loop's clock.
+//
+// The later names of a guard never count as being near the end of their wait. GuardBuilder tries them without a wait
+// even if the caller has time left, and a slow try would keep the guard's other names from its rivals.
+Deadline Wait::end_of_wait(Deadline asked_at) const noexcept {
+  const bool holds_earlier_names = earlier_names_ != nullptr && GuardState::of(*earlier_names_) != nullptr;
+  if (holds_earlier_names) return Deadline::max();
+  return deadline_after(asked_at, time_left(give_up_, step_begun_));
+}
+
 // Counts a request, and returns its timeout. The first request may run until one op_timeout after the call began, even
 // if the wait is shorter. Later requests may outlast the wait only by the time that a healthy server needs to reply.
 LeaseClock::duration Wait::next_timeout(const Waiter& waiter, LeaseClock::duration grace) noexcept {
@@ -311,6 +321,7 @@ Task<bool> Wait::on_not_granted(const Waiter& waiter, WaitReply& reply, WaitPlan
     plan.on_queued(now(), *reply.position);
   } else if (busy != nullptr) {
     plan.on_busy(now(), busy->remaining);
+    if (waiter.is_busy_outdated) plan.on_outdated_reply();
   } else {
     // A script that has failed halfway may have queued the waiter already, so an error reply counts as possibly
     // executed.

@@ -32,7 +32,7 @@ void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
   ballot_.record(node, vote);
   const bool majority_has_voted = ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority();
   if (straggler_deadline_ == Deadline::max() && majority_has_voted) {
-    straggler_deadline_ = std::max(straggler_deadline(begun_, now), patient_until_);
+    straggler_deadline_ = straggler_deadline(begun_, now);
   }
   choose_fence();
 }
@@ -125,7 +125,9 @@ bool AcquireRound::may_become_busy() const noexcept {
   return held < ballot_.majority() && held + ballot_.count(Vote::open) >= ballot_.majority();
 }
 
-Deadline AcquireRound::until() const noexcept {
+Deadline AcquireRound::until() const noexcept { return std::max(impatient_until(), patient_until_); }
+
+Deadline AcquireRound::impatient_until() const noexcept {
   return ballot_.count(Vote::no) > 0 ? straggler_deadline_ : Deadline::max();
 }
 
@@ -175,6 +177,12 @@ Deadline SplitVoteBackoff::release_deadline(Deadline now, LeaseClock::duration a
                                             LeaseClock::duration longest_round_trip) const noexcept {
   const Deadline like_the_attempt = now + attempt_took + release_slack;
   return std::min(std::max(like_the_attempt, patient_until(now, longest_round_trip)), deadline_);
+}
+
+// A lease that is freed within the wait must be acquired. If the wait has ended while we were waiting for a distant
+// server, the near servers have voted too early to show that, and the caller must ask once more.
+bool SplitVoteBackoff::is_outdated(const AcquireRound& attempt, Deadline now) const noexcept {
+  return attempt.impatient_until() < wait_ends_ && wait_ends_ <= now;
 }
 
 void SplitVoteBackoff::on_pause(LeaseClock::duration pause) noexcept {

@@ -61,6 +61,9 @@ class WaitPlan {
   // Records the reply that the lease is busy and that this waiter is not in a queue. `remaining` is what is left of the
   // holder's ttl, or empty if the key never expires. If it is zero or less, the waiter retries within about 12 ms.
   void on_busy(Deadline now, std::optional<Millis> remaining) noexcept;
+  // Records that the reply which on_busy() has just got dates from before the end of the wait, so that the last request
+  // is still to be sent.
+  void on_outdated_reply() noexcept { over_ = false; }
   // Records the reply that the lease is busy and that this waiter is in the queue.
   void on_queued(Deadline now, const QueuePosition&) noexcept;
   struct Failure {

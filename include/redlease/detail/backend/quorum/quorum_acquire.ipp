@@ -288,6 +288,7 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
                  attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
     waiter.holder_age = attempt.holder_age;
+    waiter.is_busy_outdated = backoff.is_outdated(votes, loop().now());
     co_return attempt.busy();
   }
 }
