@@ -21,6 +21,7 @@
 #include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/progress.hpp"
+#include "cli/terminal/text.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -39,12 +40,12 @@ Exit exit_for_skip(const OnceResult& result) {
   }
 }
 
-// Returns the sentences that the tool adds to the library's message about a job that was not started.
+// Returns what the tool advises about a job that was not started. It is empty if the library's message has advice.
 std::string advice_for(Exit exit, const Context& context, const std::string& key) {
   if (exit == Exit::overrun)
-    return ". If it hangs, end that process and its command. If the lease then stays held, let it expire";
+    return "If it hangs, end that process and its command. If the lease then stays held, let it expire";
   if (exit == Exit::superseded)
-    return ". Only if that record is wrong, and the job can do without its last success, run: " +
+    return "Only if that record is wrong, and the job can do without its last success, run: " +
            context.command_line({"reset", "--yes"}, key);
   return "";
 }
@@ -254,7 +255,8 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   if (exit == Exit::ok) {
     context_.remark(message);
   } else {
-    message += advice_for(exit, context_, key_);
+    const std::string advice = advice_for(exit, context_, key_);
+    if (!advice.empty()) message = with_sentence(message, advice);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/base/backoff.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/printable.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
@@ -137,7 +138,7 @@ bool OnceRun::State::skip(OnceOutcome reason) {
   if (reason == OnceOutcome::succeeded_earlier) return conclude(reason, "not started again: " + last);
   if (reason != OnceOutcome::superseded) {
     constexpr std::string_view advice = "Check how far it got. To repeat it, raise OnceOptions::attempts";
-    return conclude(reason, fmt::format("not started again: {}. {}", last, advice));
+    return conclude(reason, with_sentence("not started again: " + last, advice));
   }
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);
   if (last_ && options_.period_id && may_sort_wrongly(period_.name, last_->period)) {
