@@ -54,7 +54,7 @@ struct Waiter {
   // new time.
   std::optional<Sleepers::Sleeper> sleeper;
 
-  // Until when the caller asks again if the lease is busy, by the loop's clock. It is set before each request. Near
+  // The time on the loop's clock at which the caller stops asking for a busy lease. It is set before each request. Near
   // that time, a quorum waits longer for distant servers.
   Deadline wait_ends{};
   RoundTrip round_trip;
@@ -67,7 +67,8 @@ struct Waiter {
   // names tells from this whether the holder may be a rival that is about to release it. So a holder that cannot be
   // such a rival, like a reader or another library, counts as very old.
   LeaseClock::duration holder_age{};
-  // The latest request has found the lease busy, but so long before the end of the wait that it cannot be the last one.
+  // Whether the wait has ended while the latest request was waiting for a distant server. The near servers may have
+  // become free since they reported the lease as busy, so the waiter must ask once more.
   bool is_busy_outdated{false};
   bool has_requested{false};  // a server may have executed a request of this waiter
   // Whether a request has got no reply, and no later reply has shown whether the server executed it.

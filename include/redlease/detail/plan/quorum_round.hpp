@@ -124,7 +124,7 @@ class AcquireRound {
     return ballot_.vote(node) == Vote::yes && nodes_[node].stored < nodes_[node].wanted;
   }
 
-  // Keeps until() from being earlier than this time.
+  // Makes the round wait for slow servers at least until this time, even if it has met a rival.
   void be_patient_until(Deadline time) noexcept { patient_until_ = time; }
   // Whether the caller can stop waiting for replies and read outcome().
   bool decided(Deadline now) const noexcept;
@@ -132,7 +132,7 @@ class AcquireRound {
   // holder. Two clients that each have some of the grants would otherwise block each other for as long as the remaining
   // server is silent.
   Deadline until() const noexcept;
-  // Returns what until() would be without be_patient_until().
+  // Returns when the round would stop waiting for slow servers if be_patient_until() had not been called.
   Deadline impatient_until() const noexcept;
 
   // Returns the outcome according to the replies so far. Servers that have not replied may still grant the lease.
@@ -203,7 +203,7 @@ class SplitVoteBackoff {
   void on_pause(LeaseClock::duration pause) noexcept;
   // Returns the time from which it is too late to start another attempt.
   Deadline retry_deadline(LeaseClock::duration round_trip) const noexcept;
-  // Whether the `busy` of this attempt is too old to be the last word of a wait, for a call that returns `now`.
+  // Whether the caller must ask once more, because its wait has ended between this attempt's early votes and `now`.
   bool is_outdated(const AcquireRound&, Deadline now) const noexcept;
 
  private:

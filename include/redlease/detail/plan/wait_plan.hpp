@@ -61,8 +61,8 @@ class WaitPlan {
   // Records the reply that the lease is busy and that this waiter is not in a queue. `remaining` is what is left of the
   // holder's ttl, or empty if the key never expires. If it is zero or less, the waiter retries within about 12 ms.
   void on_busy(Deadline now, std::optional<Millis> remaining) noexcept;
-  // Records that the reply which on_busy() has just got dates from before the end of the wait, so that the last request
-  // is still to be sent.
+  // Call this after on_busy() if the servers gave that reply well before the end of the wait. The lease may have been
+  // freed since, so the waiter still sends its last request.
   void on_outdated_reply() noexcept { over_ = false; }
   // Records the reply that the lease is busy and that this waiter is in the queue.
   void on_queued(Deadline now, const QueuePosition&) noexcept;
