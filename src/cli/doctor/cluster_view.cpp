@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "cli/doctor/probe.hpp"
+#include "cli/terminal/text.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/address_text.hpp"
 
@@ -17,12 +18,13 @@ Error slots_error(const std::string& node, const Reply& reply) {
   if (!reply.is_error()) return {Errc::bad_reply, node + " did not answer CLUSTER SLOTS with slots"};
   const std::string result = fmt::format("{} answered CLUSTER SLOTS with {}", node, reply.text);
   if (reply.first_word() == "NOPERM") {
-    return {Errc::denied, result +
-                              ". doctor needs it to find the primaries. Without it, clients cannot notice a node of "
-                              "another cluster, so a lease can have two holders: allow +cluster|slots"};
+    return {Errc::denied,
+            with_sentence(result,
+                          "doctor needs it to find the primaries. Without it, clients cannot notice a node of "
+                          "another cluster, so a lease can have two holders: allow +cluster|slots")};
   }
   if (reply.first_word() != "ERR") return {Errc::not_ready, result};
-  return {Errc::unsupported, result + ". If it is not a cluster node, use a redis:// URL"};
+  return {Errc::unsupported, with_sentence(result, "If it is not a cluster node, use a redis:// URL")};
 }
 
 NodeView ask(const ServerConfig& at, const Cancellation& cancellation) {

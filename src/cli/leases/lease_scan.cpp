@@ -13,6 +13,7 @@
 #include "cli/input/glob.hpp"
 #include "cli/leases/servers.hpp"
 #include "cli/terminal/output.hpp"
+#include "cli/terminal/text.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
@@ -36,10 +37,11 @@ Failure refused(const Reply& reply, const Context& context, std::string_view com
   const std::string said = fmt::format("scanning for leases at {}: the server answered {} with {}", context.server(),
                                        command, reply.is_error() ? printable(reply.text) : "an unexpected reply");
   if (word == "NOPERM" || word == "NOAUTH") {
-    return {Exit::denied, "denied",
-            fmt::format("{}. The user needs +scan, and with --all also +pttl (ACL SETUSER {} +scan +pttl); a name "
-                        "without wildcards needs no SCAN",
-                        said, context.user())};
+    const std::string what_to_do = fmt::format(
+        "The user needs +scan, and with --all also +pttl (ACL SETUSER {} +scan +pttl); a name "
+        "without wildcards needs no SCAN",
+        context.user());
+    return {Exit::denied, "denied", with_sentence(said, what_to_do)};
   }
   if (!reply.is_error()) return failure({Errc::bad_reply, said});
   if (word == "ERR") return failure({Errc::unsupported, said});

@@ -49,10 +49,10 @@ void Withdrawals::on_end(const PendingWithdrawal& withdrawal, const Error& why_n
   Event event{.kind = Event::Kind::withdrawn, .key = name_under(prefix_, withdrawal.key)};
   Error error{why_not.code, {}};
   if (why_not.code) {
-    error.detail = fmt::format(
-        "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl, or "
-        "its min_hold if that is longer",
-        in_quotes(withdrawal.key), backend_.server(), why_not.detail);
+    const std::string what_happened =
+        fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}",
+                    in_quotes(withdrawal.key), backend_.server(), why_not.detail);
+    error.detail = with_sentence(what_happened, "It ends with its ttl, or its min_hold if that is longer");
     event.kind = Event::Kind::withdraw_failed;
     event.error = &error;
   }

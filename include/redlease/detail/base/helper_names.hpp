@@ -41,9 +41,11 @@ inline std::string in_quotes(std::string_view name) {
   return printable(out);
 }
 
-// Appends a sentence to a message. Messages end without a full stop, but they may end with a question.
+// Appends a sentence to a message. Most messages end without a full stop. But some end with a question or with a
+// server's own words, so use this whenever the message was written elsewhere.
 inline std::string with_sentence(std::string message, std::string_view sentence) {
-  message += message.ends_with('?') ? " " : ". ";
+  const bool has_ended = message.ends_with('.') || message.ends_with('?') || message.ends_with('!');
+  message += has_ended ? " " : ". ";
   message += sentence;
   return message;
 }

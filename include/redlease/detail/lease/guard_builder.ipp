@@ -252,8 +252,9 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_failure(AcquireFailure
   if (failure.outcome == AcquireOutcome::busy) return Access::refused<Guard>(std::move(failure));
   // The loss has stopped the Wait, whose own error would blame a stop request that the caller never made.
   if (failure.outcome == AcquireOutcome::unavailable) return *std::move(loss);
-  return Unknown{{Errc::unknown_outcome, fmt::format("{}. The request for {} got no reply. {}", loss->error.detail,
-                                                     in_quotes(key().str()), withdrawal_may_fail)}};
+  const std::string in_doubt =
+      fmt::format("The request for {} got no reply. {}", in_quotes(key().str()), withdrawal_may_fail);
+  return Unknown{{Errc::unknown_outcome, with_sentence(loss->error.detail, in_doubt)}};
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {

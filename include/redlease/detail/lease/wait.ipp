@@ -443,9 +443,9 @@ Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) 
   const bool has_failed = reason != nullptr && why != Leaving::stopped;
   const std::string what_happened =
       has_failed ? reason->detail : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str()));
-  left.error.detail = fmt::format(
-      "{}. The lease may still be granted, since what the call left at the server could not be withdrawn: {}",
-      what_happened, left.error.detail);
+  constexpr std::string_view consequence =
+      "The lease may still be granted, since what the call left at the server could not be withdrawn";
+  left.error.detail = with_sentence(what_happened, fmt::format("{}: {}", consequence, left.error.detail));
   latest_ = InDoubt{std::move(left.error)};
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/resp/address_order.hpp"
 #include "redlease/detail/resp/connect.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
@@ -103,7 +104,7 @@ Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Cancellat
   if (opened.error().code != Errc::tls_failed || rotation.empty()) co_return std::move(opened);
   // The certificate files may be in the middle of a rotation, since they never all change at the same instant. So the
   // error is `not_ready`, after which a caller that waits for a lease tries again. `tls_failed` would end its wait.
-  co_return Error{Errc::not_ready, fmt::format("{}. {}", opened.error().detail, rotation)};
+  co_return Error{Errc::not_ready, with_sentence(opened.error().detail, rotation)};
 }
 
 Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const Cancellation& cancellation) {

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/number.hpp"
 
 namespace redlease::inline v0::detail {
@@ -214,7 +215,7 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
 
 Error advised(Error error, std::string_view error_text) {
   if (const auto what_to_do = advice(static_cast<Errc>(error.code.value()), error_text); !what_to_do.empty()) {
-    error.detail.append(". ").append(what_to_do);
+    error.detail = with_sentence(error.detail, what_to_do);
   }
   return error;
 }

@@ -9,6 +9,7 @@
 
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 #include "redlease/detail/base/assertion.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -83,7 +84,8 @@ Error FencedRound::error(std::string_view what_yes_means) const {
     if (votes.awaits_raise(i)) unconfirmed.push_back(servers_.nodes.server(i));
   }
   const std::string_view when = requests.is_stopped() ? "before a stop was requested" : "in time";
-  error.detail += fmt::format(". But {} did not confirm the fencing token {}", fmt::join(unconfirmed, " and "), when);
+  error.detail = with_sentence(
+      error.detail, fmt::format("But {} did not confirm the fencing token {}", fmt::join(unconfirmed, " and "), when));
   return error;
 }
 

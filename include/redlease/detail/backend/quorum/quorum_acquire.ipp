@@ -16,6 +16,7 @@
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -80,7 +81,8 @@ class AcquireAttempt {
 
   Error error() const {
     Error error = named("acquire", request_.key, round.error("granted it"));
-    if (quarantined_) error.detail += ". Try again when the quarantine (ClientOptions::quarantine) is over";
+    if (quarantined_)
+      error.detail = with_sentence(error.detail, "Try again when the quarantine (ClientOptions::quarantine) is over");
     return error;
   }
 
@@ -255,7 +257,8 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
                    .servers = attempt.round.maybe_granted(),
                    .unanswered = unanswered},
                   now);
-      co_return InDoubt{{Errc::unknown_outcome, attempt.error().detail + ". A majority may have granted the lease"}};
+      co_return InDoubt{
+          {Errc::unknown_outcome, with_sentence(attempt.error().detail, "A majority may have granted the lease")}};
     }
 
     if (!is_last_attempt && (outcome == Outcome::contested || outcome == Outcome::unknown)) {

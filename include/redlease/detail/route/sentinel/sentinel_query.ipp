@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/number.hpp"
 #include "redlease/detail/base/printable.hpp"
 #include "redlease/detail/resp/decimal.hpp"
@@ -67,8 +68,9 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   if (address.is_error()) {
     const std::string text(quotable(address.text));
     const Errc code = classify(text).code;
-    co_return Error{code, fmt::format("{} answered {}{}", connection.server(), text,
-                                      code == Errc::denied ? "" : ". Is it a sentinel?")};
+    std::string detail = fmt::format("{} answered {}", connection.server(), text);
+    if (code != Errc::denied) detail = with_sentence(detail, "Is it a sentinel?");
+    co_return Error{code, std::move(detail)};
   }
   if (address.kind == Reply::Kind::nil) {
     co_return Error{Errc::resolve_failed, fmt::format("{} watches no primary of that name", connection.server())};

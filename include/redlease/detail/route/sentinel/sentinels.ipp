@@ -294,8 +294,10 @@ bool Sentinels::needs_new_connection() {
 
 void Sentinels::on_error(Watcher& watcher, Error error) {
   if (error.code == Errc::denied && !watcher.name->credential_cache) {
-    error.detail += watcher.name->password ? ". Sentinels have users of their own: see sentinel_password in the URL"
-                                           : ". A sentinel has a login of its own: add ?sentinel_password=… to the URL";
+    const std::string_view what_to_do = watcher.name->password
+                                            ? "Sentinels have users of their own: see sentinel_password in the URL"
+                                            : "A sentinel has a login of its own: add ?sentinel_password=… to the URL";
+    error.detail = with_sentence(error.detail, what_to_do);
   }
   const MutexLock lock(mutex_);
   watcher.report.reset();
