@@ -133,8 +133,9 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause) {
 }
 
 void Renewer::report_loss(const RenewalEntry& entry, LossCause cause) {
-  const Error error = no_longer_held(name_under(config_.prefix, entry.key), backend_.server(),
-                                     loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : ""));
+  const std::string reason =
+      loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : "", entry.plan.renews());
+  const Error error = no_longer_held(name_under(config_.prefix, entry.key), backend_.server(), reason);
   const auto held = std::min(config_.clock.now(), entry.plan.deadline()) - entry.acquired;
   report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
 }

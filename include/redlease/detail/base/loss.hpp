@@ -16,7 +16,8 @@ namespace redlease::inline v0::detail {
 inline constexpr std::string_view released_reason = "it was released or abandoned";
 
 // Describes the cause of a loss. `last_failure` is the error of the latest renewal, or empty if that one succeeded.
-inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view last_failure) {
+// `auto_renewed` says whether the library was to renew the lease in the background.
+inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view last_failure, bool auto_renewed) {
   std::string reason;
   switch (cause) {
     case LossCause::deadline: reason = "its deadline passed without a renewal"; break;
@@ -26,6 +27,9 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
     case LossCause::no_progress: reason = "its work did not call report_progress() within progress_timeout"; break;
   }
   reason += fmt::format(" (ttl {} ms)", ttl.count());
+  // If renewals were due and none has failed, the thread that sends them has probably not run.
+  if (cause == LossCause::deadline && auto_renewed && last_failure.empty())
+    return fmt::format("{}. This process may have been paused, for example by a debugger or by swapping", reason);
   if (last_failure.empty()) return reason;
   if (cause == LossCause::deadline || cause == LossCause::no_progress)
     return fmt::format("{}. The last renewal failed: {}", reason, last_failure);

@@ -61,7 +61,9 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
              .meta = lease.meta,
              .progress_timeout = options.progress_timeout,
              .long_lived = lease.long_lived},
-            first_plan(lease, options), std::move(loss_callback)) {}
+            first_plan(lease, options), std::move(loss_callback)) {
+  lease.auto_renewed = entry.plan.renews();
+}
 
 bool GuardState::held() const noexcept {
   if (in_forked_child()) return false;
@@ -88,7 +90,7 @@ Error GuardState::not_held_error() const {
   std::string reason(released_reason);
   if (const std::optional<LossCause> cause = loss()) {
     const std::shared_ptr<const std::string> failure = renewer().last_failure(entry);
-    reason = loss_reason(*cause, lease.context.ttl, failure ? *failure : "");
+    reason = loss_reason(*cause, lease.context.ttl, failure ? *failure : "", lease.auto_renewed);
   }
   return no_longer_held(lease.context.key.str(), lease.core().server, reason);
 }

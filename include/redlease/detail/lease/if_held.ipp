@@ -71,7 +71,7 @@ class GuardedCommandBuilder {
   void ensure_held_in_process(const LeaseState& lease) const {
     const std::optional<LossCause> cause = backend_.loss_in_process(lease.context.full_key(), lease.token.str());
     if (!cause) return;
-    const std::string reason = loss_reason(*cause, lease.context.ttl, /*last_failure=*/"");
+    const std::string reason = loss_reason(*cause, lease.context.ttl, /*last_failure=*/"", lease.auto_renewed);
     throw LeaseLost(no_longer_held(lease.context.key.str(), backend_.server(), reason));
   }
 

@@ -135,6 +135,7 @@ struct LeaseState {
   // True if the lease is exclusive and was not adopted. Its release then sends the fence and the age of the grant, so
   // that the server need not look them up.
   bool knows_grant : 1 {false};
+  bool auto_renewed : 1 {false};  // a guard renews the lease in the background; only the message of a loss needs this
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   MetaCoverage meta{};

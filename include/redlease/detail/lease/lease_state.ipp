@@ -85,7 +85,8 @@ Error LeaseState::not_held_error() const {
   std::string reason(released_reason);
   if (phase == Phase::adopted) reason = "it was adopted, and counts as held only after renew()";
   if (context.in_forked_child()) reason = "it belongs to the parent of this process";
-  if (const auto known = loss()) reason = loss_reason(*known, context.ttl, extras ? extras->last_failure : "");
+  if (const auto known = loss())
+    reason = loss_reason(*known, context.ttl, extras ? extras->last_failure : "", auto_renewed);
   return no_longer_held(context.key.str(), core().server, reason);
 }
 
