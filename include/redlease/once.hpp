@@ -214,9 +214,9 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
 REDLEASE_EXPORT Result<std::optional<RunRecord>> last_run(const Client&, const LeaseKey&);
 
 /// Forgets the job's latest run, so that any period can run again. Returns whether there was one. It also forgets the
-/// last success, from which a job may catch up, so to repeat a failed run, raise OnceOptions::attempts instead. Fails
-/// with Errc::busy while the job is running. Takes at most twice ClientOptions::call_timeout. Throws
-/// std::invalid_argument for a quorum.
+/// last success, from which a job may catch up. So to repeat a failed run, follow "Repeating a failed run" in
+/// docs/incidents.md instead. Fails with Errc::busy while the job is running. Takes at most twice
+/// ClientOptions::call_timeout. Throws std::invalid_argument for a quorum.
 REDLEASE_EXPORT Result<bool> reset_last_run(const Client&, const LeaseKey&);
 
 }  // namespace redlease::inline v0

@@ -64,8 +64,8 @@ int reset_one(const Context& context, const ResetArguments& given) {
         Exit::usage, "usage",
         fmt::format(
             "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
-            "a failed run, raise --attempts instead. Check the record with `{}`, and add --yes only if the job can do "
-            "without it",
+            "a failed run, follow \"Repeating a failed run\" in redlease's docs/incidents.md instead. Check the record "
+            "with `{}`, and add --yes only if the job can do without it",
             printable(key.str()), context.command_line({"show"}, key.str(), Context::Login::unconfirmed)));
   }
   const auto reset = reset_last_run(client, key);

@@ -137,7 +137,10 @@ bool OnceRun::State::skip(OnceOutcome reason) {
   const std::string last = last_ ? run_text(*last_) : "its record may have expired";
   if (reason == OnceOutcome::succeeded_earlier) return conclude(reason, "not started again: " + last);
   if (reason != OnceOutcome::superseded) {
-    constexpr std::string_view advice = "Check how far it got. To repeat it, raise OnceOptions::attempts";
+    // People often read this on the next day, when the period has changed.
+    constexpr std::string_view advice =
+        "Check how far it got. To repeat it, follow \"Repeating a failed run\" in redlease's docs/incidents.md. If you "
+        "only raise OnceOptions::attempts, you may run the next period instead";
     return conclude(reason, with_sentence("not started again: " + last, advice));
   }
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);
