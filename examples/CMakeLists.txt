@@ -85,6 +85,8 @@ add_subdirectory(cpp17)  # tests/e2e/package builds it too, as a part of another
 add_test(NAME cookbook.cpp17 COMMAND ${with_server} $<TARGET_FILE:cpp17>)
 redlease_example(lease_mutex_test cpp17/lease_mutex_test.cpp)
 target_link_libraries(lease_mutex_test PRIVATE lease_mutex data_connection)
+redlease_example(data_connection_test transfer/data_connection_test.cpp)
+target_link_libraries(data_connection_test PRIVATE data_connection)
 add_executable(publish_price_test publish_price/publish_price_test.cpp)
 target_link_libraries(publish_price_test PRIVATE redlease::redlease)
 add_test(NAME cookbook.publish_price_test COMMAND publish_price_test)

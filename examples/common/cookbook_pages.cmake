@@ -38,7 +38,7 @@ foreach(page ${pages})
   endif()
 endforeach()
 # The pages only link to the programs that check their own outcome, and do not show them or their helper.
-set(not_shown "/(fence_redis|four_outcomes|hand_over|nightly_invoice|quorum_failover|wait_your_turn)/|/lease_mutex_test|/example.hpp")
+set(not_shown "/(fence_redis|four_outcomes|hand_over|nightly_invoice|quorum_failover|wait_your_turn)/|/(data_connection|lease_mutex)_test|/example.hpp")
 file(READ ${top}/examples/README.md index)
 foreach(source ${sources})
   string(REGEX REPLACE "^examples/([^/]+)/.*" "\\1" folder ${source})

@@ -27,7 +27,10 @@ class DataConnection {
     if (at.db != 0) send({"SELECT", std::to_string(at.db)});
   }
 
-  // Sends a list of words, or the result of if_held. Returns the reply if it is a string, and throws if it is an error.
+  // Sends a list of words, or the result of if_held. Returns a string, status or integer reply as text, such as "OK" or
+  // "0", and nothing for nil or an array. Throws if the reply is an error, or if none comes.
+  //
+  // This class does not reconnect. Once a reply has failed to come, each further call throws, so replace the object.
   template <class Words = std::vector<std::string>>
   std::optional<std::string> send(const Words& command) {
     std::vector<const char*> words;
@@ -39,7 +42,9 @@ class DataConnection {
     void* const raw = redisCommandArgv(context_.get(), static_cast<int>(words.size()), words.data(), sizes.data());
     const std::unique_ptr<redisReply, decltype(&freeReplyObject)> reply{static_cast<redisReply*>(raw), freeReplyObject};
     if (!reply) throw std::runtime_error(std::string("no reply from Redis: ") + context_->errstr);
-    if (reply->type == REDIS_REPLY_STRING) return std::string(reply->str, reply->len);
+    if (reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS)
+      return std::string(reply->str, reply->len);
+    if (reply->type == REDIS_REPLY_INTEGER) return std::to_string(reply->integer);
     if (reply->type != REDIS_REPLY_ERROR) return std::nullopt;
     const std::string error = reply->str;
     // if_held throws the same exception if the guard knows of the loss, so callers need only one handler.
