@@ -54,6 +54,13 @@ class Mailbox {
   std::vector<std::function<void()>> queue_;
 };
 
+void poll_feed(const std::string& name, const redlease::LeaseGuard& lease) try {
+  // One short step of your work goes here. Pass the fence to whatever it writes to.
+  std::cout << "polls " << name << ", fence " << lease.fencing_token() << std::endl;
+} catch (const std::exception& error) {  // No exception may reach libuv, which is written in C.
+  std::cerr << "cannot poll " << name << ": " << error.what() << '\n';
+}
+
 // Acquires the feeds' leases, and polls the feeds that it holds. Only the loop's thread uses it, so it needs no lock.
 class Worker {
  public:
@@ -68,8 +75,7 @@ class Worker {
     if (shutdown_.stop_requested()) return;
     for (Feed& feed : feeds_) {
       if (feed.lease && feed.lease->held()) {
-        // One short step of your work goes here. Pass the fence to whatever it writes to.
-        std::cout << "polls " << feed.name << ", fence " << feed.lease->fencing_token() << std::endl;
+        poll_feed(feed.name, *feed.lease);
       } else if (feed.lease) {
         std::cout << "lost " << feed.name << std::endl;
         feed.lease.reset();

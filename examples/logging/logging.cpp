@@ -28,13 +28,14 @@ int main() try {
   const char* url = std::getenv("REDLEASE_URL");
   const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {metrics, logger}}};
 
-  const auto lease = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
-  if (!lease) {
-    spdlog::info("no invoices tonight: {}", lease.outcome());  // fmt can format redlease's enums.
+  const redlease::AcquireResult result = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
+  if (result.busy()) {
+    spdlog::info("no invoices tonight: {}", result.outcome());  // fmt can format redlease's enums.
     return EXIT_SUCCESS;
   }
-  spdlog::info("sending invoices with fence {}", redlease::to_integer(lease->fencing_token()));
-} catch (const std::exception& error) {  // The URL is invalid.
+  const redlease::LeaseGuard& lease = *result;  // throws if the acquire has failed
+  spdlog::info("sending invoices with fence {}", redlease::to_integer(lease.fencing_token()));
+} catch (const std::exception& error) {  // The URL is invalid, or the acquire has failed.
   spdlog::error(error.what());
   return EXIT_FAILURE;
 }

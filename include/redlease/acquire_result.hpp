@@ -81,7 +81,8 @@ class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<H
 /// The result of every try_acquire, blocking or asynchronous: exactly one of four outcomes. `Holder` is a guard or
 /// Lease. The result owns the holder, so destroying the result releases the lease:
 ///
-///     if (auto result = client.try_acquire("lock:invoices")) send_invoices(*result);
+///     const auto result = client.try_acquire("lock:invoices");
+///     if (!result.busy()) send_invoices(*result);  // *result throws if the acquire has failed for another reason
 ///
 /// A result must be tested before the work begins. With -Wall, g++ and clang warn about a result that is stored and
 /// never used. g++ does not count the test in `if (auto result = …)` as a use. So if the work does not mention the

@@ -95,7 +95,8 @@ class REDLEASE_EXPORT Client {
   /// Acquires the exclusive lease of a name, and returns a result that says whether that worked. The result owns the
   /// guard, or with `try_acquire<Lease>` a lease that is renewed only by hand:
   ///
-  ///     if (auto lease = client.try_acquire("lock:invoices")) send_invoices(*lease);
+  ///     const auto result = client.try_acquire("lock:invoices");
+  ///     if (!result.busy()) send_invoices(*result);  // *result throws if the acquire has failed for another reason
   ///
   /// By default it tries once, which takes at most one op_timeout. With a LeaseOptions::wait, it keeps trying for that
   /// long, as long as that may help: while the lease is busy, the server is not ready, connections fail or replies are
