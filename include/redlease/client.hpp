@@ -100,12 +100,14 @@ class REDLEASE_EXPORT Client {
   ///
   /// By default it tries once, which takes at most one op_timeout. With a LeaseOptions::wait, it keeps trying for that
   /// long, as long as that may help: while the lease is busy, the server is not ready, connections fail or replies are
-  /// missing. It returns at once if Error::is_final(). The first attempt always gets a whole op_timeout. Waiters are
-  /// served in the order in which they came, except at a quorum.
+  /// missing. It returns at once if Error::is_final(). Except at a quorum, waiters are served in the order in which
+  /// they joined the server's queue. That need not be the order of their calls; see "Order" in docs/waiting.md.
   ///
   /// A lease that is freed within the wait is acquired, so the last request is sent when the wait ends, and the call
-  /// returns a round trip later. That request times out after 50 ms and two round trips. On a slow network, an earlier
-  /// request that is still in flight, and the withdrawal of the last one, can each add as much again.
+  /// normally returns a round trip later. That request times out after 50 ms and two round trips. On a slow network, an
+  /// earlier request that is still in flight, and the withdrawal of the last one, can each add as much again. The first
+  /// attempt always gets a whole op_timeout, so a short wait can take that long if a server hangs, or if one of a
+  /// quorum is down.
   ///
   /// At the end of the wait, the outcome is `unknown` if the last request may have been executed, `busy` if the last
   /// reply was busy, and `unavailable` otherwise. A stop request ends the wait within 50 ms, or 60 ms if the server

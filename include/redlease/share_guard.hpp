@@ -34,7 +34,7 @@ REDLEASE_EXPORT Target<SharedLeaseGuard> shared_lease(const LeaseKey&);
 ///
 ///     const SemaphoreGuard gpu{client, "gpu", {.limit = 4}, {.wait = 1min}};
 ///
-/// Waiters are served in order: nobody passes a waiter that needs more permits than are free. So a holder that waits
+/// Nobody passes a waiter in the queue, even if that waiter needs more permits than are free. So a holder that waits
 /// for further permits can deadlock. Each holder expires on its own, by the server's clock.
 class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
  public:
