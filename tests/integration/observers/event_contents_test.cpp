@@ -68,6 +68,7 @@ class EventContents : public ::testing::Test {
                                                             "ttl 3000 ms", "last renewal failed", "NOREPLICAS"}) {
       EXPECT_TRUE(contains(text, part)) << part << " is not in: " << text;
     }
+    EXPECT_FALSE(contains(text, "paused")) << text;
   }
 
   RedisServer server;

@@ -1,5 +1,8 @@
 // Tests what happens to leases and waiters when the machine is suspended. During a suspend, LeaseClock advances, but
 // the clock that measures timeouts does not.
+#include <string>
+#include <vector>
+
 #include "framework/fixtures/renewal.hpp"
 #include "framework/sim/kernel/kernel.hpp"
 
@@ -12,6 +15,31 @@ using std::chrono::steady_clock;
 class HostSuspend : public OnItsOwnServer {
  protected:
   static void suspend(std::chrono::seconds time) { sim::Host::current().time_suspended += time; }
+
+  // Lets a guard lose its lease in a suspend, and releases it `delay` later. Returns what its exception, its
+  // last_error() and the log say about that.
+  std::vector<std::string> texts_of_loss(const LeaseOptions& options, Millis delay) {
+    std::vector<std::string> texts;
+    std::string log;
+    {
+      const auto write_line = [&log](Logger::Level, std::string_view line) { log += line; };
+      const Client client(server.url(), {.observer = std::make_shared<Logger>(write_line)});
+      LeaseGuard guard = acquire_guard(client, key, options);
+      sleep_for(200ms);
+      suspend(61s);
+      sleep_for(delay);
+      try {
+        guard.ensure_held();
+        ADD_FAILURE() << "it is lost";
+      } catch (const LeaseLost& loss) {
+        texts.emplace_back(loss.what());
+      }
+      guard.release();
+      texts.push_back(guard.last_error().detail);
+    }
+    texts.push_back(log);
+    return texts;
+  }
 };
 
 TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
@@ -39,6 +67,21 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   EXPECT_TRUE(eventually([&] { return !raw.exists(key); }));
   const LeaseGuard next = acquire_guard(client, key, options);
   EXPECT_TRUE(next.held());
+}
+
+// Without a delay, the release notices the loss. With one, the Renewer does.
+TEST_F(HostSuspend, LossNamesAPauseOnlyIfRenewalsWereDue) {
+  for (const Millis delay : {0ms, 2'000ms}) {
+    for (const std::string& text : texts_of_loss(with_ttl(60s), delay))
+      EXPECT_TRUE(contains(text, "(ttl 60000 ms). This process may have been paused")) << text;
+    for (const std::string& text : texts_of_loss(without_renewal(60s), delay))
+      EXPECT_TRUE(contains(text, "deadline passed") && !contains(text, "may have been paused")) << text;
+  }
+
+  Lease renewed_by_hand = acquire_lease(Client(server.url()), key, with_ttl(60s));
+  suspend(61s);
+  EXPECT_EQ(renewed_by_hand.renew(), RenewOutcome::lost);
+  EXPECT_FALSE(contains(renewed_by_hand.last_error().detail, "paused")) << renewed_by_hand.last_error().detail;
 }
 
 TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
