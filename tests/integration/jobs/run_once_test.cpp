@@ -206,8 +206,7 @@ TEST_P(OnceAtBackend, ExceptionIsAFailureUntilReset) {
   EXPECT_THROW((void)run_once(client, "job", today, {.op_timeout = 10s, .label = "two words"}, work), std::range_error);
   const OnceResult later = call(client);
   ASSERT_EQ(later.outcome, failed_earlier);
-  EXPECT_TRUE(later.message.ends_with("raise OnceOptions::attempts, you may run the next period instead"))
-      << later.message;
+  EXPECT_TRUE(later.message.ends_with("just raising OnceOptions::attempts would use up the next one")) << later.message;
   EXPECT_EQ(later.last_run->exit_code, 1);
   EXPECT_EQ(later.last_run->label, "two words");
   EXPECT_LT(std::chrono::abs(std::chrono::system_clock::now() - later.last_run->started_at), 10min);

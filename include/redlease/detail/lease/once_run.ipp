@@ -139,8 +139,8 @@ bool OnceRun::State::skip(OnceOutcome reason) {
   if (reason != OnceOutcome::superseded) {
     // People often read this on the next day, when the period has changed.
     constexpr std::string_view advice =
-        "Check how far it got. To repeat it, follow \"Repeating a failed run\" in redlease's docs/incidents.md. If you "
-        "only raise OnceOptions::attempts, you may run the next period instead";
+        "Check how far it got. To repeat it, follow \"Repeating a failed run\" in redlease's docs/incidents.md. Once "
+        "this period is over, just raising OnceOptions::attempts would use up the next one";
     return conclude(reason, with_sentence("not started again: " + last, advice));
   }
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);

@@ -28,7 +28,7 @@ TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
   const auto json = nlohmann::json::parse(later.out);
   EXPECT_EQ(json.at("error").at("code"), "failed_earlier");
   EXPECT_PRED_FORMAT2(IsSubstring, "). Check how far it got. To repeat it, follow ", later.err);
-  EXPECT_TRUE(later.err.ends_with("raise --attempts, you may run the next period instead\n")) << later.err;
+  EXPECT_TRUE(later.err.ends_with("just raising --attempts would use up the next one\n")) << later.err;
   EXPECT_EQ(json.at("last_run").at("label"), "first");
   EXPECT_EQ(json.at("last_run"), nlohmann::json::parse(tool({"show", "nightly", "--json"}).out).at("last_run"));
   EXPECT_NE(tool({"show", "nightly"}).out.find("last run  failed with exit code 3"), std::string::npos);

@@ -46,8 +46,8 @@ class RepeatFailedRun : public ::testing::Test {
     const std::size_t begin = found + marker.size();
     return text.substr(begin, text.find('\n', begin) - begin);
   }
-  static std::string way(int number) {
-    return line_after(page("incidents.md"), fmt::format("\n**{}. ", number), "```sh\n");
+  static std::string way(const std::string& ordinal) {
+    return line_after(page("incidents.md"), "\n**The " + ordinal + " way", "```sh\n");
   }
   static std::string crontab_line() {
     return replaced(line_after(page("cookbook/cron-job.md"), "PATH=", "* * *  "), "\\%", "%");
@@ -102,17 +102,17 @@ class RepeatFailedRun : public ::testing::Test {
 
 TEST_F(RepeatFailedRun, EachWayKeepsTheOtherOptionsOfItsScheduler) {
   const std::string id = "--period-id \"$(date +%F)\" ";
-  EXPECT_EQ(way(1), replaced(crontab_line(), id, "--period-id 2026-12-27 --attempts 2 "));
-  EXPECT_EQ(way(2), replaced(kubernetes_line(), "--ttl", "--attempts 2 --ttl"));
-  EXPECT_EQ(way(3), "REDLEASE_PERIOD=2026-12-27 " + replaced(crontab_line(), id, ""));
+  EXPECT_EQ(way("first"), replaced(crontab_line(), id, "--period-id 2026-12-27 --attempts 2 "));
+  EXPECT_EQ(way("second"), replaced(kubernetes_line(), "--ttl", "--attempts 2 --ttl"));
+  EXPECT_EQ(way("third"), "REDLEASE_PERIOD=2026-12-27 " + replaced(crontab_line(), id, ""));
 }
 
 TEST_F(RepeatFailedRun, FirstWayRepeatsTheFailedIdOnTheNextMorning) {
   fail_once(crontab_line());
   set_time(28, 8h);
   EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-27, attempt 1\n", shown());
-  EXPECT_EQ(shell(way(1)), 0);
-  EXPECT_EQ(shell(way(1)), 0);  // A colleague follows the page too.
+  EXPECT_EQ(shell(way("first")), 0);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  succeeded", shown());  // This tells a colleague to do nothing.
   EXPECT_EQ(start_at_night(28, crontab_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26\n2026-12-27\n2026-12-28\n");
 }
@@ -121,7 +121,7 @@ TEST_F(RepeatFailedRun, SecondWayRepeatsThePeriodWhileItLasts) {
   fail_once(kubernetes_line());
   set_time(27, 23h + 50min);
   EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-27T00:00:00Z, attempt 1\n", shown());
-  EXPECT_EQ(shell(way(2)), 0);
+  EXPECT_EQ(shell(way("second")), 0);
   EXPECT_EQ(start_at_night(28, kubernetes_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26T00:00:00Z\n2026-12-27T00:00:00Z\n2026-12-28T00:00:00Z\n");
 }
@@ -136,7 +136,7 @@ TEST_F(RepeatFailedRun, PeriodLastsAsLongAsThePageSays) {
 TEST_F(RepeatFailedRun, ThirdWayRepeatsAPeriodThatIsOverAndLeavesTheRecord) {
   fail_once(kubernetes_line());
   set_time(28, 8h);
-  EXPECT_EQ(shell(replaced(way(3), "2026-12-27", "2026-12-27T00:00:00Z")), 0);
+  EXPECT_EQ(shell(replaced(way("third"), "2026-12-27", "2026-12-27T00:00:00Z")), 0);
   EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  failed with exit code 3", shown());
   EXPECT_EQ(start_at_night(28, "BEFORE_WORK='echo $REDLEASE_PREVIOUS_SUCCESS > previous' " + kubernetes_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26T00:00:00Z\n2026-12-27T00:00:00Z\n2026-12-28T00:00:00Z\n");
@@ -147,10 +147,18 @@ TEST_F(RepeatFailedRun, ThirdWayRepeatsAnIdAfterALaterOneHasRun) {
   fail_once(crontab_line());
   EXPECT_EQ(start_at_night(28, crontab_line()), 0);
   set_time(29, 8h);
-  EXPECT_EQ(shell(way(1)), 82);
-  EXPECT_EQ(shell(way(3)), 0);
+  EXPECT_EQ(shell(way("first")), 82);
+  EXPECT_EQ(shell(way("third")), 0);
   EXPECT_EQ(start_at_night(29, crontab_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26\n2026-12-28\n2026-12-27\n2026-12-29\n");
+}
+
+TEST_F(RepeatFailedRun, JobThatCatchesUpNeedsNoRepeat) {
+  const std::string catch_up =
+      "for day in $(seq $((${REDLEASE_PREVIOUS_SUCCESS##*-} + 1)) ${REDLEASE_PERIOD##*-}); do echo $day >> days; done";
+  fail_once(crontab_line());
+  EXPECT_EQ(start_at_night(28, fmt::format("BEFORE_WORK='{}' {}", catch_up, crontab_line())), 0);
+  EXPECT_EQ(output("days"), "27\n28\n");
 }
 
 TEST_F(RepeatFailedRun, ScheduledStartWithoutAWaitGivesUpDuringARepeat) {
@@ -158,8 +166,8 @@ TEST_F(RepeatFailedRun, ScheduledStartWithoutAWaitGivesUpDuringARepeat) {
   set_time(28, 23h);
   const std::string start = replaced(crontab_line(), "--wait 1h ", "");
   const std::string with_start = fmt::format("BEFORE_WORK='BEFORE_WORK= {}; echo $? >> statuses' ", start);
-  EXPECT_EQ(shell(with_start + way(3)), 0);
-  EXPECT_EQ(shell(with_start + way(1)), 0);
+  EXPECT_EQ(shell(with_start + way("third")), 0);
+  EXPECT_EQ(shell(with_start + way("first")), 0);
   EXPECT_EQ(output("statuses"), "75\n83\n");
 }
 
@@ -170,7 +178,7 @@ TEST_F(RepeatFailedRun, MoreAttemptsAloneUseUpTheNextPeriod) {
   EXPECT_PRED_FORMAT2(IsSubstring, "\"Repeating a failed run\" in redlease's docs/incidents.md", output("message"));
   EXPECT_TRUE(contains(page("incidents.md"), "# Repeating a failed run\n"));
   set_time(28, 8h);
-  EXPECT_EQ(shell(way(2)), 0);
+  EXPECT_EQ(shell(way("second")), 0);
   EXPECT_EQ(start_at_night(28, "BEFORE_WORK='exit 3' " + kubernetes_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26T00:00:00Z\n2026-12-28T00:00:00Z\n");
 }
