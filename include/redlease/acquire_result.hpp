@@ -17,7 +17,7 @@ class LeaseGuard;
 #define REDLEASE_NEEDS_A_VARIABLE                                                                     \
   [[deprecated(                                                                                       \
       "this is a temporary, so its lease is released before the work begins. Keep it in a variable: " \
-      "if (auto result = client.try_acquire(name); result) work();")]]
+      "if (auto result = client.try_acquire(name); result) work(); else report(result.error());")]]
 
 /// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. While the
 /// Client exists, it tries to withdraw the request in the background. If that fails, the lease may stay busy for its

@@ -107,7 +107,7 @@ class REDLEASE_EXPORT Client {
   /// normally returns a round trip later. That request times out after 50 ms and two round trips. On a slow network, an
   /// earlier request that is still in flight, and the withdrawal of the last one, can each add as much again. The first
   /// attempt always gets a whole op_timeout, so a short wait can take that long if a server hangs, or if one of a
-  /// quorum is down.
+  /// quorum's servers is down.
   ///
   /// At the end of the wait, the outcome is `unknown` if the last request may have been executed, `busy` if the last
   /// reply was busy, and `unavailable` otherwise. A stop request ends the wait within 50 ms, or 60 ms if the server

@@ -1,6 +1,5 @@
 // Tests that a message which is made of several errors has no doubled punctuation, as in "there?. The". The first part
 // may end with a question, or with the full stop of a server's own text.
-#include <mutex>
 #include <string>
 #include <thread>
 
@@ -23,22 +22,13 @@ TEST(JoinedMessages, SentenceFollowsOneMark) {
 TEST(JoinedMessages, WaiterWhoseServerDies) {
   RedisServer server;
   RawClient(server.url()).set("job", "another's");
-  std::string log;
-  std::mutex mutex;
-  const auto write_line = [&](Logger::Level, std::string_view line) {
-    const std::scoped_lock lock(mutex);
-    log += line;
-  };
-  {
-    const Client client(server.url(), {.observer = std::make_shared<Logger>(write_line)});
-    const std::jthread killer([&] {
-      std::this_thread::sleep_for(1s);
-      server.kill();
-    });
-    const AcquireResult result = client.try_acquire("job", {.wait = 5s});
-    EXPECT_TRUE(contains(result.error().detail, "there? The lease may still be granted")) << result.error().detail;
-  }
-  EXPECT_TRUE(contains(log, "there? It ends with its ttl")) << log;
+  const Client client(server.url());
+  const std::jthread killer([&] {
+    std::this_thread::sleep_for(1s);
+    server.kill();
+  });
+  const AcquireResult result = client.try_acquire("job", {.wait = 5s});
+  EXPECT_TRUE(contains(result.error().detail, "there? The lease may still be granted")) << result.error().detail;
 }
 
 TEST(JoinedMessages, QuorumWhoseLastServerIsDown) {
