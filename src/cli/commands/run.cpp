@@ -149,8 +149,6 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   }
   // At a terminal, Ctrl-C reaches only the user's command, so the tool learns of it from how that command ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
-  // If the tool was suspended beyond the lease's deadline, the Supervisor has found the command killed already.
-  const bool was_killed_by_watchdog = command.killed_by() == SIGKILL && !guard.held();
   const bool must_stop = supervisor.was_told_to_stop() || is_interrupted;
   // If the server is unreachable, the release is retried until `give_up`, unless the user has told the tool to stop.
   // The deadline is fixed now, so that the time spent on recording a job's result counts towards it.
@@ -159,7 +157,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
   const bool was_signalled = supervisor.stop_signal() != 0 || is_interrupted;
-  if (supervisor.stopped_any_process() || was_killed_by_watchdog || was_signalled) report_escaped(command, names);
+  if (supervisor.stopped_any_process() || was_signalled) report_escaped(command, names);
   if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);

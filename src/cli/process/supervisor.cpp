@@ -257,6 +257,7 @@ void Supervisor::handle_signal(int signal) {
     case SIGQUIT: forward_stop_signal(signal); return;
     case SIGTSTP:
       command_.signal_all(signal);
+      forwarded_sigtstp_ = true;
       // Normally the tool suspends itself when it sees that the command's first process has been suspended. If that
       // process has already ended, this will not happen, so suspend the tool now.
       if (command_.status()) on_command_stopped(signal);
@@ -288,9 +289,9 @@ void Supervisor::forward_stop_signal(int signal) {
 void Supervisor::on_command_stopped(int stop) {
   if (!terminal_.exists() || killed_at_) return;
   if (stop == SIGSTOP) {
-    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. If the command has the terminal, treat SIGSTOP like
-    // Ctrl-Z, so that the shell gets the terminal back.
-    if (!terminal_.belongs_to(command_.group())) return;
+    // Some programs, such as runuser, answer Ctrl-Z with a SIGSTOP to themselves. If the command has the terminal, or
+    // we have forwarded Ctrl-Z to it, treat SIGSTOP like Ctrl-Z, so that the shell gets the terminal back.
+    if (!terminal_.belongs_to(command_.group()) && !forwarded_sigtstp_) return;
     stop = SIGTSTP;
   }
   if ((stop == SIGTTIN || stop == SIGTTOU) && terminal_.ours()) {  // the command needs the terminal, which we have
@@ -301,7 +302,8 @@ void Supervisor::on_command_stopped(int stop) {
   // Nobody renews the lease while we are stopped, so the command's other process groups must stop as well.
   command_.signal_others(stop);
   ::kill(0, stop);
-  // This call suspends the tool until it gets SIGCONT. That signal then remains pending, and run() handles it.
+  // This call suspends the tool until it gets SIGCONT, which the watchdog sends at the deadline if nobody else has.
+  // That signal then remains pending, and run() handles it.
   Events::let_through(stop);
   // The kernel does not stop an orphaned process group, since no shell could continue it. In that case no SIGCONT has
   // come, and the command must not stay stopped either.
@@ -309,6 +311,7 @@ void Supervisor::on_command_stopped(int stop) {
 }
 
 void Supervisor::resume() {
+  forwarded_sigtstp_ = false;
   watch_the_lease();  // the lease may have expired while we and the command were stopped
   if (in_foreground_ && !leader_ended_ && terminal_.ours()) {
     terminal_.give(command_.group());
@@ -320,6 +323,13 @@ void Supervisor::resume() {
 
 void Supervisor::leader_ended() {
   leader_ended_ = true;
+  // If this process was stopped at the deadline, the watchdog may have killed the command before we could. Its exit
+  // code is then no result either.
+  const bool was_killed_at_deadline = command_.killed_by() == SIGKILL && LeaseClock::now() >= kill_time();
+  if (was_killed_at_deadline) {
+    is_stopping_ = true;
+    cut_short_ = true;
+  }
   had_terminal_ = terminal_.belongs_to(command_.group());
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
@@ -355,7 +365,9 @@ std::string Supervisor::why_lost(const Guard::Grant& grant) const {
   if (grant.loss == LossCause::taken) return "another client holds it now";
   const std::string last_error = renewals_.last_error(grant.key);
   if (!last_error.empty()) return "renewals are failing: " + last_error;
-  return was_paused_ ? "this process was paused and did not renew it" : "the server has not replied to its renewal";
+  // With a very short --grace, was_paused_ misses a pause that the watchdog has ended at the deadline.
+  if (was_paused_ || is_pending(SIGCONT)) return "this process was paused and did not renew it";
+  return "the server has not replied to its renewal";
 }
 
 // Prints a message on stderr without ever blocking for long, since that could keep us from killing the command in time.

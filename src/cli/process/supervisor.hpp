@@ -111,6 +111,8 @@ class Supervisor {
   bool cut_short_{false}, stopped_for_lease_{false}, was_told_to_stop_{false}, got_sigterm_{false};
   bool leader_ended_{false}, had_terminal_{false};
   int stop_signal_{0};
+  // Whether SIGTSTP was forwarded to the command, which has not been continued since.
+  bool forwarded_sigtstp_{false};
   bool is_stopping_{false};     // whether any process was signalled because of the lease or --max-hold
   bool all_terminated_{false};  // whether all processes were sent SIGTERM because of the lease or --max-hold
   bool passed_on_{false};       // whether this process got SIGINT or SIGQUIT and forwarded it

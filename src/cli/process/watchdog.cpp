@@ -74,8 +74,8 @@ bool is_stopped(pid_t process) noexcept {
 }
 
 // Waits for the next message from the tool. Returns false if the watchdog has to end the command itself. That is so
-// when the tool has closed the pipe, or when the deadline has passed while the tool is stopped and the command still
-// runs.
+// when the tool has closed the pipe, or when the deadline has passed while the tool is stopped and the command's first
+// process is not.
 bool next_message(pid_t tool, pid_t group, Deadline deadline, WatchdogMessage& message) noexcept {
   for (;;) {
     const Deadline now = LeaseClock::now();
@@ -85,7 +85,12 @@ bool next_message(pid_t tool, pid_t group, Deadline deadline, WatchdogMessage& m
       return ::read(STDIN_FILENO, &message, sizeof message) == sizeof message;
     }
     const bool is_overdue = LeaseClock::now() >= deadline && group != 0;
-    if (is_overdue && is_stopped(tool) && !is_stopped(group)) return false;
+    if (!is_overdue || !is_stopped(tool)) continue;
+    // Even if the first process is stopped, others may be at work, and only the tool can find those in other process
+    // groups. So continue the tool, which sees that the deadline has passed, and kills them all.
+    const bool is_command_stopped = is_stopped(group);
+    ::kill(tool, SIGCONT);
+    if (!is_command_stopped) return false;
   }
 }
 

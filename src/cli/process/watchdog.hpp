@@ -12,8 +12,11 @@
 namespace redlease::cli {
 
 /// A small process that ends the command if this process dies for any reason. It sends SIGTERM to the command's process
-/// group at once, and SIGKILL at the last deadline it was told. If this process is only stopped (SIGSTOP), the command
-/// gets SIGKILL at that deadline. `ps` shows the watchdog as lease-watchdog. The destructor ends it.
+/// group at once, and SIGKILL at the last deadline it was told. If this process is stopped at that deadline, as after
+/// Ctrl-Z, the watchdog continues it, so that the Supervisor kills all processes of the command. A debugger can keep
+/// this process stopped, so the watchdog also kills the command's group itself, unless the first process is stopped.
+///
+/// `ps` shows the watchdog as lease-watchdog. The destructor ends it.
 class Watchdog {
  public:
   /// Forks the watchdog, or throws std::system_error. `lease` is the lease's printable name, for the message that the

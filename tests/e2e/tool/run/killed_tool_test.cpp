@@ -1,12 +1,14 @@
 // Tests what happens to the command when `redlease run` itself is killed or stopped. Its watchdog process must then end
 // the command before the lease expires.
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/wait.h>
 
 #include <filesystem>
 #include <memory>
 #include <random>
 
+#include "framework/contains.hpp"
 #include "framework/fixtures/renewal.hpp"
 #include "run_fixture.hpp"
 
@@ -179,13 +181,45 @@ TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
     const Deadline end = LeaseClock::now() + Millis(raw_.pttl("nightly"));
     EXPECT_TRUE(eventually([&] { return dead(child) && dead(helper); }, ttl + 10s)) << "they live on";
     const Deadline died = LeaseClock::now();
-    const std::string said = tool.err();
-    tool.signal(SIGCONT);
-    EXPECT_NE(tool.wait().exit, 0);
-    if (said.find("did not renew nightly in time, since it was stopped") == said.npos) return "it was told: " + said;
-    if (said.find("SIGTERM") != said.npos) return "nobody sent SIGTERM: " + said;
+    const ToolResult result = tool.wait();  // The watchdog has continued the tool.
+    EXPECT_EQ(result.exit, 79);
+    // The watchdog and the tool both kill the command, and whichever is first says why.
+    const bool says_why = contains(result.err, "did not renew nightly in time, since it was stopped") ||
+                          contains(result.err, "this process was paused and did not renew it");
+    if (!says_why) return "it was told: " + result.err;
+    if (contains(result.err, "SIGTERM")) return "nobody sent SIGTERM: " + result.err;
     return died <= end ? "" : "they died after the lease had ended";
   });
+}
+
+// SIGCONT does not continue a process that a debugger holds, so here the watchdog alone kills the command.
+TEST_F(ToolRun, JobThatTheWatchdogHasKilledCountsAsInterrupted) {
+  for (const Words& limit : {Words{"--ttl", "3s"}, Words{"--ttl", "10m", "--max-hold", "2s", "--grace", "1s"}}) {
+    ::unlink(path_of("pid").c_str());
+    raw_.command({"FLUSHALL"});
+    Words options{"--period-id", "1"};
+    options.insert(options.end(), limit.begin(), limit.end());
+    REDLEASE_RUNNING(tool, options, "trap '' TERM; echo $$ > $D/pid; exec sleep 300");
+    tool.signal(SIGSTOP);
+    ASSERT_TRUE(eventually([&] { return contains(read_proc_file(tool.pid(), "stat"), ") T "); }, 10s));
+    if (::ptrace(PTRACE_SEIZE, tool.pid(), nullptr, nullptr) != 0) GTEST_SKIP() << "this user may not trace processes";
+    EXPECT_TRUE(eventually([&] { return dead(child); }, 20s));
+    EXPECT_TRUE(contains(tool.err(), "did not renew nightly in time, since it was stopped")) << tool.err();
+    ASSERT_EQ(::ptrace(PTRACE_DETACH, tool.pid(), nullptr, nullptr), 0);
+    tool.signal(SIGCONT);
+    EXPECT_EQ(tool.wait().exit, 79);
+    const std::string shown = run_tool({"show", "nightly"}, with_server({})).out;
+    EXPECT_TRUE(contains(shown, "last run  interrupted")) << shown;
+  }
+}
+
+TEST_F(ToolRun, ToolThatTheWatchdogHasContinuedBlamesThePauseEvenWithoutGrace) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s", "--grace", "0"}), "echo $$ > $D/pid; exec sleep 300");
+  ::kill(child, SIGSTOP);
+  tool.signal(SIGSTOP);
+  const ToolResult result = tool.wait();
+  EXPECT_EQ(result.exit, 79);
+  EXPECT_TRUE(contains(result.err, "this process was paused and did not renew it")) << result.err;
 }
 
 }  // namespace

@@ -1,6 +1,9 @@
 // Tests `redlease run` on a terminal, mostly under a shell with job control.
 #include <sys/stat.h>
 
+#include <thread>
+
+#include "framework/contains.hpp"
 #include "framework/test_kit.hpp"
 #include "framework/tool/job_shell.hpp"
 #include "run_fixture.hpp"
@@ -36,6 +39,37 @@ class ToolRunTerminal : public ToolRun {
     std::string text((std::istreambuf_iterator<char>(in)), {});
     const auto end = text.rfind(") ");
     return end == text.npos ? '-' : text[end + 2];
+  }
+
+  // Runs a script as a job, and lets `suspend` suspend it in such a way that a worker goes on. The script must write
+  // its own process id to $D/pid, and the worker's to $D/worker. Expects that the worker ends before the lease does,
+  // without any `fg`, and that the run counts as interrupted.
+  void expect_end_at_deadline(const std::string& text, const std::function<void(JobShell&)>& suspend) {
+    expect_on_time(2s, [&](Millis ttl) -> std::string {
+      for (const char* name : {"pid", "worker"}) ::unlink(path_of(name).c_str());
+      raw_.command({"FLUSHALL"});
+      const Words options{"--ttl", std::to_string(ttl.count()) + "ms", "--period-id", "1"};
+      JobShell shell(job(text, options), JobShell::Start::foreground);
+      const pid_t worker = pid_in("worker");
+      if (worker == 0 || pid_in("pid") == 0) return "no worker: " + shell.output();
+      suspend(shell);
+      if (!has_reported(shell, "stopped 20 ")) return "not suspended: " + shell.reports();
+      const auto has_ended = [&] { return state(worker) == '-' || state(worker) == 'Z'; };
+      EXPECT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, ttl + 10s));
+      const bool was_in_time = has_ended();
+      if (!eventually(has_ended, 10s)) {
+        ::kill(worker, SIGKILL);
+        ADD_FAILURE() << "the worker lives on";
+        return {};
+      }
+      EXPECT_TRUE(eventually([&] { return state(shell.job()) == 'Z'; }, 10s));
+      EXPECT_EQ(shell.foreground_group(), ::getsid(shell.job())) << "the shell must keep the terminal";
+      shell.fg();
+      EXPECT_TRUE(has_reported(shell, "stopped 20 exited 79 ")) << shell.reports();
+      const std::string shown = run_tool({"show", "nightly"}, with_server({})).out;
+      EXPECT_TRUE(contains(shown, "last run  interrupted")) << shown;
+      return was_in_time ? "" : "the worker has outlived the lease";
+    });
   }
 };
 
@@ -143,6 +177,27 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolIfCommandSendsItselfSigstop) {
   EXPECT_TRUE(has_reported(shell, "stopped 20 exited 3 ")) << shell.reports();
 }
 
+// runuser does the same. With redirected output, the command does not have the terminal, and the tool forwards Ctrl-Z.
+TEST_F(ToolRunTerminal, CtrlZStopsToolIfRedirectedCommandSendsItselfSigstop) {
+  ASSERT_EQ(::mkfifo(path_of("go").c_str(), 0600), 0);
+  const std::string text =
+      "trap 'kill -STOP $$' TSTP; exec 3<> $D/go; echo $$ > $D/pid; while :; do read x <&3 && exit 3; done";
+  JobShell shell(job(text, {"--ttl", "9s"}, path_of("log")), JobShell::Start::foreground);
+  const pid_t child = pid_in("pid");
+  ASSERT_GT(child, 0);
+  ASSERT_TRUE(eventually([&] { return state(child) == 'S'; }, 10s));
+  shell.type(ctrl_z);
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
+  shell.fg();
+  ASSERT_TRUE(eventually([&] { return state(child) != 'T'; }, 10s));
+  // A later SIGSTOP is no answer to Ctrl-Z, so the tool must go on renewing.
+  ::kill(child, SIGSTOP);
+  EXPECT_TRUE(is_renewed());
+  ::kill(child, SIGCONT);
+  std::ofstream(path_of("go")) << "\n";
+  EXPECT_TRUE(has_reported(shell, "stopped 20 exited 3 ")) << shell.reports();
+}
+
 TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
   JobShell::Job watch = job("");
   watch.argv = {REDLEASE_TOOL, "run", "nightly", "--", REDLEASE_TOOL, "watch", "--interval", "20ms"};
@@ -186,6 +241,45 @@ TEST_F(ToolRunTerminal, AJobThatWasStoppedForLongerThanItsTtlIsKilledBeforeItRun
   EXPECT_FALSE(file_exists("ran"));
   EXPECT_TRUE(is_gone(child));
   EXPECT_EQ(shell.foreground_group(), shell.job());
+}
+
+TEST_F(ToolRunTerminal, ChildOfAStoppedScriptEndsAtTheDeadline) {
+  expect_end_at_deadline("sleep 300 & echo $! > $D/worker; echo $$ > $D/pid; wait",
+                         [&](JobShell&) { ::kill(pid_in("pid"), SIGSTOP); });
+}
+
+TEST_F(ToolRunTerminal, ChildInAnotherGroupThatIgnoresCtrlZEndsAtTheDeadline) {
+  expect_end_at_deadline(
+      "timeout 300 sh -c \"trap '' TSTP; echo \\$\\$ > $D/worker; exec sleep 300\" & echo $$ > $D/pid; wait",
+      [](JobShell& shell) { shell.type(ctrl_z); });
+}
+
+// Here the first process runs too, so the watchdog and the tool both kill it. Either of them may be first.
+TEST_F(ToolRunTerminal, CommandThatWasContinuedWithoutTheToolEndsAtTheDeadline) {
+  expect_end_at_deadline("timeout 300 sh -c 'echo $$ > $D/worker; exec sleep 300' & echo $$ > $D/pid; wait",
+                         [&](JobShell& shell) {
+                           shell.type(ctrl_z);
+                           EXPECT_TRUE(has_reported(shell, "stopped 20 "));
+                           for (const char* name : {"pid", "worker"}) ::kill(pid_in(name), SIGCONT);
+                         });
+}
+
+TEST_F(ToolRunTerminal, JobThatIsResumedInTimeOutlastsItsFormerDeadline) {
+  expect_on_time(3s, [&](Millis ttl) -> std::string {
+    ::unlink(path_of("pid").c_str());
+    raw_.del("nightly");
+    JobShell shell(job("echo $$ > $D/pid; read x; exit 3", {"--ttl", std::to_string(ttl.count()) + "ms"}),
+                   JobShell::Start::foreground);
+    if (pid_in("pid") == 0) return "no child: " + shell.output();
+    const Deadline former_deadline = deadline_in(ttl);
+    shell.type(ctrl_z);
+    if (!has_reported(shell, "stopped 20 ")) return "not suspended: " + shell.reports();
+    std::this_thread::sleep_for(ttl / 2);
+    shell.fg();
+    EXPECT_TRUE(eventually([&] { return LeaseClock::now() > former_deadline; }, ttl));
+    shell.type("\n");
+    return has_reported(shell, "stopped 20 exited 3 ") ? "" : shell.reports() + shell.output();
+  });
 }
 
 TEST_F(ToolRunTerminal, BackgroundJobRunsUntilItReadsThenWaitsForFg) {
