@@ -10,7 +10,7 @@ string(JOIN "|" label_long
   "^WithdrawalQueueTest\\.FullQueue" "^QueuedReleaseFarAway\\.Thousands"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster|quorum)$"
   "/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
-  "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
+  "^Doctor(Deployments|Products|Replication|Quorum|Sentinel|UnsafeSettings)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
   "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 

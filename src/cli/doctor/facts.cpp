@@ -71,7 +71,9 @@ std::optional<std::string> Probe::config(const std::string& name) {
   static const std::vector<std::string> settings{"active-replica",
                                                  "appendfsync",
                                                  "appendonly",
+                                                 "cluster-allow-reads-when-down",
                                                  "cluster-node-timeout",
+                                                 "cluster-replica-validity-factor",
                                                  "cluster-require-full-coverage",
                                                  "io-threads",
                                                  "maxclients",
@@ -79,6 +81,9 @@ std::optional<std::string> Probe::config(const std::string& name) {
                                                  "maxmemory-policy",
                                                  "min-replicas-to-write",
                                                  "no-appendfsync-on-rewrite",
+                                                 "repl-diskless-load",
+                                                 "replica-ignore-maxmemory",
+                                                 "replica-read-only",
                                                  "save",
                                                  "stop-writes-on-bgsave-error"};
   const auto learn = [this](const Reply& reply) {

@@ -1,5 +1,6 @@
-// The check replication.replicas, which finds out whether a failover can lose leases.
+// The checks replication.*, which find out whether a failover can lose leases.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 
@@ -86,10 +87,56 @@ Verdict replicas(Probe& probe) {
           probe.advise_settings({"min-replicas-to-write 1", "min-replicas-max-lag 10"}), acks));
 }
 
+// A value of a setting that endangers leases at a replica or in a failover. "Replication" in docs/limits.md lists them.
+struct UnsafeSetting {
+  std::string_view name;
+  std::string_view value;
+  std::string_view safe_value;  // the default of Redis and Valkey
+  std::string_view risk;
+};
+
+constexpr std::string_view empty_after_copy =
+    "a replica deletes its data before it has the primary's copy, so if the primary fails meanwhile, a lease can have "
+    "two holders";
+constexpr std::array<UnsafeSetting, 6> unsafe_settings{{
+    {"replica-read-only", "no", "yes",
+     "a replica, such as a former primary, grants and renews leases by itself, so a lease can have two holders"},
+    {"replica-ignore-maxmemory", "no", "yes",
+     "a full replica can drop a lease and still confirm it, so after a failover that lease can have two holders"},
+    {"repl-diskless-load", "flushdb", "disabled", empty_after_copy},
+    {"repl-diskless-load", "flush-before-load", "disabled", empty_after_copy},  // Valkey's name for flushdb
+    {"cluster-replica-validity-factor", "0", "10",
+     "a replica that has restarted without its data can be promoted, so a lease can have two holders"},
+    {"cluster-allow-reads-when-down", "yes", "no",
+     "clients stay at a former primary that is cut off from its cluster, where holders lose their leases, acquires "
+     "fail, and a held lease can look free"},
+}};
+
+// Most of these settings take effect only at a replica. They are read at the primary, because doctor does not visit
+// replicas, and because a failover turns the primary into one.
+Verdict settings(Probe& probe) {
+  Names found, risks, fixes;
+  bool is_any_reported = false;
+  for (const UnsafeSetting& setting : unsafe_settings) {
+    if (setting.name.starts_with("cluster-") && probe.options().cluster == nullptr) continue;
+    const auto value = probe.config(std::string(setting.name));
+    if (value) is_any_reported = true;
+    if (value != setting.value) continue;
+    found.push_back(fmt::format("{} {}", setting.name, setting.value));
+    risks.emplace_back(setting.risk);
+    fixes.push_back(fmt::format("{} {}", setting.name, setting.safe_value));
+  }
+  if (!is_any_reported) return probe.unknown();
+  if (found.empty()) return ok("no unsafe setting found; replicas are not checked");
+  return warn(listed(found), fmt::format("{}", fmt::join(risks, "; ")),
+              "at the primary and at every replica, " + probe.advise_settings(fixes));
+}
+
 }  // namespace
 
 std::span<const Check> replica_checks() {
-  static constexpr std::array<Check, 1> checks{{{"replication.replicas", replicas}}};
+  static constexpr std::array<Check, 2> checks{
+      {{"replication.replicas", replicas}, {"replication.settings", settings}}};
   return checks;
 }
 

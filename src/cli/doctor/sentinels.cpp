@@ -196,7 +196,6 @@ Verdict hosts(Probe& probe) {
 std::string why_not_promotable(std::map<std::string, std::string>& fields) {
   const std::string& flags = fields["flags"];
   if (flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos) return "down";
-  if (fields["master-link-status"] != "ok") return "not connected to the primary";
   if (fields["slave-priority"] == "0") return "replica-priority 0";
   return "";
 }
@@ -204,21 +203,33 @@ std::string why_not_promotable(std::map<std::string, std::string>& fields) {
 Verdict known_replicas(Probe& probe) {
   const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::replicas);
   if (sentinel == nullptr) return refused("REPLICAS");
-  Names unfit;
+  Names unfit, stale;
   const std::size_t all = sentinel->replicas.elements;
   for (std::size_t i = 0; i < all; ++i) {
     auto fields = fields_of(sentinel->replicas.items[i]);
     const std::string why = why_not_promotable(fields);
-    if (!why.empty()) unfit.push_back(fmt::format("{} ({})", fields["name"], why));
+    if (!why.empty()) {
+      unfit.push_back(fmt::format("{} ({})", fields["name"], why));
+    } else if (fields["master-link-status"] != "ok") {
+      stale.push_back(fields["name"]);
+    }
   }
   const char* const risk =
       unfit.size() == all ? "if the primary fails, nothing takes its place, and no lease is granted until it is back"
                           : "if the primary fails, fewer replicas can take its place";
   if (all == 0) return warn("none", risk, "start a replica of the primary; a sentinel sees it within ten seconds");
-  const std::string found = counted(static_cast<std::int64_t>(all), "replica");
+  std::string found = counted(static_cast<std::int64_t>(all), "replica");
+  if (!unfit.empty()) found += "; cannot take over: " + listed(unfit);
+  if (!stale.empty()) {
+    return warn(
+        found + "; not connected to the primary: " + listed(stale),
+        "if the primary fails, the sentinels may promote a replica that is not connected and has stale data, so "
+        "a lease can have two holders",
+        "read the log of each such replica, and repair its connection. If the servers need a login, set "
+        "masterauth on all of them, and also masteruser unless that is the default user");
+  }
   if (unfit.empty()) return ok(found + ", connected");
-  return warn(fmt::format("{}; cannot take over: {}", found, listed(unfit)), risk,
-              "bring these replicas back, or change their replica-priority");
+  return warn(found, risk, "bring these replicas back, or give all servers the same replica-priority above 0");
 }
 
 }  // namespace

@@ -197,6 +197,33 @@ TEST(DoctorSentinel, ALoneSentinelWithoutReplicasIsWarnedOf) {
   expect_finding(run_doctor(both), "sentinel.primary", "fail", "127.0.0.1:" + std::to_string(other.port()));
 }
 
+// After a failover, the first primary is such a replica if only the others were given masterauth.
+TEST(DoctorSentinel, ReplicaThatCannotLogInMayBePromotedWithStaleData) {
+  const RedisServer primary({"requirepass word", "repl-diskless-sync-delay 0"});
+  const RedisServer replica(
+      {"requirepass word", "masterauth word", "replicaof 127.0.0.1 " + std::to_string(primary.port())});
+  RawClient at_primary(primary.unix_url()), at_replica(replica.unix_url());
+  for (RawClient* raw : {&at_primary, &at_replica}) raw->command({"AUTH", "word"});
+  ASSERT_TRUE(eventually([&] { return at_replica.info("master_link_status") == "up"; }, 60s));
+  const Lone lone(primary, {"sentinel auth-pass mymaster word"});
+  const std::string url = "redis+sentinel://:word@" + lone.host() + "/mymaster";
+  expect_fixed(url, "sentinel.replicas");
+
+  at_replica.config_set("masterauth", "");
+  at_primary.command({"CLIENT", "KILL", "TYPE", "replica"});
+  DoctorReport report;
+  const auto is_noticed = [&] {
+    report = run_doctor(url);
+    return report.status("sentinel.replicas") == "warn";
+  };
+  ASSERT_TRUE(eventually(is_noticed, 60s)) << report.json;
+  expect_finding(report, "sentinel.replicas", "warn", "set masterauth on all of them");
+  const Json finding = report.finding("sentinel.replicas");
+  EXPECT_EQ(finding.at("found"),
+            "1 replica; not connected to the primary: 127.0.0.1:" + std::to_string(replica.port()));
+  EXPECT_TRUE(contains(finding.at("risk").get<std::string>(), "a lease can have two holders")) << finding;
+}
+
 TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
   const auto& sentinel = group().sentinel(0);
   for (const std::string& url : {sentinel.url(), sentinel.unix_url()}) {
