@@ -141,7 +141,7 @@ class REDLEASE_EXPORT AcquireError : public std::system_error {
   /// How the acquire has ended: `busy`, `unknown` or `unavailable`.
   AcquireOutcome outcome() const noexcept { return outcome_; }
   /// Says for people why the lease was not acquired. The text is Error::detail.
-  const char* what() const noexcept override { return detail_.what(); }
+  const char* what() const noexcept override;
 
  private:
   AcquireOutcome outcome_;
@@ -154,7 +154,7 @@ class REDLEASE_EXPORT LeaseLost : public std::system_error {
   /// Makes the exception for a lost lease. Your tests may throw one, to check the code that catches it.
   explicit LeaseLost(Error);
   /// Says for people which lease was lost, and how. The text is Error::detail.
-  const char* what() const noexcept override { return detail_.what(); }
+  const char* what() const noexcept override;
 
  private:
   std::runtime_error detail_;

@@ -63,8 +63,8 @@ class Backend {
   // Returns when the waiter may send its first request. Deadline::max() means that other waiters of this process come
   // first, and that the waiter should call this again when it is woken.
   virtual Deadline turn_of(const Waiter&) { return Deadline::min(); }
-  // Subscribes the waiter to the notifications about its turn.
-  virtual Task<Subscribed> subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
+  // Subscribes the waiter to the notifications about its turn. By default, a backend refuses that.
+  virtual Task<Subscribed> subscribe(Waiter&, const Cancellation&);
   // Takes the waiter out of the queue, and releases the lease if it was granted meanwhile. The waiter must send no
   // request afterwards.
   Task<Released> leave(Waiter&, const Cancellation&);

@@ -58,6 +58,10 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
   silent_servers_[server_of(key)] = {loop_.cached_now(), until};
 }
 
+// This coroutine must not be inline. The tool includes backend.hpp, so g++ would compile a copy of it there, and
+// without optimization that copy needs the FramePool, which the shared library does not export.
+Task<Subscribed> Backend::subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
+
 Task<Released> Backend::leave(Waiter& waiter, const Cancellation& cancellation) {
   const ReleaseRequest withdrawal{.key = waiter.request.key,
                                   .token = waiter.request.token,

@@ -123,4 +123,11 @@ AcquireError::AcquireError(AcquireOutcome outcome, Error error)
 
 LeaseLost::LeaseLost(Error error) : std::system_error(error.code), detail_(error.detail) {}
 
+// These two functions must not be inline. If all virtual functions of a class are inline, each module gets its own copy
+// of the class's type information. libc++ compares those copies by their addresses, so a plugin that is loaded with
+// RTLD_LOCAL would not catch the exceptions that the shared library throws.
+const char* AcquireError::what() const noexcept { return detail_.what(); }
+
+const char* LeaseLost::what() const noexcept { return detail_.what(); }
+
 }  // namespace redlease::inline v0
