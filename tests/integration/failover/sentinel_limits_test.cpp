@@ -45,6 +45,18 @@ TEST_F(SentinelLimits, EmptyPrimaryRestartBeforeFailoverAllowsSecondHolder) {
   EXPECT_GT(next.fencing_token(), lease.fencing_token());
 }
 
+TEST_F(SentinelLimits, EmptyReplicaRestartBeforeFailoverAllowsSecondHolder) {
+  const Lease lease = acquire(1);
+  const std::size_t former = group.primary();
+  group.server(former).pause();  // so that the replica gets no copy
+  group.server(1 - former).restart();
+  group.set_down_after(2s);
+  ASSERT_TRUE(eventually([&] { return group.primary() != former; }, 90s));
+  const Lease next = acquire(0);
+  EXPECT_TRUE(lease.held());
+  EXPECT_GT(next.fencing_token(), lease.fencing_token());
+}
+
 TEST_F(SentinelLimits, ClockAheadAtNewPrimaryAllowsSecondHolder) {
   const Lease lease = acquire(1);
   const std::size_t former = group.primary();
