@@ -81,6 +81,8 @@ class RepeatFailedRun : public ::testing::Test {
     ASSERT_EQ(start_at_night(27, "BEFORE_WORK='exit 3' " + line), 3);
   }
 
+  void lose_data() const { RawClient(server_.unix_url()).command({"FLUSHALL"}); }
+
   std::string shown() const { return run_tool({"show", "invoices"}, {.url = server_.unix_url()}).out; }
   std::string output(const std::string& file) const { return text_of_file(folder_.path() + "/" + file); }
 
@@ -159,6 +161,38 @@ TEST_F(RepeatFailedRun, JobThatCatchesUpNeedsNoRepeat) {
   fail_once(crontab_line());
   EXPECT_EQ(start_at_night(28, fmt::format("BEFORE_WORK='{}' {}", catch_up, crontab_line())), 0);
   EXPECT_EQ(output("days"), "27\n28\n");
+}
+
+TEST_F(RepeatFailedRun, JobCannotCatchUpAfterALossOfDataAndShowSaysSo) {
+  fail_once(crontab_line());
+  EXPECT_PRED_FORMAT2(IsSubstring, " ago, for period 2026-12-26\n", shown());
+  lose_data();
+  EXPECT_FALSE(contains(shown(), "success"));
+  EXPECT_EQ(start_at_night(28, "BEFORE_WORK='echo $REDLEASE_PREVIOUS_SUCCESS > previous; exit 3' " + crontab_line()),
+            3);
+  EXPECT_EQ(output("previous"), "\n");
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nsuccess   none recorded\n", shown());
+  EXPECT_TRUE(contains(page("incidents.md"), "`none recorded`"));
+}
+
+TEST_F(RepeatFailedRun, SchedulersLineDoesAPeriodThatNeverStartedOnlyOnce) {
+  ASSERT_EQ(start_at_night(26, kubernetes_line()), 0);
+  set_time(27, 8h);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-26T00:00:00Z, attempt 1\n", shown());
+  EXPECT_TRUE(contains(page("incidents.md"), "Run the scheduler's line as it is"));
+  EXPECT_EQ(shell(kubernetes_line()), 0);
+  EXPECT_EQ(start_at_night(27, kubernetes_line()), 0);  // a timer's second start
+  EXPECT_EQ(output("sent"), "2026-12-26T00:00:00Z\n2026-12-27T00:00:00Z\n");
+}
+
+TEST_F(RepeatFailedRun, RunOfAKilledToolLooksAliveUntilItsTtlEnds) {
+  EXPECT_EQ(start_at_night(27, "BEFORE_WORK='kill -KILL $PPID; exit' " + crontab_line() + "; exit $?;"), 128 + SIGKILL);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  running", shown());
+  EXPECT_TRUE(contains(page("incidents.md"), "A run whose tool was killed"));
+  set_time(27, 23h + 3min);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  interrupted", shown());
+  EXPECT_EQ(shell(way("first")), 0);
+  EXPECT_EQ(output("sent"), "2026-12-27\n");
 }
 
 TEST_F(RepeatFailedRun, ScheduledStartWithoutAWaitGivesUpDuringARepeat) {
