@@ -302,6 +302,8 @@ void Supervisor::on_command_stopped(int stop) {
   // Nobody renews the lease while we are stopped, so the command's other process groups must stop as well.
   command_.signal_others(stop);
   ::kill(0, stop);
+  // A renewal may have moved the deadline just now. If the watchdog woke us at the former one, the job would go on.
+  watchdog_.set_deadline(kill_time());
   // This call suspends the tool until it gets SIGCONT, which the watchdog sends at the deadline if nobody else has.
   // That signal then remains pending, and run() handles it.
   Events::let_through(stop);
@@ -323,10 +325,10 @@ void Supervisor::resume() {
 
 void Supervisor::leader_ended() {
   leader_ended_ = true;
-  // If this process was stopped at the deadline, the watchdog may have killed the command before we could. Its exit
-  // code is then no result either.
-  const bool was_killed_at_deadline = command_.killed_by() == SIGKILL && LeaseClock::now() >= kill_time();
-  if (was_killed_at_deadline) {
+  // If this process was stopped until the deadline, a watchdog may have ended the command before we could: ours with
+  // SIGKILL, or that of a nested `run` by continuing it. The command's exit code is then no result either.
+  const bool may_be_watchdog = command_.killed_by() == SIGKILL || command_.status() == number(Exit::lost);
+  if (may_be_watchdog && LeaseClock::now() >= kill_time()) {
     is_stopping_ = true;
     cut_short_ = true;
   }

@@ -264,6 +264,13 @@ TEST_F(ToolRunTerminal, CommandThatWasContinuedWithoutTheToolEndsAtTheDeadline) 
                          });
 }
 
+// The inner tool wakes first, and has exited with 79 when the outer one wakes.
+TEST_F(ToolRunTerminal, JobWhoseNestedRunEndsAtAnEarlierDeadlineCountsAsInterrupted) {
+  expect_end_at_deadline("echo $$ > $D/pid; exec '" REDLEASE_TOOL
+                         "' run inner --ttl 1200ms -- sh -c 'echo $$ > $D/worker; exec sleep 300'",
+                         [](JobShell& shell) { shell.type(ctrl_z); });
+}
+
 TEST_F(ToolRunTerminal, JobThatIsResumedInTimeOutlastsItsFormerDeadline) {
   expect_on_time(3s, [&](Millis ttl) -> std::string {
     ::unlink(path_of("pid").c_str());
