@@ -192,14 +192,6 @@ Verdict hosts(Probe& probe) {
   return warn(found, risk, "run each sentinel on a separate host");
 }
 
-// Says why a replica in a sentinel's list cannot be promoted. Returns an empty string if it can.
-std::string why_not_promotable(std::map<std::string, std::string>& fields) {
-  const std::string& flags = fields["flags"];
-  if (flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos) return "down";
-  if (fields["slave-priority"] == "0") return "replica-priority 0";
-  return "";
-}
-
 Verdict known_replicas(Probe& probe) {
   const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::replicas);
   if (sentinel == nullptr) return refused("REPLICAS");
@@ -207,12 +199,13 @@ Verdict known_replicas(Probe& probe) {
   const std::size_t all = sentinel->replicas.elements;
   for (std::size_t i = 0; i < all; ++i) {
     auto fields = fields_of(sentinel->replicas.items[i]);
-    const std::string why = why_not_promotable(fields);
-    if (!why.empty()) {
-      unfit.push_back(fmt::format("{} ({})", fields["name"], why));
-    } else if (fields["master-link-status"] != "ok") {
-      stale.push_back(fields["name"]);
+    const std::string& flags = fields["flags"];
+    if (flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos) {
+      unfit.push_back(fields["name"] + " (down)");
+      continue;
     }
+    if (fields["slave-priority"] == "0") unfit.push_back(fields["name"] + " (replica-priority 0)");
+    if (fields["master-link-status"] != "ok") stale.push_back(fields["name"]);
   }
   const char* const risk =
       unfit.size() == all ? "if the primary fails, nothing takes its place, and no lease is granted until it is back"
@@ -221,12 +214,11 @@ Verdict known_replicas(Probe& probe) {
   std::string found = counted(static_cast<std::int64_t>(all), "replica");
   if (!unfit.empty()) found += "; cannot take over: " + listed(unfit);
   if (!stale.empty()) {
-    return warn(
-        found + "; not connected to the primary: " + listed(stale),
-        "if the primary fails, the sentinels may promote a replica that is not connected and has stale data, so "
-        "a lease can have two holders",
-        "read the log of each such replica, and repair its connection. If the servers need a login, set "
-        "masterauth on all of them, and also masteruser unless that is the default user");
+    return warn(found + "; not connected to the primary: " + listed(stale),
+                "if the primary fails, the sentinels may promote a replica with stale data, so a lease can have two "
+                "holders. They may also find none to promote, and then no lease is granted",
+                "read the log of each such replica, and repair its connection. If the servers need a login, set "
+                "masterauth on all of them, and also masteruser unless that is the default user");
   }
   if (unfit.empty()) return ok(found + ", connected");
   return warn(found, risk, "bring these replicas back, or give all servers the same replica-priority above 0");

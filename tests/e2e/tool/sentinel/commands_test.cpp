@@ -222,6 +222,14 @@ TEST(DoctorSentinel, ReplicaThatCannotLogInMayBePromotedWithStaleData) {
   EXPECT_EQ(finding.at("found"),
             "1 replica; not connected to the primary: 127.0.0.1:" + std::to_string(replica.port()));
   EXPECT_TRUE(contains(finding.at("risk").get<std::string>(), "a lease can have two holders")) << finding;
+  // The priority must not hide the broken connection, or the advice would make the stale replica eligible.
+  at_replica.config_set("replica-priority", "0");
+  const auto has_priority_0 = [&] {
+    report = run_doctor(url);
+    return contains(report.finding("sentinel.replicas").at("found").get<std::string>(), "(replica-priority 0)");
+  };
+  ASSERT_TRUE(eventually(has_priority_0, 60s)) << report.json;
+  expect_finding(report, "sentinel.replicas", "warn", "not connected to the primary");
 }
 
 TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
