@@ -152,7 +152,9 @@ TEST_F(ReleaseByCallback, ReleaseWaitsForThatOfAStopCallback) {
   const std::stop_callback on_stop(guard->stop_token(), [&] { EXPECT_EQ(lent->release(), ReleaseOutcome::released); });
   proxy.delay(200ms);
   clock.advance(25s);
-  ASSERT_TRUE(release_begins());
+  // When owns() turns false, the owner could still overtake the callback and make the release itself. So the test waits
+  // until the callback's request has reached the server, while the proxy still delays the reply.
+  ASSERT_TRUE(eventually([&] { return !raw.exists(a); }));
   EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);
   EXPECT_EQ(metrics->snapshot().hold_time.count, 1U) << "the first release is still waiting for its reply";
 }
