@@ -250,7 +250,7 @@ TEST_F(ToolRunTerminal, ChildOfAStoppedScriptEndsAtTheDeadline) {
 
 TEST_F(ToolRunTerminal, ChildInAnotherGroupThatIgnoresCtrlZEndsAtTheDeadline) {
   expect_end_at_deadline(
-      "timeout 300 sh -c \"trap '' TSTP; echo \\$\\$ > $D/worker; exec sleep 300\" & echo $$ > $D/pid; wait",
+      R"(timeout 300 sh -c "trap '' TSTP; echo \$\$ > $D/worker; exec sleep 300" & echo $$ > $D/pid; wait)",
       [](JobShell& shell) { shell.type(ctrl_z); });
 }
 
