@@ -1,4 +1,4 @@
-// Tests the crontab line that the docs recommend, by simulating a year with daylight saving time.
+// Tests the crontab line and the hourly id that the docs recommend, by simulating daylight saving time.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <fstream>
+#include <iterator>
 #include <regex>
 #include <set>
 #include <stdexcept>
@@ -36,11 +37,13 @@ std::string find(const std::string& line, const char* pattern) {
 // Returns the period options that the crontab line passes to the tool if cron starts it at this time.
 OnceOptions options_at(const std::string& line, std::time_t time) {
   static const std::regex escaped_percent(R"(\\%)");
-  if (const std::string format = find(line, R"re(--period-id "\$\(date \+((\\%\w|[-:T])+)\)")re"); !format.empty()) {
-    std::tm local{};
+  const std::string format = find(line, R"re(--period-id "\$\(date (?:-u )?\+((\\%\w|[-:T])+)\)")re");
+  if (!format.empty()) {
+    const bool is_utc = line.find("date -u") != std::string::npos;
+    std::tm fields{};
     std::array<char, 64> id{};
     std::strftime(id.data(), id.size(), std::regex_replace(format, escaped_percent, "%").c_str(),
-                  ::localtime_r(&time, &local));
+                  is_utc ? ::gmtime_r(&time, &fields) : ::localtime_r(&time, &fields));
     return {.period_id = id.data()};
   }
   return {.period = std::chrono::days(std::stoi(find(line, R"(--once-per (\d+)d )"))),
@@ -80,6 +83,24 @@ std::string bad_days(const std::string& line, const char* zone) {
   return days;
 }
 
+// Returns how many starts of an hourly job are skipped on the day on which the clocks go back in London.
+int skipped_hours(const std::string& line) {
+  ::setenv("TZ", "Europe/London", 1);
+  ::tzset();
+  const std::chrono::sys_days day = std::chrono::year(2027) / 10 / 31;
+  std::string last_period;
+  int skipped = 0;
+  for (auto time = day - 1h; time < day + 24h; time += 1h) {
+    const std::string period =
+        detail::period_at(time, options_at(line, std::chrono::system_clock::to_time_t(time))).name;
+    if (period <= last_period) ++skipped;
+    last_period = period;
+  }
+  ::unsetenv("TZ");
+  ::tzset();
+  return skipped;
+}
+
 TEST(CronLine, DocumentedLineRunsOnceOnEachDayOfTheYear) {
   const std::string line = first_cron_line("cookbook/cron-job.md");
   EXPECT_EQ(first_cron_line("tool.md"), line);
@@ -91,6 +112,14 @@ TEST(CronLine, PeriodThatBeginsAtTheTimeOfCronSkipsADay) {
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "3-28 ",
                       bad_days("0 3 * * * redlease run a --once-per 1d --period-offset 3h -- b", "Europe/London"));
 }
+
+TEST(CronLine, DocumentedHourlyIdSkipsNoRunWhenTheClocksGoBack) {
+  std::ifstream file(REDLEASE_SOURCE_DIR "/docs/cookbook/cron-job.md");
+  const std::string page(std::istreambuf_iterator<char>(file), {});
+  EXPECT_EQ(skipped_hours(find(page, "`(--period-id [^`]+)` for an hourly job")), 0);
+}
+
+TEST(CronLine, HourlyIdInLocalTimeSkipsARun) { EXPECT_EQ(skipped_hours(R"sh(--period-id "$(date +\%FT\%H)")sh"), 1); }
 
 }  // namespace
 }  // namespace redlease

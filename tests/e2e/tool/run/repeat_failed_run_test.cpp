@@ -28,7 +28,7 @@ class RepeatFailedRun : public ::testing::Test {
   RepeatFailedRun() {
     // The default timeout is too short for a busy machine, so the tool gets a longer one, as it does from run_tool().
     install("redlease", "command=$1; shift; exec '" REDLEASE_TOOL "' $command --op-timeout=3s \"$@\"");
-    install("send-invoices", "eval \"$BEFORE_WORK\"; echo $REDLEASE_PERIOD >> sent");
+    install("send-invoices", "eval \"$BEFORE_WORK\"; echo $REDLEASE_PERIOD >> sent; eval \"$AFTER_WORK\"");
   }
 
   static std::string text_of_file(const std::string& path) {
@@ -54,6 +54,11 @@ class RepeatFailedRun : public ::testing::Test {
   }
   static std::string kubernetes_line() {
     return line_after(page("cookbook/kubernetes.md"), "pod's command", "```sh\n");
+  }
+  // Makes the line's job catch up: it writes each day after its last success, up to its own, into the file `days`.
+  static std::string catching_up(const std::string& line) {
+    const std::string days = "$(seq $((${REDLEASE_PREVIOUS_SUCCESS##*-} + 1)) ${REDLEASE_PERIOD##*-})";
+    return fmt::format("BEFORE_WORK='for day in {}; do echo $day >> days; done' {}", days, line);
   }
 
   static detail::ServerTime december(int day, Millis time) {
@@ -114,7 +119,7 @@ TEST_F(RepeatFailedRun, FirstWayRepeatsTheFailedIdOnTheNextMorning) {
   set_time(28, 8h);
   EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-27, attempt 1\n", shown());
   EXPECT_EQ(shell(way("first")), 0);
-  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  succeeded", shown());  // This tells a colleague to do nothing.
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  succeeded", shown());
   EXPECT_EQ(start_at_night(28, crontab_line()), 0);
   EXPECT_EQ(output("sent"), "2026-12-26\n2026-12-27\n2026-12-28\n");
 }
@@ -156,10 +161,8 @@ TEST_F(RepeatFailedRun, ThirdWayRepeatsAnIdAfterALaterOneHasRun) {
 }
 
 TEST_F(RepeatFailedRun, JobThatCatchesUpNeedsNoRepeat) {
-  const std::string catch_up =
-      "for day in $(seq $((${REDLEASE_PREVIOUS_SUCCESS##*-} + 1)) ${REDLEASE_PERIOD##*-}); do echo $day >> days; done";
   fail_once(crontab_line());
-  EXPECT_EQ(start_at_night(28, fmt::format("BEFORE_WORK='{}' {}", catch_up, crontab_line())), 0);
+  EXPECT_EQ(start_at_night(28, catching_up(crontab_line())), 0);
   EXPECT_EQ(output("days"), "27\n28\n");
 }
 
@@ -172,7 +175,49 @@ TEST_F(RepeatFailedRun, JobCannotCatchUpAfterALossOfDataAndShowSaysSo) {
             3);
   EXPECT_EQ(output("previous"), "\n");
   EXPECT_PRED_FORMAT2(IsSubstring, "\nsuccess   none recorded\n", shown());
-  EXPECT_TRUE(contains(page("incidents.md"), "`none recorded`"));
+  // The line `success` names no period, so the row for a job that catches up does not fit, and the third way remains.
+  EXPECT_TRUE(contains(page("incidents.md"), "the line `success` of `show` names a period before the failed one"));
+  EXPECT_EQ(shell("REDLEASE_PREVIOUS_SUCCESS=2026-12-26 " + catching_up(way("third"))), 0);
+  EXPECT_EQ(output("days"), "27\n");
+}
+
+// This is why step 2 looks at the job's own data: `show` cannot tell this run from one that did nothing.
+TEST_F(RepeatFailedRun, RunThatFailsAfterItsWorkLooksLikeAnyFailedRun) {
+  EXPECT_TRUE(contains(page("incidents.md"), "whatever `show` says. If it is complete, do nothing."));
+  EXPECT_EQ(start_at_night(27, "AFTER_WORK='exit 3' " + crontab_line()), 3);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  failed with exit code 3", shown());
+  EXPECT_EQ(start_at_night(28, crontab_line()), 0);
+  EXPECT_EQ(output("sent"), "2026-12-27\n2026-12-28\n");
+}
+
+TEST_F(RepeatFailedRun, JobThatCatchesUpMustSkipAPeriodThatFailedAfterItsWork) {
+  EXPECT_TRUE(
+      contains(page("cookbook/cron-job.md"), "A job that catches up must [skip the work that is already done]"));
+  ASSERT_EQ(start_at_night(26, crontab_line()), 0);
+  EXPECT_EQ(start_at_night(27, "AFTER_WORK='exit 3' " + catching_up(crontab_line())), 3);
+  EXPECT_EQ(output("days"), "27\n");
+  EXPECT_EQ(start_at_night(28, catching_up(crontab_line())), 0);
+  EXPECT_EQ(output("days"), "27\n27\n28\n");  // This job does not skip, so it has done the 27th twice.
+}
+
+// A command that was stopped by a signal may exit with 0. More attempts do not repeat such a run.
+TEST_F(RepeatFailedRun, OnlyTheThirdWayRepeatsARunThatSucceededWithoutItsWork) {
+  EXPECT_TRUE(contains(page("incidents.md"), "as failed or interrupted, and the job has `--period-id`"));
+  EXPECT_TRUE(contains(page("incidents.md"), "as failed or interrupted, the job has `--once-per`"));
+  EXPECT_EQ(start_at_night(27, "BEFORE_WORK='exit 0' " + crontab_line()), 0);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  succeeded", shown());
+  EXPECT_EQ(shell(way("first")), 0);
+  EXPECT_EQ(output("sent"), "");
+  EXPECT_EQ(shell(way("third")), 0);
+  EXPECT_EQ(output("sent"), "2026-12-27\n");
+}
+
+TEST_F(RepeatFailedRun, ColleaguesThirdWayShowsOnlyAsAHeldLease) {
+  EXPECT_TRUE(contains(page("incidents.md"), "or that its lease is held, wait until that run has ended"));
+  fail_once(crontab_line());
+  EXPECT_EQ(shell("BEFORE_WORK='redlease show invoices > during' " + way("third")), 0);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nstate     held", output("during"));
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  failed with exit code 3", output("during"));
 }
 
 TEST_F(RepeatFailedRun, SchedulersLineDoesAPeriodThatNeverStartedOnlyOnce) {
