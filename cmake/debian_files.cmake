@@ -1,4 +1,5 @@
-# Run by cpack before it makes packages: puts the documentation where Debian's policy wants it. Archives stay as they are.
+# Run by cpack before it makes packages: puts the documentation and the zsh completion where Debian wants them. Archives stay
+# as they are.
 if(NOT CPACK_GENERATOR STREQUAL "DEB")
   return()
 endif()
@@ -15,6 +16,10 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   set(share ${CPACK_TEMPORARY_INSTALL_DIRECTORY}/${component}/usr/share)
   if(NOT name STREQUAL "redlease")
     file(RENAME ${share}/doc/redlease ${share}/doc/${name})
+  endif()
+  # Debian's zsh searches site-functions only under /usr/local.
+  if(EXISTS ${share}/zsh/site-functions)
+    file(RENAME ${share}/zsh/site-functions ${share}/zsh/vendor-completions)
   endif()
   set(doc ${share}/doc/${name})
   file(READ ${doc}/LICENSE license)

@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# Unpacks the Debian packages into a folder, and checks their dependencies and files. Then it runs the packaged tool, and builds
-# programs with the flags that pkg-config gives.
+# Unpacks the Debian packages into a folder, and checks their dependencies and files. Then it runs the packaged tool and its
+# zsh completion, and builds programs with the flags that pkg-config gives.
 file(REMOVE_RECURSE ${WORK})
 set(root ${WORK}/root)
 file(MAKE_DIRECTORY ${root})
@@ -30,12 +30,17 @@ foreach(package ${library} libredlease-dev redlease)
     endif()
   endforeach()
 endforeach()
-foreach(file man/man1/redlease.1.gz bash-completion/completions/redlease zsh/site-functions/_redlease
+foreach(file man/man1/redlease.1.gz bash-completion/completions/redlease zsh/vendor-completions/_redlease
     doc/redlease/docs/incidents.md doc/redlease/docs/limits.md)
   if(NOT EXISTS ${root}/usr/share/${file})
     message(FATAL_ERROR "/usr/share/${file} is missing")
   endif()
 endforeach()
+
+run(zsh -f ${CMAKE_CURRENT_LIST_DIR}/complete.zsh ${root} "redlease doc")
+if(NOT output STREQUAL "redlease doctor")
+  message(FATAL_ERROR "zsh has completed 'redlease doc' to '${output}'")
+endif()
 
 run(lintian --allow-root --fail-on error ${packages})
 
