@@ -4,6 +4,7 @@
 # would be if the packages in ROOT had been installed.
 root=$1
 line=$2
+cd $root  # where no file's name can complete the line
 
 # Only zsh's own functions come from this machine, so that an installed redlease cannot complete the line.
 own_functions=(${(M)fpath:#/usr/share/zsh/functions/*})

@@ -212,6 +212,18 @@ TEST_F(RepeatFailedRun, OnlyTheThirdWayRepeatsARunThatSucceededWithoutItsWork) {
   EXPECT_EQ(output("sent"), "2026-12-27\n");
 }
 
+// If a colleague repeats the run while you look at the job's data, only the third way fits, and it would do the work
+// twice. So the page asks `show` again before the table.
+TEST_F(RepeatFailedRun, ShowRevealsARepeatThatStartedDuringStepTwo) {
+  EXPECT_TRUE(contains(page("incidents.md"), "ask `show` again, and go back to step 1 if another run has started"));
+  fail_once(crontab_line());
+  set_time(28, 8h);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-27, attempt 1\n", shown());
+  EXPECT_EQ(shell("BEFORE_WORK='redlease show invoices > during' " + way("first")), 0);
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nlast run  running", output("during"));
+  EXPECT_PRED_FORMAT2(IsSubstring, "\nperiod    2026-12-27, attempt 2\n", shown());
+}
+
 TEST_F(RepeatFailedRun, ColleaguesThirdWayShowsOnlyAsAHeldLease) {
   EXPECT_TRUE(contains(page("incidents.md"), "or that its lease is held, wait until that run has ended"));
   fail_once(crontab_line());
