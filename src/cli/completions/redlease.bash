@@ -4,7 +4,7 @@ _redlease_options() { # command
   case $1 in
     every) echo --url --password-file --quarantine --fence-retention --acks --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --tls-any-name --json --quiet --help ;;
     run)
-      echo --ttl --wait --stop-before --grace --max-hold --signal-command-only --min-hold --label --fence-floor --no-fence --busy-exit
+      echo --ttl --wait --renew-interval --stop-before --grace --max-hold --signal-command-only --min-hold --label --fence-floor --no-fence --busy-exit
       echo --limit --permits --shared --also
       echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts --retry-delay
       ;;
@@ -61,7 +61,7 @@ _redlease() {
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
     --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
     --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts | --retry-delay) return ;;
-    --permits | --also | --fence | --max-age) return ;;
+    --renew-interval | --permits | --also | --fence | --max-age) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac
   if [[ -z $command ]]; then

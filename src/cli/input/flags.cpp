@@ -27,6 +27,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"LeaseOptions::max_hold", "--max-hold"},
     {"LeaseOptions::min_hold", "--min-hold"},
     {"LeaseOptions::op_timeout", "--op-timeout"},
+    {"LeaseOptions::renew_interval", "--renew-interval"},
     {"LeaseOptions::stop_before", "--stop-before"},
     {"LeaseOptions::ttl", "--ttl"},
     {"LeaseOptions::wait", "--wait"},

@@ -41,7 +41,13 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta},
+        request_{.key = key_,
+                 .token = token_,
+                 .ttl = request.ttl,
+                 .adopt = request.adopt,
+                 .late_until = request.late_until,
+                 .beyond_meta = request.beyond_meta,
+                 .can_wait_out = request.can_wait_out},
         cancellation_(std::move(cancellation)),
         result_(std::move(result)) {}
 
@@ -81,7 +87,7 @@ class WithdrawOperation final : public Dispatcher::Operation {
 // Tracks a renewal from when it is sent until it has a result or times out. Nearly all renewals get their reply in
 // time, so they have no timers of their own. They share in_flight_alarm_, at which expire_in_flight() checks them all.
 struct Renewer::InFlight : ListHook<> {
-  InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline now, Deadline limit) noexcept
+  InFlight(Renewer& by, RenewalEntry& of, std::uint64_t sent, Deadline now, Deadline limit) noexcept
       : renewer(by),
         entry(of),
         number(sent),
@@ -101,7 +107,7 @@ struct Renewer::InFlight : ListHook<> {
 
   Renewer& renewer;
   RenewalEntry& entry;
-  const std::uint32_t number;
+  const std::uint64_t number;
   // sent_at is measured by the Client's Clock, which a test may replace. overdue_at is measured by the loop's clock.
   const Deadline sent_at;
   const Deadline overdue_at;
@@ -162,6 +168,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const bool adopt = entry.has_min_hold();
   RenewRequest request{entry.key, entry.token, entry.plan.ttl(), adopt, loop_.cached_now() + left, on_result};
   request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
+  request.can_wait_out = entry.plan.can_wait_out(now);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
@@ -178,18 +185,19 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   loop_.assert_locked();
   request.end();
   RenewalEntry& entry = request.entry;
-  const std::uint32_t number = request.number;
+  const std::uint64_t number = request.number;
   const Deadline before = entry.plan.deadline();
   // Close to the deadline, the loop's cached time is not good enough. The holder may have seen the deadline pass since
   // that time was read, and a lease that it has seen as lost must not be extended.
   const bool can_use_cached_time = real_clock_ && before - loop_.cached_now() >= near_the_end;
   const Deadline now = can_use_cached_time ? loop_.cached_now() : config_.clock.now();
   if (renewal.outcome == RenewOutcome::renewed) {
+    const LeaseClock::duration slack = entry.plan.slack(now);
     const bool was_extended = entry.plan.on_renewed(number, renewal.counted_from, now);
     if (was_extended) {
       entry.publish_deadline();
       entry.failure.reset();
-      report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
+      report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = slack});
     }
     if (renewal.kept_meta) entry.meta.expiry = renewal.counted_from + entry.plan.ttl();
     if (renewal.partial) entry.plan.repair(now);

@@ -17,6 +17,10 @@ std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {
     return "op_timeout must be between 1 ms and a third of ttl";
   }
+  if (o.renew_interval && (*o.renew_interval < 10ms || *o.renew_interval > o.ttl / 3)) {
+    return "renew_interval must be between 10 ms and a third of ttl";
+  }
+  if (o.renew_interval && o.renew == false) return "renew_interval needs renewals, so it excludes renew = false";
   if (o.max_hold && *o.max_hold <= 0ms) return "max_hold must be positive (leave it out for no limit)";
   if (o.progress_timeout && *o.progress_timeout <= 0ms)
     return "progress_timeout must be positive (leave it out for none)";

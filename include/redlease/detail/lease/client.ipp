@@ -25,6 +25,7 @@ void refuse_guard_options(const LeaseOptions& options) {
   };
   if (options.on_lost) refuse("on_lost");
   if (options.renew.value_or(false)) refuse("renew");
+  if (options.renew_interval) refuse("renew_interval");
   if (options.max_hold) refuse("max_hold");
   if (options.progress_timeout) refuse("progress_timeout");
   if (options.stop_before != Millis(0)) refuse("stop_before");

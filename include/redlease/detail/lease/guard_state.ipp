@@ -22,7 +22,8 @@ RenewalPlan first_plan(const LeaseState& lease, const LeaseOptions& options) noe
       .op_timeout = lease.context.op_timeout,
       .stop_before = options.stop_before,
       .cap = options.max_hold ? deadline_after(lease.acquired, *options.max_hold) : Deadline::max(),
-      .renew = options.renew.value_or(true)};
+      .renew = options.renew.value_or(true),
+      .interval = options.renew_interval};
   RenewalPlan plan(config, lease.deadline, std::hash<std::string>{}(lease.token.str()));
   if (lease.partial) plan.repair(lease.acquired);
   return plan;

@@ -129,7 +129,7 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
                    adopted ? Deadline::max() : old_deadline, 0);
   if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
 
-  const std::uint32_t number = plan.sent(begun);
+  const std::uint64_t number = plan.sent(begun);
   // Two kinds of renewal must also read the helper key `meta`. The first renewal of an adopted lease learns the fence
   // from it. And a lease with a min_hold keeps its key after the release, so a renewal that arrives late can tell only
   // from `meta` that the lease was released.

@@ -2,7 +2,10 @@
 // The timing rules for keeping one lease. Each guarded lease has a RenewalPlan, whose steps the Renewer carries out on
 // the thread redlease-renew. The plan is not thread-safe. It does no I/O, reads no clock and takes its randomness from
 // a seed, so its rules can be tested without a server and without waiting.
+#include <algorithm>
 #include <cstdint>
+#include <limits>
+#include <optional>
 
 #include "redlease/clock.hpp"
 #include "redlease/detail/base/assertion.hpp"
@@ -18,6 +21,8 @@ struct RenewalConfig {
   Millis stop_before{0};          // how long before the deadline to ask the work to stop
   Deadline cap{Deadline::max()};  // the latest possible deadline, from max_hold
   bool renew{true};               // If false, the lease is never renewed, and is lost at its first deadline.
+  // LeaseOptions::renew_interval, which is at most a third of the ttl.
+  std::optional<Millis> interval{};
 };
 
 // Decides when to renew one lease, when to ask the holder's work to stop, and when the lease is lost.
@@ -40,6 +45,9 @@ struct RenewalConfig {
 //   passes. Nothing revives a lease that was lost or released.
 // - The deadline never moves back, since no renewal shortens the key's time.
 // - The deadline never moves past the cap that max_hold sets. Once a renewal has reached the cap, no other is sent.
+// - A configured interval makes renewals more frequent, so that the holder soon learns if the server has lost the key.
+//   It limits each pause before a renewal, including those after a failed or a withheld one. With an interval, renewals
+//   also go on after one has reached the cap, since they still show whether the key is there.
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
@@ -69,10 +77,18 @@ class RenewalPlan {
   // Returns how much earlier than planned a renewal may be sent, so that it can share a pipeline with others. The
   // result is zero if repair() has already brought the renewal forward, since the short delay that repair() chose is
   // needed.
-  LeaseClock::duration early() const noexcept { return repairing_ ? Millis(0) : Millis(ttl_) / 60; }
+  LeaseClock::duration early() const noexcept {
+    if (repairing_) return {};
+    return std::min<LeaseClock::duration>(ttl() / 60, max_interval() / 20);
+  }
+  // Returns how much time a renewal has to spare if its reply arrives now.
+  LeaseClock::duration slack(Deadline now) const noexcept;
+  // Returns whether the renewal that was just sent may keep its connection if a recovering server refuses it, instead
+  // of looking for another server. That is true only with a configured interval.
+  bool can_wait_out(Deadline now) const noexcept;
 
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
-  std::uint32_t sent(Deadline now) noexcept;
+  std::uint64_t sent(Deadline now) noexcept;
   void gave_up(Deadline now) noexcept {
     REDLEASE_ASSERT(ended_ || in_flight());
     (void)on_failed(number_, now);
@@ -87,13 +103,13 @@ class RenewalPlan {
   void end() noexcept { ended_ = true; }
 
   // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts.
-  bool on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept;
+  bool on_renewed(std::uint64_t number, Deadline counted_from, Deadline now) noexcept;
   // Records that a renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and changes
   // nothing, if that renewal was no longer in flight.
-  bool on_failed(std::uint32_t number, Deadline now) noexcept;
+  bool on_failed(std::uint64_t number, Deadline now) noexcept;
   // Records that the key is gone or belongs to another holder, so that the lease is lost. Returns false if the reply
   // came too late to count.
-  bool on_not_ours(std::uint32_t number, Deadline now) noexcept;
+  bool on_not_ours(std::uint64_t number, Deadline now) noexcept;
   // Schedules an early renewal because some servers of a quorum may lack the lease. A renewal restores it there; until
   // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
   // each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
@@ -103,8 +119,13 @@ class RenewalPlan {
   void take_over(Deadline now) noexcept;
 
  private:
+  // This value of interval_ is longer than any ttl, so it limits nothing.
+  static constexpr Millis no_interval{std::numeric_limits<std::int32_t>::max()};
+
+  bool has_interval() const noexcept { return Millis(interval_) != no_interval; }
+  LeaseClock::duration max_interval() const noexcept { return Millis(interval_); }
   bool in_flight() const noexcept { return give_up_at_ != Deadline::max(); }
-  bool was_sent(std::uint32_t number) const noexcept { return number > 0 && number <= number_; }
+  bool was_sent(std::uint64_t number) const noexcept { return number > 0 && number <= number_; }
   void schedule(Deadline counted_from) noexcept;
   void renew_at(Deadline) noexcept;
   LeaseClock::duration jittered(LeaseClock::duration) noexcept;
@@ -114,12 +135,14 @@ class RenewalPlan {
   Deadline due_{Deadline::max()};         // when to send the next renewal, or max() if none is planned
   Deadline give_up_at_{Deadline::max()};  // when the renewal in flight times out, or max() if none is in flight
   LeaseClock::duration term_;             // how long the holder can rely on a renewal: the ttl less the drift margin
-  // These three durations are in milliseconds. The types are small because a Client may hold very many leases.
+  // With the shortest interval, sequence numbers of 32 bits would run out after 16 months.
+  std::uint64_t number_{0};    // the sequence number of the latest renewal that was sent
+  std::uint64_t answered_{0};  // the sequence number of the latest renewal that succeeded
+  // These four durations are in milliseconds. The types are small because a Client may hold very many leases.
   std::int32_t ttl_;
   std::int32_t op_timeout_;
   std::int32_t stop_before_;
-  std::uint32_t number_{0};    // the sequence number of the latest renewal that was sent
-  std::uint32_t answered_{0};  // the sequence number of the latest renewal that succeeded
+  std::int32_t interval_;
   std::uint32_t random_;
   std::uint8_t failures_{0};  // how many renewals in a row have failed, counted until the backoff stops growing
   bool renew_ : 1;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redlease/detail/base/assertion.hpp"
+#include "redlease/detail/base/backoff.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -29,6 +30,7 @@ RenewalPlan::RenewalPlan(const RenewalConfig& config, Deadline deadline, std::ui
       ttl_(static_cast<std::int32_t>(config.ttl.count())),
       op_timeout_(static_cast<std::int32_t>(config.op_timeout.count())),
       stop_before_(static_cast<std::int32_t>(config.stop_before.count())),
+      interval_(static_cast<std::int32_t>(config.interval.value_or(no_interval).count())),
       random_(static_cast<std::uint32_t>(seed ^ (seed >> 32)) | 1),
       renew_(config.renew) {
   schedule(deadline_after(deadline, -term_));
@@ -47,7 +49,24 @@ RenewalPlan::Next RenewalPlan::next() const noexcept {
   return {in_flight() ? Step::give_up : Step::renew, renewal};
 }
 
-std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
+// Renewals that go on at the cap come ever closer to the deadline. But the lease does not depend on them, so they must
+// not look late to the observers, which would raise an alert.
+LeaseClock::duration RenewalPlan::slack(Deadline now) const noexcept {
+  if (has_interval() && deadline_ == cap_) return term_;
+  return deadline_ - now;
+}
+
+// If each of the frequent renewals opened a new connection, their TLS handshakes would keep a server from loading its
+// data. So only about one in each longest backoff does so, which is as often as without an interval. All of them do
+// once the lease is running out of time.
+bool RenewalPlan::can_wait_out(Deadline now) const noexcept {
+  const LeaseClock::duration longest_backoff = LeaseClock::duration(ttl()) / 5;
+  if (max_interval() > longest_backoff || time_left(signal().at, now) < 2 * longest_backoff) return false;
+  const auto renewals_per_backoff = static_cast<std::uint64_t>(longest_backoff / max_interval());
+  return number_ % renewals_per_backoff != 0;
+}
+
+std::uint64_t RenewalPlan::sent(Deadline now) noexcept {
   REDLEASE_ASSERT(!ended_ && !in_flight());
   REDLEASE_ASSERT(now < deadline_);
   give_up_at_ = std::min(deadline_after(now, op_timeout()), deadline_);
@@ -57,10 +76,10 @@ std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
 // A report of progress wakes nobody, so the renewal is soon due again, in case one has come by then.
 void RenewalPlan::withheld(Deadline now) noexcept {
   REDLEASE_ASSERT(!ended_ && !in_flight());
-  renew_at(now + LeaseClock::duration(ttl()) / 20);
+  renew_at(now + std::min(LeaseClock::duration(ttl()) / 20, max_interval()));
 }
 
-bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
+bool RenewalPlan::on_renewed(std::uint64_t number, Deadline counted_from, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
@@ -71,7 +90,7 @@ bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadli
   return true;
 }
 
-bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
+bool RenewalPlan::on_failed(std::uint64_t number, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number != number_ || !in_flight()) return false;
   give_up_at_ = Deadline::max();
@@ -80,7 +99,10 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   const Deadline needed_by = signal_at - now >= 2 * min_retry_backoff ? signal_at : deadline_;
   // The backoff takes at most half of the time until then. The other half is left for the retry's reply.
   const LeaseClock::duration max_backoff = (needed_by - now) / 2;
-  const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
+  // A configured interval counts from when the failed renewal was due, so that it is not added to a timeout.
+  const LeaseClock::duration rest_of_interval = time_left(deadline_after(due_, max_interval()), now);
+  const LeaseClock::duration backoff =
+      jittered(std::min(LeaseClock::duration(ttl()) / 40 * (1 << failures_), rest_of_interval));
   failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
   if (max_backoff < min_retry_backoff) {
     renew_at(Deadline::max());
@@ -90,7 +112,7 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   return true;
 }
 
-bool RenewalPlan::on_not_ours(std::uint32_t number, Deadline now) noexcept {
+bool RenewalPlan::on_not_ours(std::uint64_t number, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   ended_ = true;
@@ -113,13 +135,14 @@ void RenewalPlan::take_over(Deadline now) noexcept {
 
 void RenewalPlan::schedule(Deadline counted_from) noexcept {
   repairing_ = false;
-  reaches_cap_ = reaches_cap_ || deadline_after(counted_from, term_) >= cap_;
+  if (!has_interval()) reaches_cap_ = reaches_cap_ || deadline_after(counted_from, term_) >= cap_;
   const LeaseClock::duration whole = ttl();
   // The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
   // asked to stop by then, so the renewal is due at the latest after 3/4 of the time until that stop request. But the
   // interval is at least a twelfth of the ttl, so that renewals never follow each other without a pause.
   const LeaseClock::duration work_time = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
-  const LeaseClock::duration interval = jittered(std::clamp(work_time * 9 / 4, whole / 4, whole)) / 3;
+  const LeaseClock::duration three_intervals = std::clamp(work_time * 9 / 4, whole / 4, whole);
+  const LeaseClock::duration interval = jittered(std::min(three_intervals, 3 * max_interval())) / 3;
   renew_at(deadline_after(counted_from, interval));
 }
 
