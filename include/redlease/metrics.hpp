@@ -55,7 +55,7 @@ struct LeaseMetrics {
   std::uint64_t held{};   ///< leases that this process holds now
   Histogram hold_time{};  ///< how long each lease was held, from its grant to its release or loss
 
-  std::uint64_t renewed{};       ///< renewals that moved a deadline
+  std::uint64_t renewed{};       ///< renewals that succeeded
   std::uint64_t renew_failed{};  ///< renewals whose outcome was `unknown` or `unavailable`
   Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 

@@ -25,7 +25,7 @@ struct Event {
     unavailable,      ///< an attempt to acquire has failed, and has left nothing on the server
     wait_started,     ///< an acquire with a LeaseOptions::wait begins; wait_ended always follows
     wait_ended,       ///< that acquire has ended, and `outcome` says how
-    renewed,          ///< a renewal has moved the deadline
+    renewed,          ///< a renewal has succeeded
     renew_failed,     ///< a renewal's outcome was `unknown` or `unavailable`; a guard tries again
     lost,             ///< a lease that was held is lost; reported once for each
     released,         ///< the server has confirmed a release
@@ -63,6 +63,7 @@ struct Event {
   /// never was.
   std::chrono::nanoseconds held{};
   /// For `renewed`: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
+  /// With a LeaseOptions::renew_interval, it is about the ttl once the deadline is the end of LeaseOptions::max_hold.
   std::chrono::nanoseconds slack{};
   /// For `wait_ended`: how many attempts the wait took. For the events of run_once(): RunRecord::attempt.
   unsigned attempts{};

@@ -2,7 +2,6 @@
 // The timing rules for keeping one lease. Each guarded lease has a RenewalPlan, whose steps the Renewer carries out on
 // the thread redlease-renew. The plan is not thread-safe. It does no I/O, reads no clock and takes its randomness from
 // a seed, so its rules can be tested without a server and without waiting.
-#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -77,10 +76,7 @@ class RenewalPlan {
   // Returns how much earlier than planned a renewal may be sent, so that it can share a pipeline with others. The
   // result is zero if repair() has already brought the renewal forward, since the short delay that repair() chose is
   // needed.
-  LeaseClock::duration early() const noexcept {
-    if (repairing_) return {};
-    return std::min<LeaseClock::duration>(ttl() / 60, max_interval() / 20);
-  }
+  LeaseClock::duration early() const noexcept;
   // Returns how much time a renewal has to spare if its reply arrives now.
   LeaseClock::duration slack(Deadline now) const noexcept;
   // Returns whether the renewal that was just sent may keep its connection if a recovering server refuses it, instead

@@ -49,6 +49,12 @@ RenewalPlan::Next RenewalPlan::next() const noexcept {
   return {in_flight() ? Step::give_up : Step::renew, renewal};
 }
 
+// This must stay far below the interval, or each reply would make the next renewal due at once.
+LeaseClock::duration RenewalPlan::early() const noexcept {
+  if (repairing_) return {};
+  return std::min<LeaseClock::duration>(ttl() / 60, max_interval() / 20);
+}
+
 // Renewals that go on at the cap come ever closer to the deadline. But the lease does not depend on them, so they must
 // not look late to the observers, which would raise an alert.
 LeaseClock::duration RenewalPlan::slack(Deadline now) const noexcept {
