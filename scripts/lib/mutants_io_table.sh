@@ -688,6 +688,28 @@ mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_r
 mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp 's/cause == LossCause::max_hold || //' \
   observers_virtual_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
 
+# --- The interval between renewals ---
+often() { mutant "renew_interval: $1" "$2" "$3" renewal_virtual_test "$4"; }
+often 'it reaches the plan' lease/guard_state.ipp 's/options.renew_interval/std::nullopt/' RenewInterval.EachKindOfGuardNoticesABreak/server
+often 'it is converted to AsyncOptions' lease/async_acquire.ipp '/.renew_interval = renew_interval/d' \
+  RenewInterval.EachKindOfGuardNoticesABreak/server
+often 'it reaches an asynchronous guard' lease/async_acquire.ipp '/.renew_interval = options.renew_interval/d' \
+  RenewInterval.EachKindOfGuardNoticesABreak/server
+often 'many guards do not renew each other early without end' plan/renewal_plan.ipp 's/max_interval() \/ 20/ttl()/' \
+  RenewIntervalAtServer.ManyGuardsRenewOnceInEachInterval
+often 'a long outage does not delay the news of a loss' plan/renewal_plan.ipp 's/, rest_of_interval)/, LeaseClock::duration::max())/' \
+  RenewIntervalInOutage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
+often 'renewals wait out a recovering server' backend/redis/execute.ipp 's/return command_.can_wait_out/return false/' \
+  RenewIntervalInOutage.RecoveringServerGetsFewConnections/server
+often 'renewals wait it out on the connection for calls too' background/renewer_requests.ipp 's/= request.can_wait_out}/= false}/' \
+  RenewIntervalInOutage.RecoveringServerGetsFewConnections/server
+often "renewals wait out a quorum's server too" backend/quorum/quorum_renew.ipp 's/= request.can_wait_out/= false/' \
+  RenewIntervalInOutage.RecoveringServerGetsFewConnections/quorum
+often 'some renewals look for another server' backend/redis/execute.ipp 's/return command_.can_wait_out/return true/' \
+  RenewIntervalBehindOneName.GuardLeavesAServerThatNeverRecovers
+often 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/before - now/' \
+  RenewIntervalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
+
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
   resp_test SlowServer.WindowFollowsTheTimeout

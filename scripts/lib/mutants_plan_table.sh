@@ -68,7 +68,7 @@ plan 'a long lease that is taken over is renewed, although it outlasts max_hold'
 plan 'a withheld renewal is soon due again' '/::withheld/,/^}/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
 plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
-plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
+plan 'the next renewal is due after a third of the ttl' 's/max_interval())) \/ 3/max_interval())) \/ 2/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
@@ -83,6 +83,32 @@ plan 'the work is asked to stop as long before the deadline as stop_before says'
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
+plan 'renew_interval: it sets the pause between renewals' 's/std::min(three_intervals, 3 \* max_interval())/three_intervals/' \
+  IntervalSetsThePauseBetweenRenewals
+plan 'renew_interval: it never makes a renewal later' \
+  's/std::min(three_intervals, 3 \* max_interval())/has_interval() ? 3 * max_interval() : three_intervals/' IntervalNeverMakesARenewalLater
+plan 'renew_interval: a renewal is sent early by only a part of it' 's/max_interval() \/ 20/ttl()/' \
+  RenewalIsSentEarlyByOnlyAPartOfTheInterval
+plan 'renew_interval: it limits the backoff after a failed renewal' 's/, rest_of_interval)/, LeaseClock::duration::max())/' \
+  FailedRenewalIsRepeatedAtTheInterval
+plan 'renew_interval: it is not added to the timeout of a renewal' 's/, rest_of_interval)/, max_interval())/' \
+  IntervalIsNotAddedToTheTimeoutOfARenewal
+plan 'renew_interval: it limits the pause after a withheld renewal' '/::withheld/,/^}/s/max_interval()/LeaseClock::duration::max()/' \
+  WithheldRenewalIsDueAgainAfterTheInterval
+plan 'renew_interval: renewals go on until the end of max_hold' 's/if (!has_interval()) reaches_cap_/reaches_cap_/' \
+  IntervalKeepsRenewalsGoingUntilTheEndOfMaxHold
+plan 'renew_interval: renewals before the end of max_hold do not look late' '/deadline_ == cap_) return term_/d' \
+  IntervalKeepsRenewalsGoingUntilTheEndOfMaxHold
+plan 'renew_interval: without it, the slack is the time until the deadline' 's/has_interval() \&\& deadline_ == cap_/deadline_ == cap_/' \
+  SlackIsTheTimeUntilTheDeadline
+plan 'renew_interval: most renewals wait out a recovering server' 's/return number_ % renewals_per_backoff != 0/return false/' \
+  FewOfTheFrequentRenewalsLookForAnotherServer
+plan 'renew_interval: some renewals look for another server' 's/return number_ % renewals_per_backoff != 0/return true/' \
+  FewOfTheFrequentRenewalsLookForAnotherServer
+plan 'renew_interval: no renewal waits out a server when time runs out' 's/ || time_left(signal().at, now) < 2 \* longest_backoff//' \
+  AllRenewalsLookForAnotherServerWhenTimeRunsOut
+plan 'renew_interval: without it, no renewal waits out a server' 's/if (max_interval() > longest_backoff || /if (!has_interval()) return true; &/' \
+  NoRenewalWaitsOutAServerWithoutAShortInterval
 
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \

@@ -59,9 +59,15 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
   }
 }
 
+TEST_F(Bounds, InvalidRenewIntervalIsRejected) {
+  expect_refused({.renew_interval = 11s}, "renew_interval must be between 10 ms and a third of ttl");
+  expect_refused({.renew = false, .renew_interval = 1s}, "renew_interval needs renewals, so it excludes renew = false");
+}
+
 // Nothing watches or renews a Lease, so work that relied on these options would go on without the lease.
 TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
   const std::map<std::string, LeaseOptions> cases{{"renew", {.renew = true}},
+                                                  {"renew_interval", {.renew_interval = 1s}},
                                                   {"max_hold", {.max_hold = 1min}},
                                                   {"stop_before", {.stop_before = 1s}},
                                                   {"on_lost", {.on_lost = [](LossCause) {}}}};

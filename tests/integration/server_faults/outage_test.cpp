@@ -70,10 +70,12 @@ std::string outage_name(const ::testing::TestParamInfo<Outage::ParamType>& test)
 
 INSTANTIATE_TEST_SUITE_P(
     Guard, Outage,
-    ::testing::Combine(::testing::Values(GuardSetting{"Plain", {.ttl = 30s}},
-                                         GuardSetting{"Leader", {.ttl = 5s, .stop_before = 1s}},
-                                         GuardSetting{"LongStop", {.ttl = 1min, .stop_before = 30s}}, tool_defaults),
-                       ::testing::Values(Fault::refuses, Fault::hangs, Fault::drops_packets)),
+    ::testing::Combine(
+        ::testing::Values(GuardSetting{"Plain", {.ttl = 30s}}, GuardSetting{"Leader", {.ttl = 5s, .stop_before = 1s}},
+                          GuardSetting{"LongStop", {.ttl = 1min, .stop_before = 30s}},
+                          GuardSetting{"RenewInterval", {.ttl = 30s, .renew_interval = 3s, .stop_before = 10s}},
+                          tool_defaults),
+        ::testing::Values(Fault::refuses, Fault::hangs, Fault::drops_packets)),
     outage_name);
 
 TEST_P(Outage, NoWorkIsStoppedByAnOutageThatTheTtlAllows) {

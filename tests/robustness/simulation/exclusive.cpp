@@ -201,6 +201,7 @@ struct Attempt {
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();
+    plain.renew_interval.reset();
     plain.max_hold.reset();
     plain.progress_timeout.reset();
     plain.stop_before = 0ms;

@@ -38,6 +38,7 @@ struct Scenario {
   std::size_t majority() const noexcept { return size / 2 + 1; }
 
   Topology topology;
+  bool renew_intervals;  ///< whether some guards have a renew_interval
   /// If set, the run is an experiment (see experiment.hpp) instead of the random workload and faults. The number
   /// selects the experiment.
   std::optional<std::uint64_t> experiment{one_in(8) ? std::optional(dice().roll()) : std::nullopt};

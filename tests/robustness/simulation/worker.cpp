@@ -13,6 +13,11 @@ bool await(const Worker& worker, World::Phase phase) {
   return !worker.process.exiting;
 }
 
+std::optional<Millis> random_renew_interval(const Worker& worker, const LeaseOptions& options) {
+  if (!worker.world.scenario.renew_intervals || !*options.renew || one_in(3)) return std::nullopt;
+  return millis_between(10ms, options.ttl / 3);
+}
+
 LeaseOptions random_options(const Worker& worker, bool is_order) {
   const Duration min_timeout = worker.world.scenario.min_timeout;
   LeaseOptions options{.ttl = is_order ? worker.world.scenario.max_ttl : millis_between(6 * min_timeout, 3s),
@@ -27,6 +32,7 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   if (worker.world.scenario.floors && one_in(8))
     options.fence_floor = fence_at(worker.process.host.wall_time() + between(10ms, 5s));
   options.renew = !one_in(16);
+  options.renew_interval = random_renew_interval(worker, options);
   if (*options.renew && !is_order && one_in(16)) options.progress_timeout = millis_between(10ms, options.ttl);
   options.await_release = !one_in(4);
   return options;
@@ -39,6 +45,7 @@ LeaseOptions options_for_long_hold(const Worker& worker) {
   if (!one_in(4)) options.stop_before = dice().up_to(options.ttl / 2);
   if (one_in(2)) options.max_hold = options.stop_before + 1ms + dice().up_to(2 * options.ttl);
   options.renew = !one_in(4);
+  options.renew_interval = random_renew_interval(worker, options);
   if (*options.renew && one_in(3)) options.progress_timeout = millis_between(10ms, options.ttl);
   return options;
 }
@@ -49,6 +56,7 @@ void contend_for(const Worker& worker, std::string key, const LeaseOptions& opti
                           options.ttl.count(), std::chrono::ceil<Millis>(options.wait).count(),
                           options.op_timeout_or_default().count(), options.min_hold.value_or(0ms).count(),
                           options.max_hold.value_or(0ms).count(), options.stop_before.count()));
+  if (options.renew_interval) call.record(fmt::format("with renew_interval {}", options.renew_interval->count()));
   if (options.progress_timeout) call.record(fmt::format("with progress_timeout {}", options.progress_timeout->count()));
   if (options.fence_floor) worker.world.checker.on_floor(call.key, *options.fence_floor);
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);

@@ -59,7 +59,8 @@ void run_phases(World& world) {
 
 }  // namespace
 
-World::World(Topology topology) : scenario{topology}, servers(deployment_of(scenario)) {
+World::World(Topology topology, bool renew_intervals)
+    : scenario{topology, renew_intervals}, servers(deployment_of(scenario)) {
   const Scenario& s = scenario;
   record_milestone(fmt::format(
       "{}: {} servers, {} clients, latency {}, acks {}, durable {}, lossy {}, host names {}, passwords {}, drift {}",
@@ -136,7 +137,7 @@ void simulate(Topology topology, std::uint64_t seed) {
          .time_limit = 5min,
          .on_stuck = [](const std::string& report) { report_violation("progress", "", report); }});
   // The World is never destroyed, because detached threads of the library outlive the run.
-  static World& world = *new World(topology);
+  static World& world = *new World(topology, /*renew_intervals=*/seed % 5 == 1);
   world.scenario.experiment ? run_experiment(world) : run_phases(world);
 }
 

@@ -37,7 +37,7 @@ struct Process : Machine {
 /// The state that the workload and the faults share. It needs no mutex, because simulated threads switch only in system
 /// calls.
 struct World {
-  explicit World(Topology);
+  World(Topology, bool renew_intervals);
 
   std::string url(const Process&);
   /// Records the node's commands in the history and passes them to `on_command`. Also reports each change of the node's

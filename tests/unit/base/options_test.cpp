@@ -68,6 +68,16 @@ TEST(LeaseOptions, OpTimeoutIsAtMostAThirdOfTheTtl) {
   }
 }
 
+TEST(LeaseOptions, RenewIntervalIs10MsToAThirdOfTheTtl) {
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 30ms, .renew_interval = 10ms}), valid);
+  EXPECT_EQ(validate(LeaseOptions{.ttl = 24h, .renew = true, .renew_interval = 8h}), valid);
+  for (const Millis interval : {9ms, 334ms, 0ms, -1ms, Millis::max(), Millis::min()}) {
+    EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .renew_interval = interval}),
+              "renew_interval must be between 10 ms and a third of ttl")
+        << interval.count();
+  }
+}
+
 TEST(LeaseOptions, MaxHoldIsPositive) {
   EXPECT_EQ(validate(LeaseOptions{.max_hold = 1ms}), valid);
   EXPECT_EQ(validate(LeaseOptions{.max_hold = forever}), valid);

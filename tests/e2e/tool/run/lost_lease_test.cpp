@@ -268,6 +268,16 @@ TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
+// Without the option, the first renewal would come after 20 minutes.
+TEST_F(ToolRunLost, RenewIntervalEndsTheCommandSoonAfterAFlush) {
+  const auto tool = through_proxy({"--ttl", "1h", "--renew-interval", "100ms"}, for_ever);
+  ASSERT_GT(child_, 0);
+  raw_.flushall();
+  const auto result = tool->wait(30s);
+  EXPECT_EQ(result.exit, 79);
+  EXPECT_NE(result.err.find("the key is gone"), std::string::npos) << result.err;
+}
+
 TEST_F(ToolRunLost, BlockedStderrDoesNotPreventKill) {
   int ends[2];
   ASSERT_EQ(::pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);

@@ -287,6 +287,17 @@ TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
   EXPECT_EQ(run({"true"}, {"--ttl", "10s", "--grace", "5s", "--stop-before", "5s"}).exit, 0);
 }
 
+TEST_F(ToolRun, InvalidRenewIntervalNamesItsFlag) {
+  for (const Words& options :
+       {Words{"--renew-interval", "9ms"}, Words{"--renew-interval", "11s"},
+        Words{"--renew-interval", "0", "--no-fence"}, Words{"--renew-interval", "0", "--once-per", "1h"}}) {
+    const auto result = run({"true"}, options);
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_NE(result.err.find("--renew-interval must be between 10 ms and"), std::string::npos) << result.err;
+  }
+  EXPECT_EQ(raw_.keys(), Words{});
+}
+
 TEST_F(ToolRun, RunAcceptsMemoryUrl) {
   const auto result =
       run_tool({"run", "nightly", "--url", "memory:", "--", "sh", "-c", "echo $REDLEASE_FENCE; exit 5"});
