@@ -52,6 +52,13 @@ if(WAY STREQUAL find_package)
 endif()
 run(${faults})
 
+# Check the cookbook's project with GoogleTest, as it stands on its page.
+if(WAY STREQUAL find_package)
+  run(${CMAKE_COMMAND} -S ${SOURCE}/examples/with_googletest -B ${WORK}/with_googletest ${settings})
+  run(${CMAKE_COMMAND} --build ${WORK}/with_googletest)
+  run(${CMAKE_CTEST_COMMAND} --test-dir ${WORK}/with_googletest --no-tests=error --output-on-failure)
+endif()
+
 # Check the component `source`, with which the project compiles redlease's sources itself, here without OpenSSL. The project's own
 # compiler flags must apply to those sources, because ThreadSanitizer needs that.
 if(WAY STREQUAL find_package AND NOT shared)

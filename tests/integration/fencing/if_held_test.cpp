@@ -77,6 +77,17 @@ TEST_F(IfHeld, ReplyHasTheReplyOfEachCommand) {
   EXPECT_EQ(to_string(send(data, if_held(lease, {}))), "[]");
 }
 
+// This is the advice of "Guarded writes" in docs/usage.md for integers that Lua would round.
+TEST_F(IfHeld, LargeCounterIsExactIfItIsReadInTheSameCall) {
+  const auto lease = client.acquire("lock", patient);
+  const std::string first = "100000000000000000";
+  const std::string next = "100000000000000001";
+  (void)send(data, if_held(lease, {{"SET", "count", first}, {"HSET", "counts", "a", first}}));
+  EXPECT_EQ(send(data, if_held(lease, {{"INCR", "count"}, {"GET", "count"}})).elements.at(1).text, next);
+  const auto in_hash = if_held(lease, {{"HINCRBY", "counts", "a", "1"}, {"HGET", "counts", "a"}});
+  EXPECT_EQ(send(data, in_hash).elements.at(1).text, next);
+}
+
 TEST_F(IfHeld, PartsMakeUpTheCommand) {
   const auto lease = client.acquire("lock", patient);
   const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});

@@ -1,0 +1,11 @@
+cmake_minimum_required(VERSION 3.22)
+project(invoices CXX)
+find_package(redlease 0.1 REQUIRED COMPONENTS testing)
+find_package(GTest REQUIRED)
+
+add_executable(invoices_test invoices_test.cpp)
+target_link_libraries(invoices_test PRIVATE redlease::redlease redlease::testing GTest::gtest_main)
+
+enable_testing()
+include(GoogleTest)
+gtest_discover_tests(invoices_test)
