@@ -699,14 +699,9 @@ often 'many guards do not renew each other early without end' plan/renewal_plan.
   RenewIntervalAtServer.ManyGuardsRenewOnceInEachInterval
 often 'a long outage does not delay the news of a loss' plan/renewal_plan.ipp 's/, rest_of_interval)/, LeaseClock::duration::max())/' \
   RenewIntervalInOutage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
-often 'renewals wait out a recovering server' backend/redis/execute.ipp 's/return command_.can_wait_out/return false/' \
-  RenewIntervalInOutage.RecoveringServerGetsFewConnections/server
-often 'renewals wait it out on the connection for calls too' background/renewer_requests.ipp 's/= request.can_wait_out}/= false}/' \
-  RenewIntervalInOutage.RecoveringServerGetsFewConnections/server
-often "renewals wait out a quorum's server too" backend/quorum/quorum_renew.ipp 's/= request.can_wait_out/= false/' \
-  RenewIntervalInOutage.RecoveringServerGetsFewConnections/quorum
-often 'some renewals look for another server' backend/redis/execute.ipp 's/return command_.can_wait_out/return true/' \
-  RenewIntervalBehindOneName.GuardLeavesAServerThatNeverRecovers
+often 'a renewal does not wait out a recovering server' backend/redis/execute.ipp \
+  's/command_.priority == Link::Priority::renewal || !is_recovering/!is_recovering/' \
+  RenewIntervalBehindOneName.NewServerIsNoticedWhileTheFormerOneIsLoading
 often 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/before - now/' \
   RenewIntervalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
 

@@ -101,14 +101,6 @@ plan 'renew_interval: renewals before the end of max_hold do not look late' '/de
   IntervalKeepsRenewalsGoingUntilTheEndOfMaxHold
 plan 'renew_interval: without it, the slack is the time until the deadline' 's/has_interval() \&\& deadline_ == cap_/deadline_ == cap_/' \
   SlackIsTheTimeUntilTheDeadline
-plan 'renew_interval: most renewals wait out a recovering server' 's/return number_ % renewals_per_backoff != 0/return false/' \
-  FewOfTheFrequentRenewalsLookForAnotherServer
-plan 'renew_interval: some renewals look for another server' 's/return number_ % renewals_per_backoff != 0/return true/' \
-  FewOfTheFrequentRenewalsLookForAnotherServer
-plan 'renew_interval: no renewal waits out a server when time runs out' 's/ || time_left(signal().at, now) < 2 \* longest_backoff//' \
-  AllRenewalsLookForAnotherServerWhenTimeRunsOut
-plan 'renew_interval: without it, no renewal waits out a server' 's/if (max_interval() > longest_backoff || /if (!has_interval()) return true; &/' \
-  NoRenewalWaitsOutAServerWithoutAShortInterval
 
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \

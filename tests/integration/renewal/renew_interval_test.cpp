@@ -139,24 +139,6 @@ TEST_P(RenewIntervalInOutage, GuardOutlastsAHangOfThreeQuartersOfItsTtl) {
   EXPECT_GT(guard.deadline(), LeaseClock::now() + 115s);
 }
 
-// With TLS, a new connection for each refused renewal would keep the server from loading its data.
-TEST_P(RenewIntervalInOutage, RecoveringServerGetsFewConnections) {
-  const auto guard = client.acquire("job", frequent);
-  sleep_for(2s);
-  sim::Node& server = *holders().front();
-  const std::uint64_t before = server.usage.connections;
-  server.error_injector = [](std::string_view command) -> std::optional<sim::Redis::InjectedError> {
-    if (!command.starts_with("eval")) return std::nullopt;
-    return sim::Redis::InjectedError{"LOADING Redis is loading the dataset in memory", false};
-  };
-  sleep_for(1min);
-  EXPECT_LE(server.usage.connections - before, 4U);
-  EXPECT_GE(server.usage.connections - before, 1U) << "a new connection may reach a server that works";
-  server.error_injector = nullptr;
-  sleep_for(1s);
-  EXPECT_GT(guard.deadline(), LeaseClock::now() + 115s);
-}
-
 using RenewIntervalInFailover = EachBackend;
 INSTANTIATE_TEST_SUITE_P(, RenewIntervalInFailover, ::testing::Values("sentinel", "cluster"), backend_name);
 
@@ -218,19 +200,19 @@ TEST_F(RenewIntervalAtServer, IntervalBelowTheRoundTripGivesOneRenewalInEach) {
   for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
 }
 
-// The host name plays a load balancer, which turns to the replica while the former primary is loading its data.
-TEST(RenewIntervalBehindOneName, GuardLeavesAServerThatNeverRecovers) {
-  sim::Deployment servers({.topology = sim::Topology::sentinel, .subnet = BackendUnderTest::next_subnet()});
-  sim::Node& replica = *servers.replicas().front();
-  sim::dns("primary.test").ip = servers.primary().host().ip;
+// The host name plays a load balancer, which turns to an empty server while the former primary is loading its data. A
+// guard that kept its connection would go on renewing at the former primary, and would never learn of a second holder.
+TEST(RenewIntervalBehindOneName, NewServerIsNoticedWhileTheFormerOneIsLoading) {
+  const std::string subnet = BackendUnderTest::next_subnet();
+  sim::Node former(sim::Host::add(subnet + "1"));
+  const sim::Node next(sim::Host::add(subnet + "2"));
+  sim::dns("primary.test").ip = former.host().ip;
   const auto guard = Client("redis://primary.test").acquire("job", frequent);
   sleep_for(2s);
-  servers.primary().restart(sim::Node::Data::kept, /*loading=*/1h);
-  servers.promote(replica);
-  sleep_for(10s);
-  sim::dns("primary.test").ip = replica.host().ip;
-  sleep_for(27s);
-  EXPECT_GT(guard.deadline(), LeaseClock::now() + 115s);
+  former.restart(sim::Node::Data::kept, /*loading=*/8s);
+  sleep_for(3s);
+  sim::dns("primary.test").ip = next.host().ip;
+  expect_told_within(2s, guard);
 }
 
 TEST(RenewIntervalWithManualClock, BreakIsNoticedAfterOneInterval) {

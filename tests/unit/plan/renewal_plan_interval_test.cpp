@@ -1,8 +1,6 @@
 // Tests the rules that a RenewalPlan follows if it has an interval, from LeaseOptions::renew_interval.
 #include <gtest/gtest.h>
 
-#include <algorithm>
-
 #include "renewal_helpers.hpp"
 
 namespace redlease {
@@ -114,40 +112,6 @@ TEST(RenewalPlan, SlackIsTheTimeUntilTheDeadline) {
   capped.cap = start + 1min;
   for (const RenewalPlan& plan : {new_plan(with_interval()), new_plan(capped)})
     EXPECT_EQ(plan.slack(plan.deadline() - 1ms), 1ms);
-}
-
-// Lets all renewals fail, and counts those between the two times that may not wait out a recovering server.
-int impatient_renewals(const RenewalConfig& t, Deadline from, Deadline until) {
-  RenewalPlan plan = new_plan(t);
-  int count = 0;
-  for (Deadline now = plan.next().at; now < until; now = plan.next().at) {
-    const auto number = plan.sent(now);
-    if (now >= from && !plan.can_wait_out(now)) ++count;
-    plan.on_failed(number, now);
-  }
-  return count;
-}
-
-TEST(RenewalPlan, FewOfTheFrequentRenewalsLookForAnotherServer) {
-  for (const Millis interval : {10ms, 500ms, 3'000ms})
-    EXPECT_EQ(impatient_renewals(with_interval(interval), start, start + 1min), 2) << interval.count();
-}
-
-TEST(RenewalPlan, AllRenewalsLookForAnotherServerWhenTimeRunsOut) {
-  RenewalConfig t = with_interval();
-  t.stop_before = 30s;
-  EXPECT_GE(impatient_renewals(t, start + 45s, start + 55s), 19);
-}
-
-TEST(RenewalPlan, NoRenewalWaitsOutAServerWithoutAShortInterval) {
-  for (RenewalPlan plan : {new_plan(config(2min)), new_plan(with_interval(13s)), new_plan(with_interval(40s))}) {
-    for (int i = 0; i < 10; ++i) {
-      const Deadline now = plan.next().at;
-      const auto number = plan.sent(now);
-      ASSERT_FALSE(plan.can_wait_out(now));
-      ASSERT_TRUE(plan.on_renewed(number, now, now));
-    }
-  }
 }
 
 }  // namespace

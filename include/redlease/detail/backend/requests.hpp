@@ -83,9 +83,6 @@ struct RenewRequest {
   // The result of MetaCoverage::exceeded_by() for this renewal. RedisBackend decides from it whether to extend the
   // helper key `meta` too.
   LeaseClock::duration beyond_meta{};
-  // If true, the connection is kept if a server that is recovering refuses this renewal. See
-  // RenewalPlan::can_wait_out().
-  bool can_wait_out{false};
 };
 
 enum class ReleaseKind : std::uint8_t {

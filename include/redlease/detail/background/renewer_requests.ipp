@@ -41,13 +41,7 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{.key = key_,
-                 .token = token_,
-                 .ttl = request.ttl,
-                 .adopt = request.adopt,
-                 .late_until = request.late_until,
-                 .beyond_meta = request.beyond_meta,
-                 .can_wait_out = request.can_wait_out},
+        request_{key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta},
         cancellation_(std::move(cancellation)),
         result_(std::move(result)) {}
 
@@ -168,7 +162,6 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const bool adopt = entry.has_min_hold();
   RenewRequest request{entry.key, entry.token, entry.plan.ttl(), adopt, loop_.cached_now() + left, on_result};
   request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
-  request.can_wait_out = entry.plan.can_wait_out(now);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);

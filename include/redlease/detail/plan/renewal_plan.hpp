@@ -79,9 +79,6 @@ class RenewalPlan {
   LeaseClock::duration early() const noexcept;
   // Returns how much time a renewal has to spare if its reply arrives now.
   LeaseClock::duration slack(Deadline now) const noexcept;
-  // Returns whether the renewal that was just sent may keep its connection if a recovering server refuses it, instead
-  // of looking for another server. That is true only with a configured interval.
-  bool can_wait_out(Deadline now) const noexcept;
 
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
   std::uint64_t sent(Deadline now) noexcept;

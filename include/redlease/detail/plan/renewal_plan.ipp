@@ -62,16 +62,6 @@ LeaseClock::duration RenewalPlan::slack(Deadline now) const noexcept {
   return deadline_ - now;
 }
 
-// If each of the frequent renewals opened a new connection, their TLS handshakes would keep a server from loading its
-// data. So only about one in each longest backoff does so, which is as often as without an interval. All of them do
-// once the lease is running out of time.
-bool RenewalPlan::can_wait_out(Deadline now) const noexcept {
-  const LeaseClock::duration longest_backoff = LeaseClock::duration(ttl()) / 5;
-  if (max_interval() > longest_backoff || time_left(signal().at, now) < 2 * longest_backoff) return false;
-  const auto renewals_per_backoff = static_cast<std::uint64_t>(longest_backoff / max_interval());
-  return number_ % renewals_per_backoff != 0;
-}
-
 std::uint64_t RenewalPlan::sent(Deadline now) noexcept {
   REDLEASE_ASSERT(!ended_ && !in_flight());
   REDLEASE_ASSERT(now < deadline_);

@@ -103,9 +103,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   const auto encode = [&](Encoder& out, std::size_t) {
     encode_quorum_renew(out, retention_, request, grant, {grant.fence, cancellation.deadline}, loop().cached_now());
   };
-  const Command command{
-      .priority = Link::Priority::renewal, .can_wait_out = request.can_wait_out, .late_until = request.late_until};
-  FanOut requests(servers_, command, cancellation);
+  FanOut requests(servers_, {.priority = Link::Priority::renewal, .late_until = request.late_until}, cancellation);
   const RenewalInFlight in_flight(*this, request.token, requests);
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());

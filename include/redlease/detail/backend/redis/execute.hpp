@@ -20,8 +20,6 @@ struct Command {
   // Whether the command carries a deadline after which the server must refuse it. That deadline is on the server's
   // clock, so execute() may first have to read the server's time.
   bool expires{false};
-  // For a renewal: RenewRequest::can_wait_out.
-  bool can_wait_out{false};
   // Whether the key is that of a lease, and so must pass Router::validate().
   bool is_lease{true};
   // The ID of a connection to use if it is still open, so that the server executes this command after the commands that

@@ -160,12 +160,11 @@ class Attempts {
     return on_failure(execution);
   }
 
-  // Returns whether to keep the connection for now, so that the server can recover in peace. A renewal normally cannot
-  // afford that, since its lease may run out meanwhile. Renewals are few anyway, and each Client sends them at other
-  // times. Only a renew_interval makes them many, and most of those can wait.
+  // Returns whether to keep the connection for now, so that the server can recover in peace. A renewal cannot afford
+  // that, since its lease may run out meanwhile. Renewals are few anyway, and each Client sends them at other times.
+  // A renew_interval makes them many, but its holder must learn at once if the address now leads to another server.
   bool should_wait_out(std::string_view refusal, Link& link) const noexcept {
-    if (!is_recovering(refusal)) return false;
-    if (command_.priority == Link::Priority::renewal) return command_.can_wait_out;
+    if (command_.priority == Link::Priority::renewal || !is_recovering(refusal)) return false;
     const bool has_lasted = link.replacement_pace().on_refused(router_.loop());
     return !has_lasted;
   }

@@ -136,7 +136,6 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
                         .encode = encode,
                         .priority = Link::Priority::renewal,
                         .idempotent = true,
-                        .can_wait_out = request.can_wait_out,
                         .late_until = request.late_until,
                         .single_key_from = Deadline::min(),
                         .on_reply = note_kept_meta};
