@@ -28,7 +28,7 @@ class RepeatFailedRun : public ::testing::Test {
   RepeatFailedRun() {
     // The default timeout is too short for a busy machine, so the tool gets a longer one, as it does from run_tool().
     install("redlease", "command=$1; shift; exec '" REDLEASE_TOOL "' $command --op-timeout=3s \"$@\"");
-    install("send-invoices", "eval \"$BEFORE_WORK\"; echo $REDLEASE_PERIOD >> sent; eval \"$AFTER_WORK\"");
+    install("send-invoices", R"(eval "$BEFORE_WORK"; echo $REDLEASE_PERIOD >> sent; eval "$AFTER_WORK")");
   }
 
   static std::string text_of_file(const std::string& path) {
