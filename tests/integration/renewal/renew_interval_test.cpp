@@ -173,9 +173,12 @@ using RenewIntervalAtServer = OneServer;
 TEST_F(RenewIntervalAtServer, ManyGuardsRenewOnceInEachInterval) {
   const auto guards = many_guards(client, 300, frequent);
   const std::uint64_t before = metrics->snapshot().renewed;
-  sleep_for(5s);
+  // A flood of renewals takes minutes to simulate, so the test ends as soon as there are too many.
+  for (int step = 0; step < 500; ++step) {
+    sleep_for(10ms);
+    ASSERT_LE(metrics->snapshot().renewed - before, 3'300U);
+  }
   EXPECT_GE(metrics->snapshot().renewed - before, 2'700U);
-  EXPECT_LE(metrics->snapshot().renewed - before, 3'300U);
 }
 
 TEST_F(RenewIntervalAtServer, NeighbourWithoutTheOptionKeepsItsPace) {
@@ -202,17 +205,22 @@ TEST_F(RenewIntervalAtServer, IntervalBelowTheRoundTripGivesOneRenewalInEach) {
 
 // The host name plays a load balancer, which turns to an empty server while the former primary is loading its data. A
 // guard that kept its connection would go on renewing at the former primary, and would never learn of a second holder.
+// The shorter load ends within the 2.5 s for which other requests keep their connection. Each half of it lasts for two
+// renewals, because failed renewals take turns on two connections.
 TEST(RenewIntervalBehindOneName, NewServerIsNoticedWhileTheFormerOneIsLoading) {
-  const std::string subnet = BackendUnderTest::next_subnet();
-  sim::Node former(sim::Host::add(subnet + "1"));
-  const sim::Node next(sim::Host::add(subnet + "2"));
-  sim::dns("primary.test").ip = former.host().ip;
-  const auto guard = Client("redis://primary.test").acquire("job", frequent);
-  sleep_for(2s);
-  former.restart(sim::Node::Data::kept, /*loading=*/8s);
-  sleep_for(3s);
-  sim::dns("primary.test").ip = next.host().ip;
-  expect_told_within(2s, guard);
+  for (const Millis loading : {2'400ms, 8'000ms}) {
+    SCOPED_TRACE(loading.count());
+    const std::string subnet = BackendUnderTest::next_subnet();
+    sim::Node former(sim::Host::add(subnet + "1"));
+    const sim::Node next(sim::Host::add(subnet + "2"));
+    sim::dns("primary.test").ip = former.host().ip;
+    const auto guard = Client("redis://primary.test").acquire("job", frequent);
+    sleep_for(2s);
+    former.restart(sim::Node::Data::kept, loading);
+    sleep_for(loading / 2);
+    sim::dns("primary.test").ip = next.host().ip;
+    expect_told_within(2s, guard);
+  }
 }
 
 TEST(RenewIntervalWithManualClock, BreakIsNoticedAfterOneInterval) {
