@@ -15,6 +15,17 @@ endif()
 
 # This library has all of the tool except main(), so that tests can link it too.
 add_library(redlease_tool_parts OBJECT
+  base/exit_code.cpp
+  base/flags.cpp
+  base/glob.cpp
+  base/inherited.cpp
+  base/output.cpp
+  base/participant.cpp
+  base/quantity.cpp
+  base/shell_word.cpp
+  base/stop_on_signal.cpp
+  base/table.cpp
+  base/text.cpp
   commands/acquire.cpp
   commands/bench.cpp
   commands/break.cpp
@@ -22,6 +33,7 @@ add_library(redlease_tool_parts OBJECT
   commands/help.cpp
   commands/jobs.cpp
   commands/kinds.cpp
+  commands/lease_options.cpp
   commands/ls.cpp
   commands/once.cpp
   commands/run.cpp
@@ -34,7 +46,6 @@ add_library(redlease_tool_parts OBJECT
   doctor/cluster_view.cpp
   doctor/doctor.cpp
   doctor/durability.cpp
-  doctor/probe.cpp
   doctor/facts.cpp
   doctor/host.cpp
   doctor/independence.cpp
@@ -42,6 +53,7 @@ add_library(redlease_tool_parts OBJECT
   doctor/leases.cpp
   doctor/memory.cpp
   doctor/permissions.cpp
+  doctor/probe.cpp
   doctor/quorum.cpp
   doctor/replicas.cpp
   doctor/report.cpp
@@ -52,12 +64,7 @@ add_library(redlease_tool_parts OBJECT
   input/context.cpp
   input/duration.cpp
   input/duration_option.cpp
-  input/exit_code.cpp
-  input/flags.cpp
-  input/glob.cpp
   input/input_file.cpp
-  input/lease_options.cpp
-  input/quantity.cpp
   input/server_url.cpp
   input/suggestions.cpp
   input/usage_error.cpp
@@ -65,33 +72,26 @@ add_library(redlease_tool_parts OBJECT
   leases/follower.cpp
   leases/holders.cpp
   leases/job_status.cpp
-  leases/latencies.cpp
-  leases/lease_json.cpp
   leases/lease_order.cpp
   leases/lease_scan.cpp
-  leases/lease_table.cpp
   leases/release_retries.cpp
   leases/servers.cpp
   process/command.cpp
   process/descendants.cpp
   process/events.cpp
-  process/watchdog.cpp
-  process/inherited.cpp
-  process/stop_on_signal.cpp
   process/supervisor.cpp
-  terminal/live_screen.cpp
-  terminal/out_file.cpp
-  terminal/output.cpp
-  terminal/participant.cpp
-  terminal/progress.cpp
-  terminal/shell_word.cpp
-  terminal/status_line.cpp
-  terminal/table.cpp
-  terminal/terminal.cpp
-  terminal/text.cpp
-  terminal/timeline.cpp
-  terminal/timeline_svg.cpp
-  terminal/watch_view.cpp)
+  process/terminal.cpp
+  process/watchdog.cpp
+  view/latencies.cpp
+  view/lease_json.cpp
+  view/lease_table.cpp
+  view/live_screen.cpp
+  view/out_file.cpp
+  view/progress.cpp
+  view/status_line.cpp
+  view/timeline.cpp
+  view/timeline_svg.cpp
+  view/watch_view.cpp)
 target_include_directories(redlease_tool_parts PUBLIC ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(redlease_tool_parts PUBLIC redlease::redlease CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json)
 add_executable(redlease_tool main.cpp)

@@ -12,14 +12,14 @@
 #include <string>
 #include <system_error>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/inherited.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/command_line.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
 #include "cli/process/events.hpp"
-#include "cli/process/inherited.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/terminal.hpp"
+#include "cli/process/terminal.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -8,14 +8,14 @@
 #include <optional>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/kinds.hpp"
+#include "cli/commands/lease_options.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/lease_options.hpp"
 #include "cli/leases/release_retries.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
 #include "redlease/share_guard.hpp"
 
 namespace redlease::cli {

@@ -14,16 +14,16 @@
 #include <thread>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/sleep.hpp"
+#include "cli/base/stop_on_signal.hpp"
+#include "cli/base/table.hpp"
 #include "cli/commands/commands.hpp"
+#include "cli/commands/lease_options.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/lease_options.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/leases/latencies.hpp"
-#include "cli/process/sleep.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/table.hpp"
+#include "cli/view/latencies.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -8,11 +8,12 @@
 #include <string>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/help.hpp"
-#include "cli/input/exit_code.hpp"
+#include "cli/doctor/doctor.hpp"
 #include "cli/input/usage_error.hpp"
-#include "cli/terminal/output.hpp"
 #include "redlease/version.hpp"
 
 namespace redlease::cli {

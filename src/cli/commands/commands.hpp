@@ -16,7 +16,6 @@ void add_break(CLI::App&, Context&);
 void add_reset(CLI::App&, Context&);
 void add_watch(CLI::App&, Context&);
 void add_trace(CLI::App&, Context&);
-void add_doctor(CLI::App&, Context&);
 void add_bench(CLI::App&, Context&);
 void add_help(CLI::App&, Context&);
 

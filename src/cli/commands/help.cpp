@@ -6,11 +6,11 @@
 #include <memory>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/text.hpp"
 #include "cli/commands/commands.hpp"
-#include "cli/input/exit_code.hpp"
 #include "cli/input/usage_error.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/text.hpp"
 
 namespace redlease::cli {
 namespace {

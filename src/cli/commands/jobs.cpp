@@ -6,11 +6,11 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/table.hpp"
 #include "cli/commands/once.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/terminal/table.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/base/output.hpp"
 #include "cli/input/context.hpp"
 #include "cli/leases/job_status.hpp"
-#include "cli/terminal/output.hpp"
 #include "redlease/once.hpp"
 
 namespace redlease::cli {

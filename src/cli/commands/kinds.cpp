@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
 #include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 

@@ -10,18 +10,18 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/glob.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/jobs.hpp"
 #include "cli/commands/once.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/glob.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/leases/holders.hpp"
-#include "cli/leases/lease_json.hpp"
 #include "cli/leases/lease_scan.hpp"
-#include "cli/leases/lease_table.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
+#include "cli/view/lease_json.hpp"
+#include "cli/view/lease_table.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/text.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/text.hpp"
+#include "cli/view/progress.hpp"
 
 namespace redlease::cli {
 namespace {

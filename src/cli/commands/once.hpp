@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/input/context.hpp"
-#include "cli/process/stop_on_signal.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/once.hpp"
 

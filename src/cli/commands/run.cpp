@@ -13,20 +13,20 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/kinds.hpp"
+#include "cli/commands/lease_options.hpp"
 #include "cli/commands/once.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/lease_options.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/leases/release_retries.hpp"
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
-#include "cli/process/stop_on_signal.hpp"
 #include "cli/process/supervisor.hpp"
-#include "cli/terminal/output.hpp"
 
 namespace redlease::cli {
 namespace {

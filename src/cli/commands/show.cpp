@@ -8,17 +8,17 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/participant.hpp"
+#include "cli/base/quantity.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/jobs.hpp"
 #include "cli/commands/once.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/leases/holders.hpp"
-#include "cli/leases/lease_json.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/participant.hpp"
+#include "cli/view/lease_json.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -7,18 +7,18 @@
 #include <optional>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/sleep.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/leases/follower.hpp"
-#include "cli/leases/lease_json.hpp"
-#include "cli/process/sleep.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/out_file.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/timeline.hpp"
-#include "cli/terminal/timeline_svg.hpp"
+#include "cli/view/lease_json.hpp"
+#include "cli/view/out_file.hpp"
+#include "cli/view/timeline.hpp"
+#include "cli/view/timeline_svg.hpp"
 
 namespace redlease::cli {
 namespace {

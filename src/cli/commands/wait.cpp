@@ -6,13 +6,13 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/sleep.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/process/sleep.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/view/progress.hpp"
 #include "redlease/detail/lease/inspect.hpp"
 
 namespace redlease::cli {

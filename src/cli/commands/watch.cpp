@@ -6,14 +6,14 @@
 #include <memory>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/sleep.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
 #include "cli/leases/follower.hpp"
-#include "cli/process/sleep.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/watch_view.hpp"
+#include "cli/view/watch_view.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include <cmath>
 #include <thread>
 
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

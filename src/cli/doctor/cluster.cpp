@@ -9,9 +9,9 @@
 #include <chrono>
 #include <map>
 
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/independence.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {

@@ -6,8 +6,8 @@
 #include <future>
 #include <sstream>
 
+#include "cli/base/text.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/terminal/text.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/address_text.hpp"
 

@@ -10,19 +10,19 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "cli/commands/commands.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/stop_on_signal.hpp"
 #include "cli/doctor/cluster.hpp"
+#include "cli/doctor/doctor.hpp"
 #include "cli/doctor/probe.hpp"
 #include "cli/doctor/quorum.hpp"
 #include "cli/doctor/report.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/status_line.hpp"
+#include "cli/view/status_line.hpp"
 #include "redlease/options.hpp"
 
 namespace redlease::cli {

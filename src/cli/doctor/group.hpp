@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
 #include "cli/doctor/probe.hpp"
 #include "cli/doctor/report.hpp"
-#include "cli/input/exit_code.hpp"
 
 namespace redlease::cli::doctor {
 

@@ -9,8 +9,8 @@
 #include <map>
 #include <utility>
 
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/host_facts.hpp"
-#include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
 

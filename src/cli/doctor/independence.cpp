@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/base/flags.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/flags.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/server_config.hpp"
 #include "redlease/detail/resp/tls_loader.hpp"

@@ -9,10 +9,10 @@
 #include <stdexcept>
 #include <unordered_set>
 
+#include "cli/base/glob.hpp"
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/glob.hpp"
-#include "cli/input/quantity.hpp"
 #include "cli/leases/holders.hpp"
 #include "cli/leases/lease_scan.hpp"
 #include "redlease/detail/base/key_names.hpp"

@@ -6,10 +6,10 @@
 #include <array>
 #include <thread>
 
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/observer.hpp"
 

@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/base/glob.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/glob.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {

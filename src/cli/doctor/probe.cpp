@@ -8,9 +8,9 @@
 #include <chrono>
 #include <utility>
 
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

@@ -9,8 +9,8 @@
 #include <chrono>
 #include <map>
 
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/independence.hpp"
-#include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <array>
 
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

@@ -10,10 +10,10 @@
 #include <map>
 #include <set>
 
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/text.hpp"
 #include "cli/doctor/group.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/text.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/terminal/output.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {

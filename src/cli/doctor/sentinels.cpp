@@ -9,10 +9,10 @@
 #include <future>
 #include <set>
 
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
 #include "cli/doctor/independence.hpp"
 #include "cli/doctor/probe.hpp"
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/number.hpp"
 

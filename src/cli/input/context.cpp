@@ -9,12 +9,12 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/output.hpp"
 #include "cli/input/duration_option.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/flags.hpp"
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/terminal/output.hpp"
 #include "redlease/endpoint.hpp"
 
 namespace redlease::cli {

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/base/inherited.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/process/inherited.hpp"
 #include "redlease/client.hpp"
 #include "redlease/endpoint.hpp"
 

@@ -17,10 +17,10 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/input/exit_code.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/process/stop_on_signal.hpp"
-#include "cli/terminal/output.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/stop_on_signal.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/base/address_text.hpp"
 #include "redlease/endpoint.hpp"

@@ -6,10 +6,10 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "cli/base/shell_word.hpp"
 #include "cli/input/context.hpp"
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/terminal/shell_word.hpp"
 
 namespace redlease::cli {
 

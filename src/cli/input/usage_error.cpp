@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 
 namespace redlease::cli {
 namespace {

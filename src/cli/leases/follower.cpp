@@ -5,8 +5,8 @@
 
 #include <chrono>
 
-#include "cli/input/glob.hpp"
-#include "cli/terminal/output.hpp"
+#include "cli/base/glob.hpp"
+#include "cli/base/output.hpp"
 
 namespace redlease::cli {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 #include "cli/leases/lease_scan.hpp"
 
 namespace redlease::cli {

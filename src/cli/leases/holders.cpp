@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "cli/input/quantity.hpp"
-#include "cli/terminal/participant.hpp"
+#include "cli/base/participant.hpp"
+#include "cli/base/quantity.hpp"
 
 namespace redlease::cli {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cli/input/glob.hpp"
+#include "cli/base/glob.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -9,11 +9,11 @@
 #include <unordered_set>
 #include <utility>
 
-#include "cli/input/exit_code.hpp"
-#include "cli/input/glob.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/glob.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/text.hpp"
 #include "cli/leases/servers.hpp"
-#include "cli/terminal/output.hpp"
-#include "cli/terminal/text.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <thread>
 
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/process/stop_on_signal.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/quantity.hpp"
+#include "cli/base/stop_on_signal.hpp"
 
 namespace redlease::cli {
 namespace {

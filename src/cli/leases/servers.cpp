@@ -1,6 +1,6 @@
 #include "cli/leases/servers.hpp"
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
 #include "redlease/detail/resp/tls_loader.hpp"

@@ -14,8 +14,8 @@
 #include <system_error>
 #include <utility>
 
+#include "cli/base/output.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/terminal/output.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/inherited.hpp"
 #include "cli/process/descendants.hpp"
-#include "cli/process/inherited.hpp"
+#include "cli/process/terminal.hpp"
 #include "cli/process/watchdog.hpp"
-#include "cli/terminal/terminal.hpp"
 
 namespace redlease::cli {
 

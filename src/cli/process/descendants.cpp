@@ -16,7 +16,7 @@
 #include <string>
 #include <system_error>
 
-#include "cli/terminal/output.hpp"
+#include "cli/base/output.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -11,10 +11,10 @@
 #include <system_error>
 #include <thread>
 
-#include "cli/input/flags.hpp"
-#include "cli/input/quantity.hpp"
-#include "cli/process/inherited.hpp"
-#include "cli/terminal/output.hpp"
+#include "cli/base/flags.hpp"
+#include "cli/base/inherited.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/quantity.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
-#include "cli/terminal/terminal.hpp"
+#include "cli/process/terminal.hpp"
 #include "redlease/guard.hpp"
 #include "redlease/observer.hpp"
 

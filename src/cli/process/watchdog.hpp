@@ -6,7 +6,7 @@
 
 #include <string_view>
 
-#include "cli/process/inherited.hpp"
+#include "cli/base/inherited.hpp"
 #include "redlease/clock.hpp"
 
 namespace redlease::cli {

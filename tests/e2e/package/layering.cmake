@@ -5,6 +5,7 @@ cmake_minimum_required(VERSION 3.25)
 #     os < base < io < plan, resp < route < backend < background < async < lease
 #   plan and resp may not include each other. The public headers count as base, unless they are named below.
 # - A public header may include no C header, and no layer except async, whose templates the user's program compiles.
+# - Each folder of src/cli includes only itself and the folders that its `tool_` variable lists.
 # - In the tool, only the files that match `private_tool` may include a layer.
 set(rank_os 0)
 set(rank_base 1)
@@ -18,7 +19,15 @@ set(rank_async 7)
 set(rank_lease 8)
 set(public_async acquire_result asio async async_guard boost_asio client fenced guard if_held leader lease lease_guard multi_guard once
   redlease share_guard target)
-set(private_tool "^src/cli/(doctor/|commands/(once\\.hpp|wait\\.cpp)|input/server_url\\.cpp|leases/(servers|lease_scan)\\.|terminal/text\\.hpp)")
+set(tool_base "")
+set(tool_input base)
+set(tool_process base input)
+set(tool_leases base input)
+set(tool_view base input leases)
+set(tool_doctor base input leases view)
+set(tool_commands base input process leases view doctor)
+set(tool_main ${tool_commands} commands)
+set(private_tool "^src/cli/(doctor/|commands/(once\\.hpp|wait\\.cpp)|input/server_url\\.cpp|leases/(servers|lease_scan)\\.|base/text\\.hpp)")
 
 function(layer_of header out) # `header` is a path below include/
   cmake_path(GET header STEM name)
@@ -38,8 +47,13 @@ function(objection file line out)
   set(${out} "" PARENT_SCOPE)
   string(REGEX MATCH "[\"<]([a-z_/.0-9]+)[\">]" ignored "${line}")
   set(target ${CMAKE_MATCH_1})
-  if(file MATCHES "^src/cli/")
-    if(NOT file MATCHES "${private_tool}" AND target MATCHES "^redlease/detail/|^cli/leases/servers|^cli/doctor/")
+  if(file MATCHES "^src/cli/([a-z]+)")
+    set(from ${CMAKE_MATCH_1})
+    set(allowed ${from} ${tool_${from}})
+    if(target MATCHES "^cli/([a-z]+)/" AND NOT CMAKE_MATCH_1 IN_LIST allowed)
+      set(${out} "${from} to ${CMAKE_MATCH_1}" PARENT_SCOPE)
+    elseif(NOT file MATCHES "${private_tool}" AND target MATCHES "^redlease/detail/|^cli/leases/servers|^cli/doctor/"
+        AND NOT target STREQUAL "cli/doctor/doctor.hpp")
       set(${out} "the tool to a private header" PARENT_SCOPE)
     endif()
     return()
@@ -76,6 +90,8 @@ plant(include/redlease/detail/os/poll.hpp <redlease/clock.hpp> "os to base")
 plant(include/redlease/detail/plan/wait_plan.ipp <redlease/detail/resp/link.hpp> "plan to resp")
 plant(include/redlease/detail/backend/redis/node.hpp <redlease/detail/background/renewer.hpp> "backend to background")
 plant(src/cli/commands/run.cpp <redlease/detail/lease/core.hpp> "the tool to a private header")
+plant(src/cli/base/output.cpp [["cli/input/context.hpp"]] "base to input")
+plant(src/cli/doctor/probe.cpp [["cli/process/command.hpp"]] "doctor to process")
 plant(include/redlease/detail/resp/link.hpp <sys/socket.h> "")
 
 set(wrong "")

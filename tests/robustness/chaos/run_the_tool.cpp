@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "arena.hpp"
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 #include "framework/failure_text.hpp"
 #include "framework/process/machine_delay.hpp"
 #include "framework/tool/tool.hpp"

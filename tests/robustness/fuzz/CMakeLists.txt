@@ -32,7 +32,7 @@ if(TARGET redlease_tool)
     # Compile only the tool's sources that parse the command line. The code that executes the commands is never called, so
     # fuzz_target() tells the linker to ignore its missing symbols.
     get_target_property(sources redlease_tool_parts SOURCES)
-    list(FILTER sources INCLUDE REGEX "^(commands|input)/|/(doctor|inherited|output|shell_word|text).cpp$")
+    list(FILTER sources INCLUDE REGEX "^(base|commands|input)/|/doctor.cpp$")
     list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/cli/)
     add_library(redlease_tool_readers STATIC ${sources})
     target_include_directories(redlease_tool_readers PUBLIC ${PROJECT_SOURCE_DIR}/src)

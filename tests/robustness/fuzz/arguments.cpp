@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
+#include "cli/base/exit_code.hpp"
+#include "cli/base/glob.hpp"
+#include "cli/base/inherited.hpp"
+#include "cli/base/shell_word.hpp"
+#include "cli/base/text.hpp"
 #include "cli/commands/command_line.hpp"
 #include "cli/input/duration.hpp"
-#include "cli/input/exit_code.hpp"
-#include "cli/input/glob.hpp"
 #include "cli/input/server_url.hpp"
-#include "cli/process/inherited.hpp"
-#include "cli/terminal/shell_word.hpp"
-#include "cli/terminal/text.hpp"
 #include "fuzz.hpp"
 #include "redlease/detail/base/server_config.hpp"
 

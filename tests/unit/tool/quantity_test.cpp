@@ -1,5 +1,5 @@
 // Tests how the tool formats counts, durations and sizes.
-#include "cli/input/quantity.hpp"
+#include "cli/base/quantity.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Tests how the tool fits a table into the width of the terminal.
-#include "cli/terminal/table.hpp"
+#include "cli/base/table.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

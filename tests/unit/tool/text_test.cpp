@@ -1,11 +1,11 @@
 // Tests how the tool escapes, measures, shortens and wraps untrusted text for display on a terminal.
-#include "cli/terminal/text.hpp"
+#include "cli/base/text.hpp"
 
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
-#include "cli/terminal/participant.hpp"
+#include "cli/base/participant.hpp"
 
 namespace redlease::cli {
 namespace {

@@ -1,12 +1,12 @@
 // Tests how the tool builds a timeline of holders and waiters from repeated polls of a lease, and draws it as SVG.
-#include "cli/terminal/timeline.hpp"
+#include "cli/view/timeline.hpp"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <string>
 
-#include "cli/terminal/timeline_svg.hpp"
+#include "cli/view/timeline_svg.hpp"
 #include "lease_infos.hpp"
 
 namespace redlease::cli {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/leases/latencies.hpp"
-#include "cli/terminal/table.hpp"
+#include "cli/base/table.hpp"
+#include "cli/view/latencies.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/testing/redis_server.hpp"

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <sstream>
 
-#include "cli/terminal/text.hpp"
+#include "cli/base/text.hpp"
 #include "framework/tool/terminal.hpp"
 #include "framework/tool/tool.hpp"
 #include "redlease/redlease.hpp"

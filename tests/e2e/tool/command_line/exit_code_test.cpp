@@ -1,6 +1,6 @@
 // Tests that the tool reports each error of the library with the right exit code, and with the right name in its JSON
 // output.
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 
 #include <gtest/gtest.h>
 

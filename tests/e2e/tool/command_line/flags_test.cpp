@@ -1,6 +1,6 @@
 // Tests that the tool's error messages name its command-line flags, such as --ttl, instead of the library's C++
 // options.
-#include "cli/input/flags.hpp"
+#include "cli/base/flags.hpp"
 
 #include <gtest/gtest.h>
 

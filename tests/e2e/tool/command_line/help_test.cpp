@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "cli/terminal/text.hpp"
+#include "cli/base/text.hpp"
 #include "framework/tool/tool.hpp"
 
 namespace redlease {

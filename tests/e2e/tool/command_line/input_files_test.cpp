@@ -14,7 +14,7 @@
 #include <fstream>
 #include <functional>
 
-#include "cli/input/exit_code.hpp"
+#include "cli/base/exit_code.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/servers/tls_redis_server.hpp"
 #include "framework/test_kit.hpp"

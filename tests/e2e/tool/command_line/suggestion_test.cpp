@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <fstream>
 
-#include "cli/terminal/shell_word.hpp"
+#include "cli/base/shell_word.hpp"
 #include "framework/contains.hpp"
 #include "framework/servers/certificates.hpp"
 #include "framework/test_kit.hpp"

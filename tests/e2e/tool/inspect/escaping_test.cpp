@@ -8,7 +8,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-#include "cli/terminal/text.hpp"
+#include "cli/base/text.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/tool/terminal.hpp"
 #include "framework/tool/tool.hpp"

@@ -1,5 +1,5 @@
 // Tests the tool's matching of glob patterns, which must agree with the server's.
-#include "cli/input/glob.hpp"
+#include "cli/base/glob.hpp"
 
 #include <gtest/gtest.h>
 
