@@ -21,6 +21,7 @@ add_library(redlease_tool_parts OBJECT
   base/inherited.cpp
   base/output.cpp
   base/participant.cpp
+  base/printer.cpp
   base/quantity.cpp
   base/shell_word.cpp
   base/stop_on_signal.cpp
@@ -66,6 +67,7 @@ add_library(redlease_tool_parts OBJECT
   input/duration_option.cpp
   input/input_file.cpp
   input/server_url.cpp
+  input/settings.cpp
   input/suggestions.cpp
   input/usage_error.cpp
   leases/changes.cpp

@@ -27,7 +27,7 @@ namespace {
 int report_failure(const Context& context, const std::string& code, const std::string& message, int exit) {
   print_error(message);
   try {
-    context.print_json_error(code, message);
+    context.printer().json_error(code, message);
   } catch (const Failure&) {
     // Writing the JSON to stdout has failed, but the message is already on stderr.
   }

@@ -34,7 +34,7 @@ Json held_lease_json(const Lease& lease) {
 void print_owner_token(const Context& context, const Lease& lease, const StopOnSignal& signals) {
   if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
   if (context.json()) {
-    Context::print_json(held_lease_json(lease));
+    print_json(held_lease_json(lease));
   } else {
     print(lease.token().str() + "\n");
   }
@@ -102,7 +102,7 @@ int renew(const Context& context, const HeldLeaseArguments& held) {
   lease.abandon();
   switch (outcome) {
     case RenewOutcome::renewed:
-      if (context.json()) Context::print_json(renewed);
+      if (context.json()) print_json(renewed);
       return number(Exit::ok);
     case RenewOutcome::lost: throw not_held(held.key, cause);
     case RenewOutcome::unknown: throw unknown_outcome(error);
@@ -136,7 +136,7 @@ int release(const Context& context, HeldLeaseArguments held) {
   }
   const bool released_by_retry = report.first_try == ReleaseOutcome::unavailable && !report.may_be_held;
   if (!released_by_retry) throw_unless_released(report.first_try, lease);
-  if (context.json()) Context::print_json({{"key", held.key}, {"released", true}});
+  if (context.json()) print_json({{"key", held.key}, {"released", true}});
   return number(Exit::ok);
 }
 

@@ -191,7 +191,7 @@ void print_figures_json(const Figures& figures, const Context& context) {
   }
   out["cycle"]["histogram"] = std::move(buckets);
   out["hand_over"] = json_of(figures.hand_over);
-  Context::print_json(out);
+  print_json(out);
 }
 
 void print_figures(const Figures& figures, const Context& context) {
@@ -229,7 +229,7 @@ int bench(const Context& context, Millis length) {
   if (length < 100ms || length > 60s) throw Failure(Exit::usage, "usage", "--for must be between 100ms and 1m");
   const StopOnSignal signals;
   const std::string key = "redlease-bench:" + OwnerToken::generate().str().substr(17, 12);
-  context.remark(fmt::format("measuring for {} on the scratch key {}", show(length), context.prefix() + key));
+  context.printer().remark(fmt::format("measuring for {} on the scratch key {}", show(length), context.prefix() + key));
   Figures figures;
   std::optional<Failure> failure;
   try {

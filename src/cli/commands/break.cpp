@@ -17,6 +17,7 @@
 #include "cli/base/quantity.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
+#include "cli/input/suggestions.hpp"
 #include "cli/leases/holders.hpp"
 #include "cli/view/lease_json.hpp"
 
@@ -67,13 +68,13 @@ std::string aim_text(const Aim& aim, const LeaseInfo& seen) {
 }
 
 Failure not_confirmed(const Context& context, const std::string& key, const Aim& aim, const LeaseInfo& seen,
-                      Context::Login login) {
+                      Login login) {
   const std::string check_holder = "Make sure that this holder has ended, and so has any command that it started. ";
   std::string next_step =
       "A break without a fence can also hit a healthy successor. Add --yes only after you have stopped all processes "
       "that use this lease, and their commands";
   if (aim.fence) {
-    next_step = check_holder + "Only then run: " + context.break_line(key, aim.fence, login);
+    next_step = check_holder + "Only then run: " + break_line(context, key, aim.fence, login);
   } else if (seen.foreign) {
     next_step =
         "But the key may be data, which --force would delete. Add --yes and --force only for a lock whose users have "
@@ -83,7 +84,7 @@ Failure not_confirmed(const Context& context, const std::string& key, const Aim&
   }
   return {Exit::usage, "usage",
           fmt::format("break would take {} from {}; see `{}`. The next holder could then start at once. {}",
-                      printable(key), aim_text(aim, seen), context.command_line({"show"}, key, login), next_step)};
+                      printable(key), aim_text(aim, seen), command_line(context, {"show"}, key, login), next_step)};
 }
 
 std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
@@ -116,7 +117,7 @@ int break_one(const Context& context, const BreakArguments& given) {
   const Result<LeaseInfo> inspected = client.inspect(key);
   const LeaseInfo seen = inspected.has_value() ? inspected.value() : LeaseInfo{};
   const Aim aim = aim_of(context, given, seen);
-  const auto login = inspected.has_value() ? Context::Login::confirmed : Context::Login::unconfirmed;
+  const auto login = inspected.has_value() ? Login::confirmed : Login::unconfirmed;
   if (!given.yes) throw not_confirmed(context, key.str(), aim, seen, login);
   // If the lease can never be inspected, the break may still work, or else it has the more helpful error.
   if (!inspected.has_value() && !inspected.error().is_final()) throw failure(inspected.error());
@@ -134,11 +135,11 @@ int break_one(const Context& context, const BreakArguments& given) {
 
   if (context.json()) {
     const Json removed = broken.value() && aim.holder ? holder_json(*aim.holder) : Json();
-    Context::print_json({{"key", key.str()}, {"broken", broken.value()}, {"removed", removed}});
+    print_json({{"key", key.str()}, {"broken", broken.value()}, {"removed", removed}});
   } else if (broken.value()) {
-    context.remark(broken_text(key.str(), aim, seen));
+    context.printer().remark(broken_text(key.str(), aim, seen));
   } else {
-    context.remark(not_broken_text(key.str(), aim, seen));
+    context.printer().remark(not_broken_text(key.str(), aim, seen));
   }
   return number(Exit::ok);
 }

@@ -38,7 +38,7 @@ void AcquireReport::on_event(const Event& event) noexcept {
   // A server that evicts keys can lose a lease and let a job run twice. This warning is printed even with --quiet,
   // because most crontabs use that option.
   if (event.kind == Event::Kind::eviction_risk) print_error("warning: " + user_message(*event.error));
-  if (event.kind == Event::Kind::tls_reload_failed) context_.remark("warning: " + user_message(*event.error));
+  if (event.kind == Event::Kind::tls_reload_failed) context_.printer().remark("warning: " + user_message(*event.error));
   if (event.kind == Event::Kind::busy) key_ = event.key;
   if (event.kind == Event::Kind::wait_ended) progress_.reset();
   if (event.kind != Event::Kind::wait_started) return;
@@ -83,8 +83,8 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   const bool is_other_kind = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
   const bool is_mistake = is_other_kind || busy->may_be_data;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
-  if (reports_busy(busy_exit_)) context_.remark(text);
-  context_.print_json_error("busy", text);
+  if (reports_busy(busy_exit_)) context_.printer().remark(text);
+  context_.printer().json_error("busy", text);
 }
 
 void add_lease_options(CLI::App& app, LeaseOptions& options) {

@@ -138,14 +138,14 @@ int print_listing(const Context& context, const LsArguments& given) {
   }
   if (signals.signal() != 0) throw interrupted(signals.signal(), "while scanning for leases");
   if (context.json()) {
-    Context::print_json(listing_json(found, given.order));
+    print_json(listing_json(found, given.order));
   } else if (found.leases.empty()) {
-    context.remark(
+    context.printer().remark(
         fmt::format("no leases at {} match {}{}", context.server(), printable(context.prefix() + given.pattern),
                     given.all ? "" : " (--all adds free names, leases without a fence and other programs' keys)"));
   } else {
     print(listing_text(std::move(found), given));
-    if (!given.all && !glob_literal(given.pattern)) context.remark(unfenced_note);
+    if (!given.all && !glob_literal(given.pattern)) context.printer().remark(unfenced_note);
   }
   return number(Exit::ok);
 }

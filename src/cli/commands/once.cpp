@@ -21,6 +21,7 @@
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/server_url.hpp"
+#include "cli/input/suggestions.hpp"
 #include "cli/view/progress.hpp"
 
 namespace redlease::cli {
@@ -46,7 +47,7 @@ std::string advice_for(Exit exit, const Context& context, const std::string& key
     return "If it hangs, end that process and its command. If the lease then stays held, let it expire";
   if (exit == Exit::superseded)
     return "Only if that record is wrong, and the job can do without its last success, run: " +
-           context.command_line({"reset", "--yes"}, key);
+           command_line(context, {"reset", "--yes"}, key);
   return "";
 }
 
@@ -66,14 +67,15 @@ int reset_one(const Context& context, const ResetArguments& given) {
             "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
             "a failed run, follow \"Repeating a failed run\" in redlease's docs/incidents.md instead. Check the record "
             "with `{}`, and add --yes only if the job can do without it",
-            printable(key.str()), context.command_line({"show"}, key.str(), Context::Login::unconfirmed)));
+            printable(key.str()), command_line(context, {"show"}, key.str(), Login::unconfirmed)));
   }
   const auto reset = reset_last_run(client, key);
   if (!reset.has_value()) throw failure(reset.error());
   if (context.json()) {
-    Context::print_json({{"key", key.str()}, {"reset", reset.value()}});
+    print_json({{"key", key.str()}, {"reset", reset.value()}});
   } else {
-    context.remark(reset.value() ? "reset: the job can run again" : printable(key.str()) + " has no recorded run");
+    context.printer().remark(reset.value() ? "reset: the job can run again"
+                                           : printable(key.str()) + " has no recorded run");
   }
   return number(Exit::ok);
 }
@@ -234,7 +236,7 @@ int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
     const auto on_retry = [&](std::string_view what) {
       if (!has_said_so) {
         has_said_so = true;
-        context_.remark(
+        context_.printer().remark(
             fmt::format("the result of {} is waiting for {}", printable(key_), printable(with_flags(what))));
       }
       if (StopOnSignal::has_come()) give_up.request_stop();
@@ -253,14 +255,14 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   Json out{{"key", key_}, {"outcome", outcome}, {"period", result.period}, {"last_run", run_json(result.last_run)}};
   std::string message = printable(with_flags(result.message));
   if (exit == Exit::ok) {
-    context_.remark(message);
+    context_.printer().remark(message);
   } else {
     const std::string advice = advice_for(exit, context_, key_);
     if (!advice.empty()) message = with_sentence(message, advice);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }
-  if (context_.json()) Context::print_json(out);
+  if (context_.json()) print_json(out);
   return number(exit);
 }
 

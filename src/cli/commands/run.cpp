@@ -170,8 +170,8 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
     return number(Exit::lost);
   }
   if (release.may_be_held) {
-    context.remark(fmt::format("{} could not be released and stays held until it expires: {}", names,
-                               user_message(guard.last_error())));
+    context.printer().remark(fmt::format("{} could not be released and stays held until it expires: {}", names,
+                                         user_message(guard.last_error())));
   }
   // If SIGINT or SIGQUIT killed the command, send the same signal to this process, so that a calling shell script stops
   // too. If the command had the terminal, the rest of our process group missed the signal, so send it to the whole

@@ -200,7 +200,7 @@ int show_at_quorum(const Context& context, const LeaseKey& name) {
     for (std::size_t i = 0; i < each.size(); ++i) {
       out["servers"].push_back(json_of(servers[i]->server(), name.str(), each[i]));
     }
-    Context::print_json(out);
+    print_json(out);
     return number(Exit::ok);
   }
   const Screen screen(STDOUT_FILENO);
@@ -238,7 +238,7 @@ int show_one(const Context& context, const ShowArguments& given) {
     Json out = lease_json(key.str(), info.value());
     if (run.value()) out.update(job_json(*run.value()));
     if (violation) out["error"] = {{"code", "no_recent_success"}, {"message", *violation}};
-    Context::print_json(out);
+    print_json(out);
   } else {
     const Screen screen(STDOUT_FILENO);
     print(described(key, info.value(), screen) + queue_of(info.value()));

@@ -89,12 +89,12 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
         const auto margin = look.margin + (look.at - std::min(look.at, end));
         builder.see(look.key, time(look.at), look.info.value_or(LeaseInfo{}), std::chrono::ceil<Millis>(margin));
       }
-      if (failing) context.remark(context.server() + " is reachable again");
+      if (failing) context.printer().remark(context.server() + " is reachable again");
       failing = false;
     } catch (const Failure& failure) {
       if (signals.signal() != 0) break;
       if (first || !failure.is_transient) throw;
-      if (!failing) context.remark(std::string(failure.what()) + "; retrying");
+      if (!failing) context.printer().remark(std::string(failure.what()) + "; retrying");
       failing = true;
       for (const std::string& key : seen) builder.see(key, time(LeaseClock::now()), std::nullopt);
     }
@@ -125,11 +125,11 @@ int trace(const Context& context, const TraceInput& given) {
   const std::string svg = svg_of(timeline, caption);
   if (file) {
     file->finish(svg);
-    context.remark(fmt::format("wrote {}: {} {} over {}", given.output, timeline.keys.size(),
-                               timeline.keys.size() == 1 ? "key" : "keys", show(timeline.length)));
+    context.printer().remark(fmt::format("wrote {}: {} {} over {}", given.output, timeline.keys.size(),
+                                         timeline.keys.size() == 1 ? "key" : "keys", show(timeline.length)));
   }
   if (context.json()) {
-    Context::print_json(json_of(timeline, caption, context));
+    print_json(json_of(timeline, caption, context));
   } else if (!file) {
     print(svg);
   }

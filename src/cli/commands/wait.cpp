@@ -42,7 +42,7 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
     }
     sleep_until(std::min(end, deadline_in(backoff, now)), signals.token());
   }
-  if (context.json()) Context::print_json({{"key", key.str()}, {"held", false}});
+  if (context.json()) print_json({{"key", key.str()}, {"held", false}});
   return number(Exit::ok);
 }
 

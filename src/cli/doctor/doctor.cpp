@@ -22,6 +22,7 @@
 #include "cli/doctor/report.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/server_url.hpp"
+#include "cli/input/suggestions.hpp"
 #include "cli/view/status_line.hpp"
 #include "redlease/options.hpp"
 
@@ -190,7 +191,7 @@ void examine(Cluster& cluster, const StopOnSignal& signals) {
 template <class... Examined>
 int print_result(const Context& context, const Report& report, const Examined&... examined) {
   if (context.json()) {
-    Context::print_json(to_json(examined...));
+    print_json(to_json(examined...));
   } else {
     print_report(examined...);
   }

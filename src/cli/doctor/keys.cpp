@@ -13,6 +13,7 @@
 #include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
+#include "cli/input/suggestions.hpp"
 #include "cli/leases/holders.hpp"
 #include "cli/leases/lease_scan.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -90,17 +91,17 @@ std::optional<FencingToken> holders_fence(const Probe& probe, const std::string&
 std::string removal_advice(const Probe& probe, const std::string& key, bool was_leased) {
   const Context& context = probe.context();
   const std::string name = key.substr(context.prefix().size());
-  const std::string show = context.command_line({"show"}, name);
+  const std::string show = command_line(context, {"show"}, name);
   if (was_leased) {
     return fmt::format(
         "inspect it with `{}`. If it is a lease, stop all processes that use it, and their commands, and then remove "
         "it with `{}`. Do the same for the others",
-        show, context.break_line(name, holders_fence(probe, name)));
+        show, break_line(context, name, holders_fence(probe, name)));
   }
   return fmt::format(
       "inspect it with `{}`. It may be data, so find out which program writes it. Only if it is a lock whose users "
       "have all stopped, delete it with `{}`. Do the same for the others",
-      show, context.command_line({"break", "--yes", "--force"}, name));
+      show, command_line(context, {"break", "--yes", "--force"}, name));
 }
 
 Verdict expiry(Probe& probe) {

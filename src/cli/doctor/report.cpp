@@ -14,6 +14,7 @@
 #include "cli/base/quantity.hpp"
 #include "cli/base/text.hpp"
 #include "cli/doctor/group.hpp"
+#include "cli/input/suggestions.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
@@ -117,7 +118,7 @@ std::string how_to_accept(const Shown& shown, const Context& context, const Doct
   if (open.empty()) return "";
   std::vector<std::string> words = options.given;
   words.insert(words.end(), {"--accept", fmt::format("{}", fmt::join(open, ","))});
-  return line("fix", fmt::format("once you have checked these another way: `{}`", context.command_line(words)));
+  return line("fix", fmt::format("once you have checked these another way: `{}`", command_line(context, words)));
 }
 
 void add_paragraph(std::string& out, std::string_view text) {
@@ -143,7 +144,7 @@ std::string how_to_reach(const Shown& shown, const Probes& probes) {
   const bool fails_over = !probe.endpoint().sentinels.empty() || probe.options().cluster != nullptr;
   const bool is_one = probes.size() == 1;
   std::string text =
-      fmt::format("Run server commands in `{}`{}, as an admin user.", probe.context().server_shell(probe.server()),
+      fmt::format("Run server commands in `{}`{}, as an admin user.", server_shell(probe.context(), probe.server()),
                   is_one ? "" : " and likewise on the others");
   if (fails_over) text += fmt::format(" {} replicas need the same settings for a failover.", is_one ? "Its" : "Their");
   if (probe.may_be_managed()) {

@@ -1,14 +1,12 @@
 #pragma once
 // The Context holds the options that all commands share, such as the server's URL and the password. main() creates it,
-// and each command uses it to create a Client and to print results.
+// and each command uses it to create a Client.
 //
 // The first call that needs the password or the TLS files reads them, and must be made on the main thread. After that,
 // any thread may call the const functions.
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,18 +14,13 @@
 
 #include "cli/base/inherited.hpp"
 #include "cli/input/server_url.hpp"
+#include "cli/input/settings.hpp"
 #include "redlease/client.hpp"
 #include "redlease/endpoint.hpp"
 
-namespace CLI {
-class App;
-}
-
 namespace redlease::cli {
 
-using Json = nlohmann::ordered_json;
-
-/// The options common to all commands, and the functions that print their output.
+/// The options common to all commands, and the way to the server that they name.
 class Context {
  public:
   /// Registers the common options with CLI11, which stores their values in this object while it parses.
@@ -49,9 +42,9 @@ class Context {
   /// Returns the options that client() uses: `base` with the common options applied.
   ClientOptions client_options(ClientOptions base = {}) const;
   /// Whether the URL names a quorum, in which a majority of several servers grants each lease.
-  bool on_quorum() const { return names_quorum(url_); }
+  bool on_quorum() const { return names_quorum(settings_.url); }
   /// Whether the URL names a Redis Cluster.
-  bool on_cluster() const { return url_.find("+cluster://") != url_.npos; }
+  bool on_cluster() const { return settings_.url.find("+cluster://") != settings_.url.npos; }
   /// A context for each server of a quorum, as if its URL alone had been given. Any other URL counts as one server.
   std::vector<std::unique_ptr<const Context>> members() const;
   /// A context for one node of the cluster, as if its URL alone had been given.
@@ -60,7 +53,7 @@ class Context {
   /// processes, or with leases that must outlive this one.
   void require_server() const;
   /// Whether the URL is `memory:` or `memory:name`, whose leases exist only inside this process.
-  bool in_memory() const { return url_.starts_with("memory:"); }
+  bool in_memory() const { return settings_.url.starts_with("memory:"); }
   /// Returns the environment variables that let the user's command reach the same server and keys if it calls the tool
   /// itself. A password from --url is left out, so that it does not spread to other processes.
   std::map<std::string, std::string> environment() const;
@@ -68,34 +61,20 @@ class Context {
   std::string server() const;
   /// The URL's user, as named in the server's ACL.
   std::string user() const;
-  /// Whether the server is known to accept the URL's login. Until then, its user may be a misplaced password.
-  enum class Login : std::uint8_t { confirmed, unconfirmed };
-  /// Returns a shell command to suggest to the user, which runs this tool with the arguments `words` and the current
-  /// connection options. The command contains no password, and prompts for one unless the environment or a file
-  /// provides it. A `key` is put last, after "--" if it looks like an option. Throws Failure if the URL is invalid.
-  std::string command_line(const std::vector<std::string>& words, const std::string& key = {},
-                           Login = Login::confirmed) const;
-  /// Returns the command_line() that breaks a lease. Pass the holder's fence if it has one, because the lease may have
-  /// gone to a healthy successor by the time that somebody runs the command.
-  std::string break_line(const std::string& key, std::optional<FencingToken>, Login = Login::confirmed) const;
-  /// Returns a redis-cli command that connects to the given server, to suggest to the user.
-  std::string server_shell(const Endpoint&) const;
-  std::optional<Millis> op_timeout() const { return op_timeout_; }
+  std::optional<Millis> op_timeout() const { return settings_.op_timeout; }
   /// Returns the timeout to use for a request: `usual`, or the value of --op-timeout if that is longer.
-  Millis timeout(Millis usual) const { return op_timeout_ > usual ? *op_timeout_ : usual; }
-  const std::string& prefix() const { return prefix_; }
-  Millis quarantine() const { return quarantine_; }
-  Millis fence_retention() const { return fence_retention_; }
+  Millis timeout(Millis usual) const { return settings_.op_timeout > usual ? *settings_.op_timeout : usual; }
+  const std::string& prefix() const { return settings_.prefix; }
+  Millis quarantine() const { return settings_.quarantine; }
+  Millis fence_retention() const { return settings_.fence_retention; }
 
-  bool json() const { return json_; }
-  bool quiet() const { return quiet_; }
-  /// Prints one JSON document and a line end on stdout. Replaces bytes that are not UTF-8.
-  static void print_json(const Json&, int indent = 2);
-  static constexpr int one_line = -1;  ///< the `indent` with which print_json() prints a single line
-  /// With --json, prints the error of a failed command.
-  void print_json_error(const std::string& code, const std::string& message) const;
-  /// Prints a line on stderr, unless --quiet is given. Adds the line end.
-  void remark(std::string_view) const;
+  const Printer& printer() const { return settings_.printer; }
+  bool json() const { return printer().json; }
+  bool quiet() const { return printer().quiet; }
+
+  const Settings& settings() const { return settings_; }
+  /// Returns REDLEASE_URL if that is the URL in use, or if --url differs from it only by lacking the passwords.
+  std::optional<std::string> url_from_environment() const;
 
  private:
   // The settings for connecting, after the password and the TLS files have been read.
@@ -113,24 +92,10 @@ class Context {
   const Access& access() const;
   std::string url_with_password() const;
   std::string url_for_password_file() const;
-  std::optional<std::string> url_from_environment() const;
   std::string checked_server(const std::string& url) const;
 
-  std::string url_{"redis://127.0.0.1:6379"};
-  std::string password_file_;
-  std::string prefix_;
-  std::optional<Millis> op_timeout_;
-  TlsOptions tls_;
-  bool tls_any_name_{false};  // --tls-any-name, the opposite of TlsOptions::verify_name
+  Settings settings_;
   mutable std::optional<Access> access_;
-  bool json_{false}, quiet_{false};
-  Millis quarantine_{ClientOptions{}.quarantine};
-  Millis fence_retention_{ClientOptions{}.fence_retention};
-  unsigned acks_{0};
 };
-
-/// Turns a parsed command back into words for Context::command_line(): its name, and then the arguments and options
-/// that the user gave. Passwords are removed from URLs.
-std::vector<std::string> given_words(const CLI::App& command);
 
 }  // namespace redlease::cli

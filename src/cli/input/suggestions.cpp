@@ -1,5 +1,5 @@
-// The functions of Context that build the command lines which the tool suggests in its messages. Such a line must reach
-// the same server and keys when it is pasted into another shell. It contains no password, since others may read it.
+#include "cli/input/suggestions.hpp"
+
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
@@ -7,13 +7,14 @@
 #include <filesystem>
 
 #include "cli/base/shell_word.hpp"
-#include "cli/input/context.hpp"
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
 
 namespace redlease::cli {
 
-std::string Context::command_line(const std::vector<std::string>& words, const std::string& key, Login login) const {
+std::string command_line(const Context& context, const std::vector<std::string>& words, const std::string& key,
+                         Login login) {
+  const Settings& given = context.settings();
   std::string line = "redlease";
   const auto append_option = [&](std::string_view option, std::string_view value) {
     line += fmt::format(" {}{}{}", option, value.starts_with('-') ? '=' : ' ', shell_word(value));
@@ -32,34 +33,35 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
     }
   };
   // server() throws if the URL is invalid. Such a URL must not be printed, as its password cannot be reliably removed.
-  (void)server();
-  const std::string url = url_from_environment().value_or(url_);
-  const bool has_separate_password = !password_file_.empty() || is_exported("REDLEASE_PASSWORD");
+  (void)context.server();
+  const std::string url = context.url_from_environment().value_or(given.url);
+  const bool has_separate_password = !given.password_file.empty() || is_exported("REDLEASE_PASSWORD");
   // A quorum works although some of its servers refuse the login. So that confirms only a user whom all servers share.
   const bool trusts_user = has_separate_password || (login == Login::confirmed && has_one_user(url));
   append_option("--url", trusts_user ? without_password(url) : without_possible_password(url));
-  const bool typed_password = has_password(url_) && !url_from_environment();
+  const bool typed_password = has_password(given.url) && !context.url_from_environment();
   const bool can_name_file =
-      password_file_.empty() || (looks_like_path(password_file_) && can_be_read_again(password_file_));
+      given.password_file.empty() || (looks_like_path(given.password_file) && can_be_read_again(given.password_file));
   if (typed_password || !can_name_file) {
     append_option("--password-file", "/dev/tty");  // makes the suggested command prompt for the password
   } else {
-    append_file("--password-file", password_file_, "REDLEASE_PASSWORD_FILE");
+    append_file("--password-file", given.password_file, "REDLEASE_PASSWORD_FILE");
   }
-  if (on_quorum() && (quarantine_ != ClientOptions{}.quarantine || is_exported("REDLEASE_QUARANTINE"))) {
-    append_option("--quarantine", fmt::format("{}ms", quarantine_.count()));
+  if (context.on_quorum() && (given.quarantine != ClientOptions{}.quarantine || is_exported("REDLEASE_QUARANTINE"))) {
+    append_option("--quarantine", fmt::format("{}ms", given.quarantine.count()));
   }
-  if (fence_retention_ != ClientOptions{}.fence_retention || is_exported("REDLEASE_FENCE_RETENTION")) {
-    append_option("--fence-retention", fmt::format("{}ms", fence_retention_.count()));
+  if (given.fence_retention != ClientOptions{}.fence_retention || is_exported("REDLEASE_FENCE_RETENTION")) {
+    append_option("--fence-retention", fmt::format("{}ms", given.fence_retention.count()));
   }
-  if (acks_ != 0 || is_exported("REDLEASE_ACKS")) append_option("--acks", std::to_string(acks_));
-  if (!prefix_.empty() || is_exported("REDLEASE_PREFIX")) append_option("--prefix", prefix_);
-  if (op_timeout_) append_option("--op-timeout", fmt::format("{}ms", op_timeout_->count()));
-  append_file("--tls-ca", tls_.ca_file, "REDLEASE_TLS_CA");
-  append_file("--tls-cert", tls_.cert_file, "REDLEASE_TLS_CERT");
-  append_file("--tls-key", tls_.key_file, "REDLEASE_TLS_KEY");
-  if (!tls_.server_name.empty() || is_exported("REDLEASE_TLS_NAME")) append_option("--tls-name", tls_.server_name);
-  if (tls_any_name_) {
+  if (given.acks != 0 || is_exported("REDLEASE_ACKS")) append_option("--acks", std::to_string(given.acks));
+  if (!given.prefix.empty() || is_exported("REDLEASE_PREFIX")) append_option("--prefix", given.prefix);
+  if (given.op_timeout) append_option("--op-timeout", fmt::format("{}ms", given.op_timeout->count()));
+  append_file("--tls-ca", given.tls.ca_file, "REDLEASE_TLS_CA");
+  append_file("--tls-cert", given.tls.cert_file, "REDLEASE_TLS_CERT");
+  append_file("--tls-key", given.tls.key_file, "REDLEASE_TLS_KEY");
+  if (!given.tls.server_name.empty() || is_exported("REDLEASE_TLS_NAME"))
+    append_option("--tls-name", given.tls.server_name);
+  if (given.tls_any_name) {
     line += " --tls-any-name";
   } else if (is_exported("REDLEASE_TLS_ANY_NAME")) {
     line += " --tls-any-name=false";
@@ -69,9 +71,9 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   return line;
 }
 
-std::string Context::break_line(const std::string& key, std::optional<FencingToken> fence, Login login) const {
-  if (!fence) return command_line({"break", "--yes"}, key, login);
-  return command_line({"break", "--fence", std::to_string(to_integer(*fence)), "--yes"}, key, login);
+std::string break_line(const Context& context, const std::string& key, std::optional<FencingToken> fence, Login login) {
+  if (!fence) return command_line(context, {"break", "--yes"}, key, login);
+  return command_line(context, {"break", "--fence", std::to_string(to_integer(*fence)), "--yes"}, key, login);
 }
 
 std::vector<std::string> given_words(const CLI::App& command) {
@@ -94,23 +96,19 @@ std::vector<std::string> given_words(const CLI::App& command) {
   return words;
 }
 
-std::string Context::user() const {
-  const std::string user = parse_endpoint(server_urls(url_).front()).user;
-  return user.empty() ? "default" : user;
-}
-
-std::string Context::server_shell(const Endpoint& server) const {
+std::string server_shell(const Context& context, const Endpoint& server) {
   if (server.kind == Endpoint::Kind::unix_socket) return "redis-cli -s " + shell_word(server.path);
   std::string line = fmt::format("redis-cli -h {} -p {}", shell_word(server.host), server.port);
   if (server.kind != Endpoint::Kind::tls) return line;
   line += " --tls";
+  const Settings& given = context.settings();
   const auto append_file = [&](std::string_view option, const std::string& file) {
     if (!file.empty()) line += fmt::format(" {} {}", option, shell_word(std::filesystem::absolute(file).string()));
   };
-  append_file("--cacert", tls_.ca_file);
-  append_file("--cert", tls_.cert_file);
-  append_file("--key", tls_.key_file);
-  if (!tls_.server_name.empty()) line += " --sni " + shell_word(tls_.server_name);
+  append_file("--cacert", given.tls.ca_file);
+  append_file("--cert", given.tls.cert_file);
+  append_file("--key", given.tls.key_file);
+  if (!given.tls.server_name.empty()) line += " --sni " + shell_word(given.tls.server_name);
   return line;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/base/exit_code.hpp"
+#include "cli/input/suggestions.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -116,7 +117,7 @@ std::string unmarked_command(const CLI::App& app, const Context& context) {
     is_redis_cli = is_redis_cli || word.ends_with("redis-cli") || word.ends_with("valkey-cli");
     is_password = word == "--password" || word == "--pass" || (is_redis_cli && word == "-a");
   }
-  return with_help("put -- before the command: " + context.command_line(words, {}, Context::Login::unconfirmed), "run");
+  return with_help("put -- before the command: " + command_line(context, words, {}, Login::unconfirmed), "run");
 }
 
 void reject_misplaced_url(const CLI::App& app) {

@@ -44,13 +44,13 @@ void ReleaseRetries::wait_for_retries(Deadline until) const {
   std::unique_lock lock(mutex_);
   const std::string reason = reason_;
   lock.unlock();
-  context_.remark(
+  context_.printer().remark(
       fmt::format("the release is repeated for up to {}, or until a signal comes: {}", show(time_left), reason));
   while (is_retrying()) {
     if (LeaseClock::now() >= until || StopOnSignal::has_come()) return;
     std::this_thread::sleep_for(poll_interval);
   }
-  context_.remark("the server has confirmed the repeated release");
+  context_.printer().remark("the server has confirmed the repeated release");
 }
 
 bool ReleaseRetries::is_retrying() const {

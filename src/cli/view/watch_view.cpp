@@ -62,7 +62,7 @@ class Lines : public View {
     line["waiters"] = change.waiters;
     line.update(share_json(holder.share, holder.slot));
     if (change.before) line["from"] = change.before->holder;
-    Context::print_json(line, Context::one_line);
+    print_json(line, one_line);
   }
 
   void show_error(const std::string& text) override {
@@ -72,7 +72,7 @@ class Lines : public View {
     if (context_.json()) {
       Json line{{"at", utc_now()}, {"event", failing_ ? "unavailable" : "back"}};
       if (failing_) line["message"] = text;
-      Context::print_json(line, Context::one_line);
+      print_json(line, one_line);
       return;
     }
     print(fmt::format("{} {}\n", utc_now(),

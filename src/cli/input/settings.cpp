@@ -1,0 +1,59 @@
+#include "cli/input/settings.hpp"
+
+#include <cstdlib>
+
+#include "cli/input/duration_option.hpp"
+
+namespace redlease::cli {
+
+void add_settings(CLI::App& app, Settings& settings) {
+  // CLI11 would ignore an empty REDLEASE_URL and use localhost, so that each machine would lock on its own server. An
+  // empty value is probably a mistake, so remove the default and let the URL be reported as invalid.
+  if (const char* url = std::getenv("REDLEASE_URL"); url != nullptr && *url == '\0') settings.url.clear();
+  app.add_option(
+         "--url", settings.url,
+         "The server; default redis://127.0.0.1:6379. Other forms: redis://user@host/db, rediss://host (TLS), "
+         "redis+sentinel://host,host/name, redis+cluster://host,host, unix:///path, quorum:URL,URL,URL, memory:")
+      ->envname("REDLEASE_URL")
+      ->type_name("URL");
+  app.add_option("--password-file", settings.password_file,
+                 "Read the password from this file's first line instead of REDLEASE_PASSWORD")
+      ->envname("REDLEASE_PASSWORD_FILE")
+      ->type_name("FILE");
+  add_duration(app, "--quarantine", settings.quarantine,
+               "How long a quorum's server grants no leases after it starts; the same for all clients; default 1m")
+      ->envname("REDLEASE_QUARANTINE");
+  add_duration(app, "--fence-retention", settings.fence_retention,
+               "How long a free name's last fence is kept; default 10m")
+      ->envname("REDLEASE_FENCE_RETENTION");
+  app.add_option("--acks", settings.acks, "How many replicas must confirm each grant and renewal; default 0")
+      ->check(whole_number)
+      ->envname("REDLEASE_ACKS")
+      ->type_name("N");
+  app.add_option("--prefix", settings.prefix, "A prefix for every key; must be the same for all clients")
+      ->envname("REDLEASE_PREFIX")
+      ->type_name("TEXT");
+  add_duration(app, "--op-timeout", settings.op_timeout,
+               "The timeout of one request; default a third of the ttl, at most 1s");
+  app.add_option("--tls-ca", settings.tls.ca_file, "CA certificates (PEM) to trust instead of the system's")
+      ->envname("REDLEASE_TLS_CA")
+      ->type_name("FILE");
+  app.add_option("--tls-cert", settings.tls.cert_file, "The client certificate (PEM)")
+      ->envname("REDLEASE_TLS_CERT")
+      ->type_name("FILE");
+  app.add_option("--tls-key", settings.tls.key_file, "The client certificate's private key (PEM)")
+      ->envname("REDLEASE_TLS_KEY")
+      ->type_name("FILE");
+  app.add_option("--tls-name", settings.tls.server_name,
+                 "The name expected in the certificate of every server and sentinel; default the URL's host")
+      ->envname("REDLEASE_TLS_NAME")
+      ->type_name("NAME");
+  app.add_flag("--tls-any-name", settings.tls_any_name,
+               "Accept a certificate with any name, if the private authority of --tls-ca has signed it")
+      ->envname("REDLEASE_TLS_ANY_NAME");
+  // --json takes effect as soon as it is parsed, so that an error in another option is reported as JSON too.
+  app.add_flag("--json", settings.printer.json, "Print JSON")->trigger_on_parse();
+  app.add_flag("-q,--quiet", settings.printer.quiet, "Print only results and errors");
+}
+
+}  // namespace redlease::cli
