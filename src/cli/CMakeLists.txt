@@ -37,6 +37,7 @@ add_library(redlease_tool_parts OBJECT
   commands/lease_options.cpp
   commands/ls.cpp
   commands/once.cpp
+  commands/reset.cpp
   commands/run.cpp
   commands/show.cpp
   commands/trace.cpp

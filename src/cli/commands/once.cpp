@@ -1,7 +1,6 @@
-// The part of `run` that deals with once-per-period jobs, and the command `reset`, which forgets a job's last run.
+// The part of `run` that deals with once-per-period jobs.
 #include "cli/commands/once.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,7 +17,6 @@
 #include "cli/base/flags.hpp"
 #include "cli/base/output.hpp"
 #include "cli/base/text.hpp"
-#include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/input/suggestions.hpp"
@@ -49,35 +47,6 @@ std::string advice_for(Exit exit, const Context& context, const std::string& key
     return "Only if that record is wrong, and the job can do without its last success, run: " +
            command_line(context, {"reset", "--yes"}, key);
   return "";
-}
-
-struct ResetArguments {
-  std::string key;
-  bool yes{};
-};
-
-int reset_one(const Context& context, const ResetArguments& given) {
-  const LeaseKey key = given.key;
-  context.require_server();
-  Client client = context.client();
-  if (!given.yes) {
-    throw Failure(
-        Exit::usage, "usage",
-        fmt::format(
-            "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
-            "a failed run, follow \"Repeating a failed run\" in redlease's docs/incidents.md instead. Check the record "
-            "with `{}`, and add --yes only if the job can do without it",
-            printable(key.str()), command_line(context, {"show"}, key.str(), Login::unconfirmed)));
-  }
-  const auto reset = reset_last_run(client, key);
-  if (!reset.has_value()) throw failure(reset.error());
-  if (context.json()) {
-    print_json({{"key", key.str()}, {"reset", reset.value()}});
-  } else {
-    context.printer().remark(reset.value() ? "reset: the job can run again"
-                                           : printable(key.str()) + " has no recorded run");
-  }
-  return number(Exit::ok);
 }
 
 }  // namespace
@@ -266,13 +235,6 @@ int OnceSteps::report_skip(const StopOnSignal& signals) const {
   return number(exit);
 }
 
-std::string utc_text(std::chrono::sys_time<Millis> time) {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const std::string fraction = time == seconds ? "" : fmt::format(".{:03}", (time - seconds).count());
-  return fmt::format("{:%FT%T}{}Z", fmt::gmtime(static_cast<std::time_t>(seconds.time_since_epoch().count())),
-                     fraction);
-}
-
 Json run_json(const std::optional<RunRecord>& run) {
   if (!run) return nullptr;
   return {{"period", run->period},
@@ -285,15 +247,6 @@ Json run_json(const std::optional<RunRecord>& run) {
           {"duration_ms", run->duration ? Json(run->duration->count()) : Json()},
           {"exit_code", run->exit_code ? Json(*run->exit_code) : Json()},
           {"previous_success", run->previous_success.empty() ? Json() : Json(run->previous_success)}};
-}
-
-void add_reset(CLI::App& app, Context& context) {
-  auto given = std::make_shared<ResetArguments>();
-  CLI::App* command = app.add_subcommand("reset", "Forget the last run of a job that runs once per period");
-  command->footer("redlease reset invoices --yes");
-  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
-  command->add_flag("--yes", given->yes, "Confirm that the job may run again, and that its last success is forgotten");
-  command->callback([&context, given] { context.action = [&context, given] { return reset_one(context, *given); }; });
 }
 
 }  // namespace redlease::cli

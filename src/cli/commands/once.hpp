@@ -1,13 +1,13 @@
 #pragma once
 // Support for jobs that run once per period. `run` uses OnceSteps to decide whether its command should run and to
 // record the result at the server. `show` and `ls` use the formatting functions. All are called on the main thread.
-#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
 
 #include "cli/base/stop_on_signal.hpp"
 #include "cli/input/context.hpp"
+#include "redlease/detail/lease/once_rules.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/once.hpp"
 
@@ -64,7 +64,7 @@ class OnceSteps {
 };
 
 /// Formats a time like "2027-03-28T03:00:00Z". Milliseconds are included unless they are 0.
-std::string utc_text(std::chrono::sys_time<Millis>);
+using detail::utc_text;
 
 /// Converts the record of a job's run to JSON. Returns JSON null if there is no record.
 Json run_json(const std::optional<RunRecord>&);

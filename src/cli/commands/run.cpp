@@ -143,30 +143,30 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
                   context.inherited, watchdog, terminal, in_foreground);
   work.begun = true;
   Supervisor supervisor(events, terminal, in_foreground, command, watchdog, guard, renewals, policy);
-  const int status = supervisor.run();
+  const Ending ending = supervisor.run();
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
   // At a terminal, Ctrl-C reaches only the user's command, so the tool learns of it from how that command ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
-  const bool must_stop = supervisor.was_told_to_stop() || is_interrupted;
+  const bool must_stop = ending.was_told_to_stop || is_interrupted;
   // If the server is unreachable, the release is retried until `give_up`, unless the user has told the tool to stop.
   // The deadline is fixed now, so that the time spent on recording a job's result counts towards it.
   const Deadline give_up = must_stop ? LeaseClock::now() : end_of_retries(guard);
   int exit = number(Exit::lost);
-  if (!supervisor.cut_short()) exit = once.finish(guard, status, supervisor.stop_signal());
+  if (!ending.cut_short) exit = once.finish(guard, ending.status, ending.stop_signal);
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
-  const bool was_signalled = supervisor.stop_signal() != 0 || is_interrupted;
-  if (supervisor.stopped_any_process() || was_signalled) report_escaped(command, names);
-  if (supervisor.cut_short() || supervisor.stopped_for_lease()) {
-    print_error(fmt::format("the command ended with exit code {}", status));
+  const bool was_signalled = ending.stop_signal != 0 || is_interrupted;
+  if (ending.stopped_any_process || was_signalled) report_escaped(command, names);
+  if (ending.cut_short || ending.stopped_for_lease) {
+    print_error(fmt::format("the command ended with exit code {}", ending.status));
     return number(Exit::lost);
   }
   if (release.first_try == ReleaseOutcome::not_held) {
     print_error(
         fmt::format("{} was lost while the command ran, and this was noticed only after it had ended (with exit code "
                     "{}): the command may have overlapped with another holder",
-                    printable(most_at_risk(guard).key.str()), status));
+                    printable(most_at_risk(guard).key.str()), ending.status));
     return number(Exit::lost);
   }
   if (release.may_be_held) {
@@ -177,10 +177,10 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   // too. If the command had the terminal, the rest of our process group missed the signal, so send it to the whole
   // group (pid 0). In this process, the signal stays blocked until die_if_interrupted() in main.cpp lets it through.
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
-    (void)::kill(supervisor.had_terminal() ? 0 : ::getpid(), signal);
+    (void)::kill(ending.had_terminal ? 0 : ::getpid(), signal);
   }
   // The Supervisor has consumed the SIGTERM that ended the command. Make it pending again, for die_if_interrupted().
-  if (exit == 128 + SIGTERM && supervisor.got_sigterm()) (void)::raise(SIGTERM);
+  if (exit == 128 + SIGTERM && ending.got_sigterm) (void)::raise(SIGTERM);
   return exit;
 }
 

@@ -1,5 +1,7 @@
 // The command `doctor`, which checks whether a deployment is safe for leases. This file reads its options, chooses the
 // checks and runs them. Doctor changes no settings. It writes only the keys of a test lease, and removes them again.
+#include "cli/doctor/doctor.hpp"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -16,7 +18,6 @@
 #include "cli/base/quantity.hpp"
 #include "cli/base/stop_on_signal.hpp"
 #include "cli/doctor/cluster.hpp"
-#include "cli/doctor/doctor.hpp"
 #include "cli/doctor/probe.hpp"
 #include "cli/doctor/quorum.hpp"
 #include "cli/doctor/report.hpp"

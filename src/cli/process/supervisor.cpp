@@ -106,7 +106,7 @@ Supervisor::Supervisor(Events& events, Terminal& terminal, bool in_foreground, C
 
 Supervisor::~Supervisor() { renewals_.set_events(nullptr); }
 
-int Supervisor::run() {
+Ending Supervisor::run() {
   while (!command_.over()) {
     watchdog_.set_deadline(kill_time());
     events_.wait(next_wakeup());
@@ -123,7 +123,9 @@ int Supervisor::run() {
       leader_ended();
     }
   }
-  return *command_.status();
+  ending_.status = *command_.status();
+  ending_.stopped_any_process = is_stopping_;
+  return ending_;
 }
 
 // Returns when the command is killed: at the lease's deadline, which each renewal moves, or one grace period after the
@@ -175,7 +177,7 @@ void Supervisor::watch_the_lease() {
   } else if (lost) {
     kill();
     begin_stopping();
-    stopped_for_lease_ = true;
+    ending_.stopped_for_lease = true;
     note(fmt::format("{} is lost, so {} was killed (SIGKILL): {}", printable(at_risk.key.str()), what_runs(),
                      why_lost(at_risk)));
   } else if (now >= kill_time()) {
@@ -188,7 +190,7 @@ void Supervisor::watch_the_lease() {
   } else if (now >= stop_time()) {
     terminate();
     begin_stopping();
-    stopped_for_lease_ = true;
+    ending_.stopped_for_lease = true;
     all_terminated_ = true;
     note(fmt::format("{} will be lost in {}, so {} was sent SIGTERM and will be killed then: {}",
                      printable(at_risk.key.str()), show(until(kill_time())), what_runs(), why_lost(at_risk)));
@@ -208,7 +210,7 @@ void Supervisor::watch_the_lease() {
 // Otherwise a job that has succeeded would be run again.
 void Supervisor::begin_stopping() {
   is_stopping_ = true;
-  if (!command_.status()) cut_short_ = true;
+  if (!command_.status()) ending_.cut_short = true;
 }
 
 void Supervisor::kill() {
@@ -269,9 +271,9 @@ void Supervisor::handle_signal(int signal) {
 
 void Supervisor::forward_stop_signal(int signal) {
   if (ignored(signal)) return;
-  was_told_to_stop_ = true;
-  if (signal == SIGTERM) got_sigterm_ = true;
-  if (stop_signal_ == 0 && !leader_ended_) stop_signal_ = signal;
+  ending_.was_told_to_stop = true;
+  if (signal == SIGTERM) ending_.got_sigterm = true;
+  if (ending_.stop_signal == 0 && !leader_ended_) ending_.stop_signal = signal;
   const bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT;
   if (is_keyboard_signal && !leader_ended_) passed_on_ = true;
   if (!command_.status()) {
@@ -330,9 +332,9 @@ void Supervisor::leader_ended() {
   const bool may_be_watchdog = command_.killed_by() == SIGKILL || command_.status() == number(Exit::lost);
   if (may_be_watchdog && LeaseClock::now() >= kill_time()) {
     is_stopping_ = true;
-    cut_short_ = true;
+    ending_.cut_short = true;
   }
-  had_terminal_ = terminal_.belongs_to(command_.group());
+  ending_.had_terminal = terminal_.belongs_to(command_.group()) && !passed_on_;
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
   // After --max-hold, the grace period is running already. If the other processes had to wait for their SIGTERM, they

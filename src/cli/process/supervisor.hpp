@@ -48,6 +48,21 @@ struct StopPolicy {
   bool signal_command_only{};     ///< while the lease is safe, the command is left to stop its own descendants
 };
 
+/// How a supervised command has ended.
+struct Ending {
+  int status{};  ///< the exit code of its first process
+  /// Whether that process was still running when it was stopped because of an ending or lost lease, or because of
+  /// --max-hold. Its exit code is then no result.
+  bool cut_short{};
+  bool stopped_for_lease{};  ///< whether any process was stopped because of an ending or lost lease
+  int stop_signal{};         ///< the first signal to the tool that was passed on to end the first process, or 0
+  /// Whether the tool got SIGINT, SIGTERM, SIGHUP or SIGQUIT, even if only after the first process had ended.
+  bool was_told_to_stop{};
+  bool got_sigterm{};   ///< whether SIGTERM was among those signals
+  bool had_terminal{};  ///< whether the command had the terminal when it ended, so that only the command got Ctrl-C
+  bool stopped_any_process{};
+};
+
 /// Supervises a command that runs while we hold a lease, until nothing of it is left. All decisions are made in
 /// run(), on the calling thread. The caller must make sure that a loss calls LastRenewal::wake.
 class Supervisor {
@@ -59,23 +74,8 @@ class Supervisor {
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
 
-  /// Blocks until all processes of the command have ended, and returns its exit code.
-  int run();
-  /// Whether the command's first process was still running when it was stopped because of an ending or lost lease, or
-  /// because of --max-hold. Its exit code is then no result.
-  bool cut_short() const { return cut_short_; }
-  /// Whether any process of the command was stopped because of an ending or lost lease.
-  bool stopped_for_lease() const { return stopped_for_lease_; }
-  /// Whether any process of the command was stopped because of an ending or lost lease, or because of --max-hold.
-  bool stopped_any_process() const { return is_stopping_; }
-  /// The first signal to this process that was passed on to end the command's first process, or 0.
-  int stop_signal() const { return stop_signal_; }
-  /// Whether this process got SIGINT, SIGTERM, SIGHUP or SIGQUIT, even if only after the first process had ended.
-  bool was_told_to_stop() const { return was_told_to_stop_; }
-  /// Whether SIGTERM was among those signals.
-  bool got_sigterm() const { return got_sigterm_; }
-  /// Whether the command had the terminal when it ended, so that only the command got Ctrl-C.
-  bool had_terminal() const { return had_terminal_ && !passed_on_; }
+  /// Blocks until all processes of the command have ended.
+  Ending run();
 
  private:
   Deadline kill_time() const;
@@ -108,9 +108,8 @@ class Supervisor {
   LastRenewal& renewals_;
   const StopPolicy policy_;
   const bool in_foreground_;
-  bool cut_short_{false}, stopped_for_lease_{false}, was_told_to_stop_{false}, got_sigterm_{false};
-  bool leader_ended_{false}, had_terminal_{false};
-  int stop_signal_{0};
+  Ending ending_;
+  bool leader_ended_{false};
   // Whether SIGTSTP was forwarded to the command, which has not been continued since.
   bool forwarded_sigtstp_{false};
   bool is_stopping_{false};     // whether any process was signalled because of the lease or --max-hold

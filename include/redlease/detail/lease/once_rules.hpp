@@ -56,7 +56,7 @@ bool has_forgotten(const JobRecord&, const StoredRun& seen, const Period&);
 Millis retry_delay_left(const StoredRun& last, ServerTime now, const OnceOptions&);
 
 // Formats a time as "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
-std::string utc_text(ServerTime);
+REDLEASE_EXPORT std::string utc_text(ServerTime);
 // Describes a run for messages: "period P succeeded (attempt 1, started at T by "host:pid label")"
 std::string run_text(const RunRecord&);
 // Describes a run that blocks a later period: "period A is still running, for 24 h; B was not started (the run was
