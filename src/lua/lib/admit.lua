@@ -40,6 +40,19 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))
   end
 
+  local is_quick
+  local function serve(waiter)
+    -- This is decided once, since each grant here would be a recent one for the next.
+    if is_quick == nil then
+      lease.totals.fence = lease.totals.fence or read_last_fence()
+      if not lease.totals.fence then return nil end
+      -- Of several holders, the one that has just left counts. The others may have come much later.
+      local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))
+      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us)
+    end
+    return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)
+  end
+
   local result = {}
   local has_granted = false
   while lease.totals.permits < lease.totals.limit do
@@ -59,7 +72,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     if not fits(lease.totals, waiter.token) then break end
 
     -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.
-    local outcome = waiter.token ~= caller.token and hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+    local outcome = waiter.token ~= caller.token and serve(waiter)
     if not outcome then
       result.is_open = true
       break
@@ -68,5 +81,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
     has_granted = true
     if outcome == 'not_notified' then result.notify_failed = true end
   end
+  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.
+  if has_granted and not is_quick then wake_first_waiters(1) end
   return result
 end

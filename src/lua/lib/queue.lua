@@ -104,9 +104,9 @@ local function leave_queue(token, entry)
   redis.pcall('HDEL', seen_key, token)
 end
 
--- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
--- leave or die before its turn. Returns false if the server refuses to publish.
-local function wake_first_waiters()
+-- Tells the first waiters to ask, because their turn comes sooner than they know. By default it tells three, since the
+-- first may leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters(count)
   local woken = 0
   for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
     local waiter = parse_entry(entry, 0)
@@ -115,7 +115,7 @@ local function wake_first_waiters()
       if not receivers then return false end
       woken = woken + receivers
     end
-    if woken >= 3 then break end
+    if woken >= (count or 3) then break end
   end
   return true
 end

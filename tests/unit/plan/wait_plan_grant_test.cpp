@@ -220,5 +220,22 @@ TEST(WaitPlan, TimelyGrantMessageWithShortTtlIsTrusted) {
   EXPECT_EQ(granted(stale, 12ms, 10ms), std::nullopt);
 }
 
+TEST(WaitPlan, ReservationIsClaimedAtOnce) {
+  WaitPlan plan = queued_plan(long_wait());
+  plan.on_reservation(start + 1ms);
+  EXPECT_EQ(next_step_of(plan, start + 1ms), "to ask for a place");
+}
+
+TEST(WaitPlan, WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait) {
+  WaitPlan plan = queued_plan(long_wait());
+  plan.on_reservation(start);
+  for (Deadline now = start + 2s; now < start + 10min;) {
+    plan.on_queued(now, position_at(now - start));
+    ASSERT_LE(listen_time(plan, now), WaitPlan::max_interval);
+    now += listen_time(plan, now);
+    ASSERT_EQ(next_step_of(plan, now), "to ask for its turn to be kept");
+  }
+}
+
 }  // namespace
 }  // namespace redlease

@@ -18,6 +18,7 @@ struct Notification {
   enum class Kind : std::uint8_t {
     grant,              // the backend has granted the lease to this waiter
     hint,               // the waiter should send a request, because the lease may be available to it
+    reservation,        // the backend keeps the lease for this waiter for a moment, and a request claims it
     subscription_lost,  // no further notification will come
   };
   Kind kind{};

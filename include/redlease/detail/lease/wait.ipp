@@ -216,11 +216,16 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
       const Cancellation cancellation{asked_at + timeout, stop_};
       waiter.wait_ends = end_of_wait(asked_at);
       const QueueMode how = lines_up ? next.how : QueueMode::once;
+      const bool had_place = plan.in_queue() && !waiter.in_doubt;
       const Task<WaitReply> request = backend_.acquire(waiter, how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();
       if (const auto* const granted = std::get_if<Granted>(&reply.outcome)) {
         latest_.emplace<Granted>(*granted);
         done = true;
+      } else if (had_place && stop_.stop_requested() && std::holds_alternative<InDoubt>(reply.outcome)) {
+        // The stop has interrupted a claim or a heartbeat. The withdrawal below follows it on the same connection, so
+        // its reply decides the outcome.
+        break;
       } else {
         done = co_await on_not_granted(waiter, reply, plan, timeout, cancellation.deadline);
       }
@@ -396,6 +401,7 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   const Deadline at = now();
   if (notification.kind == Notification::Kind::subscription_lost) plan.on_unsubscribed(at);
   if (notification.kind == Notification::Kind::hint) plan.on_hint(at + notification.delay);
+  if (notification.kind == Notification::Kind::reservation) plan.on_reservation(at);
   if (notification.kind != Notification::Kind::grant) return false;
   const std::optional<Deadline> counted_from = plan.on_grant(at, notification.server_time);
   if (!counted_from) return false;

@@ -86,6 +86,10 @@ class WaitPlan {
   // Records a notification that the lease may be free, or that the server may be keeping it for this waiter. The next
   // request is then due at the time `at`.
   void on_hint(Deadline at) noexcept;
+  // Records a notification that the server has reserved the lease for this waiter, which must claim it at once. A
+  // waiter that comes too late, because it is far away or throttled, might do so in each of its turns. So it polls for
+  // the rest of its wait, since the server reserves the lease for longer if a waiter polls.
+  void on_reservation(Deadline now) noexcept;
   // Records a message which says that the lease was handed over to this waiter at `server_time`, in microseconds.
   // Returns the local time from which the lease's ttl counts. Returns nothing if that time cannot be trusted, or if too
   // little of the ttl is left. The next step is then a request, which fetches the grant.
@@ -142,8 +146,10 @@ class WaitPlan {
   bool in_queue_{false};
   bool asked_{false};  // The waiter has sent its first request.
   bool had_subscription_{false};
-  bool over_{false};    // The wait has ended, and the last request has its result.
-  bool outage_{false};  // The most recent request failed.
+  bool had_reservation_{false};     // The waiter was told of a reservation.
+  bool missed_reservation_{false};  // A later reply has shown that the lease is not reserved for it any more.
+  bool over_{false};                // The wait has ended, and the last request has its result.
+  bool outage_{false};              // The most recent request failed.
 };
 
 }  // namespace redlease::inline v0::detail

@@ -48,6 +48,19 @@ namespace redlease::inline v0::detail::lua {
   "    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))\n" \
   "  end\n" \
   "\n" \
+  "  local is_quick\n" \
+  "  local function serve(waiter)\n" \
+  "    -- This is decided once, since each grant here would be a recent one for the next.\n" \
+  "    if is_quick == nil then\n" \
+  "      lease.totals.fence = lease.totals.fence or read_last_fence()\n" \
+  "      if not lease.totals.fence then return nil end\n" \
+  "      -- Of several holders, the one that has just left counts. The others may have come much later.\n" \
+  "      local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))\n" \
+  "      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us)\n" \
+  "    end\n" \
+  "    return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
+  "  end\n" \
+  "\n" \
   "  local result = {}\n" \
   "  local has_granted = false\n" \
   "  while lease.totals.permits < lease.totals.limit do\n" \
@@ -67,7 +80,7 @@ namespace redlease::inline v0::detail::lua {
   "    if not fits(lease.totals, waiter.token) then break end\n" \
   "\n" \
   "    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.\n" \
-  "    local outcome = waiter.token ~= caller.token and hand_over(waiter, grant, set_ttl, retention_ms, now_us)\n" \
+  "    local outcome = waiter.token ~= caller.token and serve(waiter)\n" \
   "    if not outcome then\n" \
   "      result.is_open = true\n" \
   "      break\n" \
@@ -76,6 +89,8 @@ namespace redlease::inline v0::detail::lua {
   "    has_granted = true\n" \
   "    if outcome == 'not_notified' then result.notify_failed = true end\n" \
   "  end\n" \
+  "  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.\n" \
+  "  if has_granted and not is_quick then wake_first_waiters(1) end\n" \
   "  return result\n" \
   "end\n" \
   ""
@@ -297,18 +312,40 @@ namespace redlease::inline v0::detail::lua {
   "  return fence\n" \
   "end\n" \
   "\n" \
+  "-- Returns whether the grant with this fence was made in the last 100 ms. A fence that is ahead of the clock does not\n" \
+  "-- tell its age.\n" \
+  "local function is_recent_grant(fence, now_us)\n" \
+  "  local age = clock_fence(now_us) - fence\n" \
+  "  return age >= 0 and age < FENCES_PER_SECOND / 10\n" \
+  "end\n" \
+  "\n" \
+  "-- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.\n" \
+  "local function read_last_fence()\n" \
+  "  local meta = parse_meta(redis.pcall('GET', meta_key))\n" \
+  "  if not meta.is_newer then return meta.fence end\n" \
+  "end\n" \
+  "\n" \
   "-- Takes the first waiter out of the queue, grants it the lease, and tells it so.\n" \
+  "--\n" \
+  "-- The waiter may be frozen, and nobody could then work until its ttl is over. So the lease is only reserved for a\n" \
+  "-- moment, and the waiter claims its ttl with a request. That round trip would slow down a lease which changes hands\n" \
+  "-- quickly, so with `is_quick` the waiter gets its ttl at once.\n" \
   "--\n" \
   "-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of\n" \
   "-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has\n" \
   "-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.\n" \
-  "local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)\n" \
+  "local function hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
+  "  local CLAIM_MS = 1500\n" \
   "  if not pop_entry() then return nil end\n" \
   "\n" \
   "  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,\n" \
   "  -- which is more than the time between two of its requests. It gets its full ttl when it asks.\n" \
   "  local reservation_ms = math.floor(waiter.lifetime_ms / 2)\n" \
-  "  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end\n" \
+  "  if not waiter.is_subscribed then\n" \
+  "    waiter.ttl_ms = reservation_ms\n" \
+  "  elseif not is_quick then\n" \
+  "    waiter.ttl_ms = math.min(waiter.ttl_ms, CLAIM_MS)\n" \
+  "  end\n" \
   "\n" \
   "  local has_finished, fence, slot = pcall(grant, waiter)\n" \
   "  if not has_finished or not fence then\n" \
@@ -323,26 +360,35 @@ namespace redlease::inline v0::detail::lua {
   "    publish(waiter.channel_id, 'ask')  -- the server does not tell whether it listens, so it is told to ask\n" \
   "    return 'not_notified'\n" \
   "  end\n" \
-  "  local fence_and_slot = digits(fence)\n" \
-  "  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end\n" \
-  "  local granted = fence_and_slot .. ' ' .. digits(now_us)\n" \
-  "  -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,\n" \
-  "  -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.\n" \
-  "  local message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)\n" \
+  "  local message = 'claim'\n" \
+  "  if is_quick then\n" \
+  "    local fence_and_slot = digits(fence)\n" \
+  "    if slot then fence_and_slot = fence_and_slot .. '/' .. slot end\n" \
+  "    local granted = fence_and_slot .. ' ' .. digits(now_us)\n" \
+  "    -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,\n" \
+  "    -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.\n" \
+  "    message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)\n" \
+  "  end\n" \
   "  if publish(waiter.channel_id, message) then return 'notified' end\n" \
   "  pcall(set_ttl, waiter, reservation_ms)\n" \
   "  return 'not_notified'\n" \
   "end\n" \
   "\n" \
-  "-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.\n" \
-  "local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)\n" \
+  "-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive.\n" \
+  "local function hand_over_exclusive(first, condition, retention_ms, now_us)\n" \
+  "  local last_fence = read_last_fence()\n" \
+  "  if not last_fence then return nil end\n" \
   "  local function grant(waiter)\n" \
   "    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)\n" \
   "  end\n" \
   "  local function set_ttl(_, ttl_ms)\n" \
   "    redis.call('PEXPIRE', key, digits(ttl_ms))\n" \
   "  end\n" \
-  "  return hand_over(first, grant, set_ttl, retention_ms, now_us)\n" \
+  "  local is_quick = is_recent_grant(last_fence, now_us)\n" \
+  "  local outcome = hand_over(first, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
+  "  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.\n" \
+  "  if outcome == 'notified' and not is_quick then wake_first_waiters(1) end\n" \
+  "  return outcome\n" \
   "end\n" \
   ""
 
@@ -648,9 +694,9 @@ namespace redlease::inline v0::detail::lua {
   "  redis.pcall('HDEL', seen_key, token)\n" \
   "end\n" \
   "\n" \
-  "-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may\n" \
-  "-- leave or die before its turn. Returns false if the server refuses to publish.\n" \
-  "local function wake_first_waiters()\n" \
+  "-- Tells the first waiters to ask, because their turn comes sooner than they know. By default it tells three, since the\n" \
+  "-- first may leave or die before its turn. Returns false if the server refuses to publish.\n" \
+  "local function wake_first_waiters(count)\n" \
   "  local woken = 0\n" \
   "  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do\n" \
   "    local waiter = parse_entry(entry, 0)\n" \
@@ -659,7 +705,7 @@ namespace redlease::inline v0::detail::lua {
   "      if not receivers then return false end\n" \
   "      woken = woken + receivers\n" \
   "    end\n" \
-  "    if woken >= 3 then break end\n" \
+  "    if woken >= (count or 3) then break end\n" \
   "  end\n" \
   "  return true\n" \
   "end\n" \
@@ -1042,7 +1088,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "4271e5dfebd823a1abd61193ca30e0ef17a30762";
+inline constexpr std::string_view common_break_sha = "f994846c6cdf7cd1143013473fd605397858a597";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1116,7 +1162,7 @@ local waiters, entries = list_waiters(scope, now_us)
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
 )lua";
-inline constexpr std::string_view common_inspect_sha = "9b156787028a2ffa2383f9325ee3b6116cb38b80";
+inline constexpr std::string_view common_inspect_sha = "93fc4640c3b8bd4563b3ba516b6a6b26e6a42f87";
 
 inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
 -- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
@@ -1375,7 +1421,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "b53df4a7f5fca0015d5c2cebfaa11f314b6e7800";
+inline constexpr std::string_view queue_acquire_sha = "bc0b08fe342c06583b5766de9b06761208466c12";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1438,7 +1484,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "08160b67cd50c1f2f022a7a0aadbabb6062ef944";
+inline constexpr std::string_view queue_release_sha = "fdf52353aeffada0f9aec3c51a5ec543d0261bd3";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1776,7 +1822,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "1a8518a48dc5aa7b4c150c2905bd03cadba5ea76";
+inline constexpr std::string_view shares_acquire_sha = "301061c949d072748af76e2543a892079870379b";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -1874,7 +1920,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "8759f078d3c9e99d2b606159952d0f2c12dce5d0";
+inline constexpr std::string_view shares_release_sha = "fcba5e3daeb4dddf75bff591ab8823de74ffff84";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --

@@ -23,9 +23,9 @@ namespace {
 // sends each message to all nodes. So after one successful test, no waiter repeats the test for this long.
 constexpr Millis probe_interval{1'000};
 
-// A waiter may be frozen when the lease is handed over to it, and nobody can then work until that grant expires. So a
-// hand-over grants no more than the default ttl. A waiter that wants more gets a short reservation, and claims its ttl
-// with one more request.
+// A waiter may be frozen when the lease is handed over to it, and nobody can then work until that grant expires. So
+// even a quick hand-over (src/lua/lib/hand_over.lua) grants no more than the default ttl. A waiter that wants more gets
+// a short reservation, and claims its ttl with one more request.
 constexpr Millis max_handed_over_ttl{30'000};
 
 bool needs_reservation(const AcquireRequest& request) noexcept { return request.ttl > max_handed_over_ttl; }
@@ -71,6 +71,7 @@ class ChannelMailbox final : public Mailbox {
       return Notification{Notification::Kind::subscription_lost};
     }
     waiter_.has_turn = true;
+    if (*message == "claim") return Notification{Notification::Kind::reservation};
     // A message that proves no grant is usually a script's hint. It may also be meant for the waiter that used this
     // channel before, or come from a stranger, and may have replaced a real grant. A request finds out in each case.
     const std::optional<GrantMessage> grant = GrantMessage::read(*message, waiter_.request.key, waiter_.request.token);
