@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 // The function under test. Returns how many invoices it has sent.
 static int send_invoices(const redlease::Client& redis, int invoices, const std::function<void(int)>& send) {
-  const redlease::AcquireResult result = redis.try_acquire("lock:invoices", {.ttl = 2min, .renew_interval = 500ms});
+  const redlease::AcquireResult result = redis.try_acquire("lock:invoices", {.ttl = 2min});
   if (result.busy()) return 0;                  // Another process is sending the invoices.
   const redlease::LeaseGuard& lease = *result;  // throws if the acquire has failed
   int sent = 0;

@@ -50,7 +50,7 @@ struct AsyncOptions {
   std::optional<Millis> op_timeout{};
   /// Whether the guard is renewed in the background. With false, it holds the lease for one ttl.
   bool renew{true};
-  /// The guard renews about this often, so that it notices sooner if the server has lost the lease; 10 ms to ttl/3.
+  /// The guard renews about this often; 10 ms to ttl/3. See LeaseOptions::renew_interval.
   std::optional<Millis> renew_interval{};
   /// The longest time that the guard holds the lease, however often it is renewed; positive.
   std::optional<Millis> max_hold{};

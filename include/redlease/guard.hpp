@@ -25,10 +25,10 @@ struct GuardState;
 /// them. LeaseGuard, SemaphoreGuard, SharedLeaseGuard and MultiLeaseGuard add the fence of their kind to this class.
 /// Work that needs no fence can take a `const Guard&`, of any kind and from a blocking or an asynchronous call.
 ///
-/// **Renewal.** One thread renews all guards of a Client. It renews each lease a third of its ttl after the last
-/// renewal, or after its LeaseOptions::renew_interval. If that fails, it keeps trying until the lease's deadline. A
-/// guard keeps its Client alive. It is renewed even if its work hangs, unless it has a LeaseOptions::max_hold or a
-/// LeaseOptions::progress_timeout.
+/// **Renewal.** One thread renews all guards of a Client. It renews each lease at the latest a third of its ttl after
+/// the last renewal, and keeps trying until the lease's deadline. Early renewals in between show soon if the server has
+/// lost the lease: see LeaseOptions::renew_interval. A guard keeps its Client alive. It is renewed even if its work
+/// hangs, unless it has a LeaseOptions::max_hold or a LeaseOptions::progress_timeout.
 ///
 /// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.

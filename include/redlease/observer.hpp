@@ -26,7 +26,7 @@ struct Event {
     wait_started,     ///< an acquire with a LeaseOptions::wait begins; wait_ended always follows
     wait_ended,       ///< that acquire has ended, and `outcome` says how
     renewed,          ///< a renewal has succeeded
-    renew_failed,     ///< a renewal's outcome was `unknown` or `unavailable`; a guard tries again
+    renew_failed,     ///< a renewal was `unknown` or `unavailable`; not reported for a guard's early renewals
     lost,             ///< a lease that was held is lost; reported once for each
     released,         ///< the server has confirmed a release
     release_failed,   ///< a release's outcome was `not_held`, `unknown` or `unavailable`
@@ -63,7 +63,7 @@ struct Event {
   /// never was.
   std::chrono::nanoseconds held{};
   /// For `renewed`: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
-  /// With a LeaseOptions::renew_interval, it is about the ttl once the deadline is the end of LeaseOptions::max_hold.
+  /// It is about the ttl once the deadline is the end of LeaseOptions::max_hold.
   std::chrono::nanoseconds slack{};
   /// For `wait_ended`: how many attempts the wait took. For the events of run_once(): RunRecord::attempt.
   unsigned attempts{};

@@ -69,9 +69,10 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// Whether to renew in the background. By default a guard is renewed. With false, a guard holds the lease for one
   /// ttl, and still signals the loss. A Lease is never renewed in the background, so true is invalid for it.
   std::optional<bool> renew{};
-  /// A guard renews about this often, instead of every third of the ttl; 10 ms to ttl/3. Its holder then learns sooner
-  /// that the server has lost the lease, while a long ttl still outlasts an outage. A failed renewal is repeated at
-  /// least as often. Each renewal is a write at the server; see "Choosing a ttl" in docs/usage.md for the whole price.
+  /// A guard renews about this often; 10 ms to ttl/3. A renewal also shows whether the server has lost the lease. By
+  /// default, a guard therefore renews about twice a second, or less often if its Client has more than 10 leases.
+  /// Each renewal is a write at the server, and ttl/3 sends the fewest. See "How soon a loss is noticed" in
+  /// docs/usage.md.
   /// Invalid for a Lease, and with `renew = false`.
   std::optional<Millis> renew_interval{};
   /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.

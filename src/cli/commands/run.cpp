@@ -231,7 +231,7 @@ void add_run(CLI::App& app, Context& context) {
   const auto kind_options = add_kind_options(*command, KeyCount::several);
   add_lease_options(*command, given->options);
   add_duration(*command, "--renew-interval", given->options.renew_interval,
-               "Renew this often, to notice sooner if the server has lost the lease; default a third of the ttl");
+               "Renew this often, at most a third of the ttl; default about twice a second");
   add_duration(
       *command, "--stop-before", given->options.stop_before,
       "If renewals fail, send SIGTERM this long before the lease expires, or --grace before if that is longer");

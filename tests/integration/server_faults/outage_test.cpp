@@ -60,6 +60,8 @@ struct GuardSetting {
 };
 
 const GuardSetting tool_defaults{"ToolDefaults", {.ttl = 30s, .stop_before = 10s}};
+// A guard may have no early renewal for a long time, if its Client has many others or if its interval says so.
+const LeaseOptions only_regular{.ttl = 30s, .renew_interval = 10s, .stop_before = 10s};
 
 class Outage : public ::testing::TestWithParam<std::tuple<GuardSetting, Fault>> {};
 
@@ -74,7 +76,7 @@ INSTANTIATE_TEST_SUITE_P(
         ::testing::Values(GuardSetting{"Plain", {.ttl = 30s}}, GuardSetting{"Leader", {.ttl = 5s, .stop_before = 1s}},
                           GuardSetting{"LongStop", {.ttl = 1min, .stop_before = 30s}},
                           GuardSetting{"RenewInterval", {.ttl = 30s, .renew_interval = 3s, .stop_before = 10s}},
-                          tool_defaults),
+                          GuardSetting{"OnlyRegular", only_regular}, tool_defaults),
         ::testing::Values(Fault::refuses, Fault::hangs, Fault::drops_packets)),
     outage_name);
 
@@ -89,9 +91,7 @@ TEST(Restart, ToolDefaultsOutlastEightSeconds) {
   EXPECT_EQ(guards_stopped_by(Fault::refuses, 8s, tool_defaults.options), 0);
 }
 
-TEST(Restart, OutageBeyondTheLimitStopsSomeWork) {
-  EXPECT_GT(guards_stopped_by(Fault::refuses, 11s, tool_defaults.options), 0);
-}
+TEST(Restart, OutageBeyondTheLimitStopsSomeWork) { EXPECT_GT(guards_stopped_by(Fault::refuses, 11s, only_regular), 0); }
 
 TEST(Restart, ReleaseDuringTheOutageFreesTheNameSoonAfterIt) {
   SimulatedServers servers(sim::Topology::single);

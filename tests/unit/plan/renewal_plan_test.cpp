@@ -281,7 +281,7 @@ TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {
     const Deadline usual = plan.next().at;
     plan.repair(now);
     EXPECT_EQ(plan.next().at, i < 9 ? now + 10ms * (1 << i) : usual);
-    EXPECT_EQ(plan.early() == 0ms, i < 9);
+    EXPECT_EQ(plan.lead() == 0ms, i < 9);
     now = plan.next().at;
     ASSERT_TRUE(plan.on_renewed(plan.sent(now), now, now));
   }

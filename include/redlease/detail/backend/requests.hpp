@@ -30,7 +30,7 @@ struct AcquireRequest {
 struct Granted {
   FencingToken fence{};     // can be 0 if the request asked for no fencing token
   Deadline counted_from{};  // the holder counts its ttl from this time, which was read before the request left
-  // Whether some servers of a quorum lack the lease's key. An early renewal may create the key at those servers.
+  // Whether some servers of a quorum lack the lease's key. The next renewal may create the key at those servers.
   bool partial{false};
   std::uint32_t slot{0};    // the index of the permit, if this is a single permit of a semaphore
   bool handed_over{false};  // another client's request has made this grant, with that client's fence_retention
@@ -52,6 +52,13 @@ struct Renewal {
   Error error{};                        // the reason, if the outcome is `unknown` or `unavailable`
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
+
+  // These members concern only early renewals.
+  bool lacks_connection{false};  // the renewal has failed because this backend has no connection to its server
+  bool is_connecting{false};     // that connection is being opened
+  bool is_unconfirmed{false};    // the primary has renewed the lease, but `acks` also requires replicas to have it
+  // Whether a regular renewal would have used the same connection, and would have kept it.
+  bool used_regular_connection{true};
 };
 
 // What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease.
@@ -83,6 +90,9 @@ struct RenewRequest {
   // The result of MetaCoverage::exceeded_by() for this renewal. RedisBackend decides from it whether to extend the
   // helper key `meta` too.
   LeaseClock::duration beyond_meta{};
+  // If true, the lease does not depend on this renewal, so it must not add to the servers' trouble in an outage. It
+  // uses only connections that are open, replaces none, and waits neither for replicas nor for a late reply.
+  bool is_early{false};
 };
 
 enum class ReleaseKind : std::uint8_t {

@@ -41,7 +41,8 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta},
+        request_{
+            key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta, request.is_early},
         cancellation_(std::move(cancellation)),
         result_(std::move(result)) {}
 
@@ -81,10 +82,11 @@ class WithdrawOperation final : public Dispatcher::Operation {
 // Tracks a renewal from when it is sent until it has a result or times out. Nearly all renewals get their reply in
 // time, so they have no timers of their own. They share in_flight_alarm_, at which expire_in_flight() checks them all.
 struct Renewer::InFlight : ListHook<> {
-  InFlight(Renewer& by, RenewalEntry& of, std::uint64_t sent, Deadline now, Deadline limit) noexcept
+  InFlight(Renewer& by, RenewalEntry& of, RenewalKind kind, Deadline now, Deadline limit) noexcept
       : renewer(by),
         entry(of),
-        number(sent),
+        is_early(kind == RenewalKind::early),
+        number(is_early ? entry.plan.sent_early() : entry.plan.sent(now)),
         sent_at(now),
         overdue_at(limit + timeout_grace),
         window(by.window_began_) {
@@ -101,6 +103,7 @@ struct Renewer::InFlight : ListHook<> {
 
   Renewer& renewer;
   RenewalEntry& entry;
+  const bool is_early;
   const std::uint64_t number;
   // sent_at is measured by the Client's Clock, which a test may replace. overdue_at is measured by the loop's clock.
   const Deadline sent_at;
@@ -138,7 +141,7 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
   if (window_has_capacity()) {
     entry.withheld_since = Deadline::max();
     slot.waits_for = WaitsFor::reply;
-    entry.renewals.spawn(renew(entry, now));
+    entry.renewals.spawn(renew(entry, RenewalKind::regular, now));
     // A renewal that ends at once, as with the in-memory backend, is no longer in flight, so window_size does not limit
     // such renewals. They count towards max_work_per_step instead, so that step() still returns soon.
     if (slot.waits_for != WaitsFor::reply) ++work_done_;
@@ -150,18 +153,26 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
 
 // Sends one renewal and handles its result. The task keeps waiting after the request's timeout, because a late reply
 // still extends the lease if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
-Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
+Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   // A lease that a guard has taken over may have hours left, but a reply that comes after the ttl is of no use.
   const auto left = std::min<LeaseClock::duration>(entry.plan.deadline() - now, entry.plan.ttl());
   const Cancellation cancellation{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left),
                                   {}};
-  InFlight in_flight(*this, entry, entry.plan.sent(now), now, cancellation.deadline);
+  InFlight in_flight(*this, entry, kind, now, cancellation.deadline);
   const auto on_result = [&](const Renewal& renewal) { on_renewal(in_flight, renewal); };
   // A lease with a min_hold keeps its key after it is released, and this renewal may reach the server after the
   // release. A plain renewal would then extend the key, whereas one with `adopt` recognises the release.
   const bool adopt = entry.has_min_hold();
-  RenewRequest request{entry.key, entry.token, entry.plan.ttl(), adopt, loop_.cached_now() + left, on_result};
+  const Millis ttl = in_flight.is_early ? entry.plan.early_ttl(now) : entry.plan.ttl();
+  RenewRequest request{entry.key, entry.token, ttl, adopt, loop_.cached_now() + left, on_result};
   request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
+  request.is_early = in_flight.is_early;
+  if (request.is_early) {
+    const Renewal renewal = co_await renew_on_open_connection(request, cancellation);
+    on_result(renewal);
+    co_return;
+  }
+  schedule_early(entry);  // This renewal takes the place of an early one that is about due.
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
@@ -176,27 +187,30 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
 // one renewal, for example for a timeout and then for the late reply. The RenewalPlan ignores repeated results.
 void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   loop_.assert_locked();
+  const bool is_first_result = request.is_linked();
   request.end();
   RenewalEntry& entry = request.entry;
   const std::uint64_t number = request.number;
+  const Deadline early_renewal_at = entry.plan.early_renewal_at();
+  if (request.is_early && is_first_result) entry.plan.early_ended();
   const Deadline before = entry.plan.deadline();
   // Close to the deadline, the loop's cached time is not good enough. The holder may have seen the deadline pass since
   // that time was read, and a lease that it has seen as lost must not be extended.
   const bool can_use_cached_time = real_clock_ && before - loop_.cached_now() >= near_the_end;
   const Deadline now = can_use_cached_time ? loop_.cached_now() : config_.clock.now();
   if (renewal.outcome == RenewOutcome::renewed) {
-    const LeaseClock::duration slack = entry.plan.slack(now);
-    const bool was_extended = entry.plan.on_renewed(number, renewal.counted_from, now);
-    if (was_extended) {
-      entry.publish_deadline();
-      entry.failure.reset();
-      report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = slack});
-    }
+    if (is_first_result || !request.is_early) on_renewed(request, renewal, now);
     if (renewal.kept_meta) entry.meta.expiry = renewal.counted_from + entry.plan.ttl();
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const bool is_new_loss = entry.plan.on_not_ours(number, now);
-    if (is_new_loss) lose(entry, renewal.cause.value_or(LossCause::gone));
+    if (is_new_loss) {
+      lose(entry, renewal.cause.value_or(LossCause::gone));
+      early_budget_.on_loss(servers_.size());
+    }
+  } else if (request.is_early) {
+    // The lease is in no danger yet, so the observers are not told. A short stall would otherwise raise alerts.
+    if (is_first_result) entry.plan.on_early_failure(request.sent_at, now);
   } else {
     const bool is_new_failure = entry.plan.on_failed(number, now);
     if (is_new_failure) {
@@ -206,8 +220,27 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
       remember_failure(entry, renewal.error, now);
     }
   }
-  schedule(entry);
+  if (!request.is_early || renewal.outcome == RenewOutcome::renewed) schedule(entry);
+  if (entry.plan.early_renewal_at() != early_renewal_at) schedule_early(entry);
   if (!stepping_) wakeup_->set();
+}
+
+void Renewer::on_renewed(const InFlight& request, const Renewal& renewal, Deadline now) noexcept {
+  RenewalEntry& entry = request.entry;
+  if (renewal.is_unconfirmed) {
+    entry.plan.schedule_early(request.sent_at);
+    return;
+  }
+  const LeaseClock::duration slack = entry.plan.slack(now);
+  const bool was_extended = request.is_early && !renewal.used_regular_connection
+                                ? entry.plan.on_renewed_elsewhere(renewal.counted_from, now)
+                                : entry.plan.on_renewed(request.number, renewal.counted_from, now);
+  if (!was_extended) return;
+  entry.publish_deadline();
+  entry.failure.reset();
+  // The report of progress that has allowed this renewal must not count for a withheld regular one too.
+  if (request.is_early) entry.withheld_since = Deadline::max();
+  report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = slack});
 }
 
 void Renewer::on_failure(RenewalEntry& entry, const Error& error, Deadline sent_at, Deadline now) noexcept {

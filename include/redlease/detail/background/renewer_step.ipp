@@ -11,12 +11,14 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// One step() handles at most this many pieces of work: stop requests, losses, and renewals that have their result
-// immediately. step() holds the loop's lock, so without a limit, guards on other threads would be blocked for long when
-// very many leases are due together.
+// One step() handles at most this many pieces of work: stop requests, losses, early renewals, and others that have
+// their result immediately. step() holds the loop's lock, so without a limit, guards on other threads would be blocked
+// for long when very many leases are due together.
 constexpr std::size_t max_work_per_step = 256;
 
 }  // namespace
+
+bool Renewer::has_done_enough() const noexcept { return work_done_ >= max_work_per_step; }
 
 // Does the work that is due now, and returns the time at which it should be called again.
 Deadline Renewer::step() noexcept {
@@ -27,27 +29,28 @@ Deadline Renewer::step() noexcept {
   fire_timers(now);
   // Send the renewals that were waiting for capacity. None is sent if fire_timers() has reached the work limit, because
   // due_ may then still contain leases whose deadline has passed, and those must not be renewed.
-  while (work_done_ < max_work_per_step && !due_.empty() && window_has_capacity()) {
+  while (!has_done_enough() && !due_.empty() && window_has_capacity()) {
     RenewalEntry* const entry = entry_of(due_.top(), WaitsFor::capacity);
     due_.pop();
     if (entry != nullptr) send(*entry, now);
   }
+  const Deadline early_at = send_early_renewals(now);
   stepping_ = false;
 
-  if (work_done_ >= max_work_per_step) return Deadline::min();
+  if (has_done_enough()) return Deadline::min();
   const Deadline capacity_at = due_.empty() ? Deadline::max() : window_ends();
-  return std::min({timers_.next(), due_.next(), capacity_at, in_flight_alarm_});
+  return std::min({timers_.next(), due_.next(), capacity_at, in_flight_alarm_, early_at});
 }
 
 // Handles the timers that are due, and sends renewals that are almost due along with those that are.
 void Renewer::fire_timers(Deadline now) {
   // A lease must be stopped or declared lost on time even while its renewal is waiting to be sent.
-  while (due_.next() <= now && work_done_ < max_work_per_step) {
+  while (due_.next() <= now && !has_done_enough()) {
     RenewalEntry* entry = entry_of(due_.top(), WaitsFor::capacity);
     due_.pop();
     if (entry != nullptr) signal_holder(*entry, now);
   }
-  while (work_done_ < max_work_per_step) {
+  while (!has_done_enough()) {
     const Deadline until = window_has_capacity() ? deadline_after(now, batch_ahead_) : now;
     if (timers_.next() > until) break;
     const RenewalTimer timer = timers_.top();
@@ -61,8 +64,8 @@ void Renewer::fire_timers(Deadline now) {
       continue;
     }
     const RenewalPlan::Next next = entry->plan.next();
-    if (next.step == RenewalPlan::Step::renew && next.at - std::min(batch_ahead_, entry->plan.early()) <= now) {
-      batch_ahead_ = entry->plan.early();
+    if (next.step == RenewalPlan::Step::renew && next.at - std::min(batch_ahead_, entry->plan.lead()) <= now) {
+      batch_ahead_ = entry->plan.lead();
       send(*entry, now);
       continue;
     }
@@ -72,9 +75,9 @@ void Renewer::fire_timers(Deadline now) {
       on_failure(*entry, unanswered().error, sent_at, now);
     }
     schedule(*entry);
-    // This timer was not due yet, and its lease could not be renewed early with the others, so the batch ends here.
-    // schedule() may have put the timer back at the top of the queue, and this loop would otherwise take it again
-    // forever.
+    // This timer was not due yet, and its lease could not be renewed ahead of its time with the others, so the batch
+    // ends here. schedule() may have put the timer back at the top of the queue, and this loop would otherwise take it
+    // again forever.
     if (timer.at > now) break;
   }
   // The batch of renewals is complete, unless it was cut short because too many are in flight. In that case it
@@ -121,6 +124,7 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause) {
   REDLEASE_ASSERT(!entry.loss.load());
   REDLEASE_ASSERT(entry.plan.next().step == RenewalPlan::Step::nothing);
   if (needs_loss_callback(entry)) --pending_loss_callbacks_;
+  leave_rotation(entry.slot);
   ask_to_stop(entry);
   if (entry.loss_callback && entry.loss_callback->has_on_lost()) {
     entry.loss_callback->set_loss(cause);

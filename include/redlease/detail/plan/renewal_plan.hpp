@@ -44,9 +44,15 @@ struct RenewalConfig {
 //   passes. Nothing revives a lease that was lost or released.
 // - The deadline never moves back, since no renewal shortens the key's time.
 // - The deadline never moves past the cap that max_hold sets. Once a renewal has reached the cap, no other is sent.
-// - A configured interval makes renewals more frequent, so that the holder soon learns if the server has lost the key.
-//   It limits each pause before a renewal, including those after a failed or a withheld one. With an interval, renewals
-//   also go on after one has reached the cap, since they still show whether the key is there.
+//
+// Those are the regular renewals, on which the lease depends. Between them come early renewals, so that the holder soon
+// learns if the server has lost the key. They are no Step: early_renewal_at() says when the next one is due.
+//
+// - An early renewal is due half a second after the last renewal was sent, or after the configured interval. There is
+//   none if the regular renewals are that frequent. Early renewals go on at the cap, where the regular ones end.
+// - An early renewal that fails changes nothing but the time of the next early one.
+// - An early renewal that succeeds extends the deadline. It postpones the regular renewal only if it has used that
+//   renewal's connection. Any other may lead to a former primary, which only a regular renewal would leave.
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
@@ -67,24 +73,33 @@ class RenewalPlan {
   Next next() const noexcept;
   // Returns what the holder must be told next if no renewal succeeds. The step is `ask_to_stop`, `lose` or `nothing`.
   Next signal() const noexcept;
+  // Returns when the next early renewal is due, or max() if none is planned.
+  Deadline early_renewal_at() const noexcept { return ended_ || early_in_flight_ ? Deadline::max() : early_due_; }
+  bool has_interval() const noexcept { return Millis(interval_) != no_interval; }
   Deadline deadline() const noexcept { return deadline_; }
   Deadline cap() const noexcept { return cap_; }
   bool renews() const noexcept { return renew_; }
   Millis ttl() const noexcept { return Millis(ttl_); }
   Millis op_timeout() const noexcept { return Millis(op_timeout_); }
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }
-  // Returns how much earlier than planned a renewal may be sent, so that it can share a pipeline with others. The
-  // result is zero if repair() has already brought the renewal forward, since the short delay that repair() chose is
-  // needed.
-  LeaseClock::duration early() const noexcept;
+  // Returns how long before its time a renewal may be sent, so that it can share a pipeline with others. The result is
+  // zero if repair() has already brought the renewal forward, since the short delay that repair() chose is needed.
+  LeaseClock::duration lead() const noexcept;
+  // Returns the ttl that an early renewal should request now. At the cap, that is only the time that the lease has
+  // left.
+  Millis early_ttl(Deadline now) const noexcept;
   // Returns how much time a renewal has to spare if its reply arrives now.
   LeaseClock::duration slack(Deadline now) const noexcept;
 
   // Records that a renewal is being sent. Returns its sequence number, which the caller passes to the on_ functions.
   std::uint64_t sent(Deadline now) noexcept;
+  // Does the same for an early renewal, which may be sent while a regular one is in flight.
+  std::uint64_t sent_early() noexcept;
+  // Call this once for each early renewal, before its first result is passed to one of the on_ functions.
+  void early_ended() noexcept { early_in_flight_ = false; }
   void gave_up(Deadline now) noexcept {
     REDLEASE_ASSERT(ended_ || in_flight());
-    (void)on_failed(number_, now);
+    (void)on_failed(regular_number_, now);
   }
   // Records that a renewal was due and was not sent, because the work has reported no progress.
   void withheld(Deadline now) noexcept;
@@ -97,15 +112,22 @@ class RenewalPlan {
 
   // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts.
   bool on_renewed(std::uint64_t number, Deadline counted_from, Deadline now) noexcept;
-  // Records that a renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and changes
-  // nothing, if that renewal was no longer in flight.
+  // Call this instead of on_renewed() if an early renewal has not used the connection of the regular ones.
+  bool on_renewed_elsewhere(Deadline counted_from, Deadline now) noexcept;
+  // Records that a regular renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and
+  // changes nothing, if that renewal was no longer in flight.
   bool on_failed(std::uint64_t number, Deadline now) noexcept;
+  // Records that an early renewal has failed.
+  void on_early_failure(Deadline sent_at, Deadline now) noexcept;
+  // Plans the next early renewal as after one that was sent at the time `from`. Call this if an early renewal was
+  // withheld, or has found the key but does not extend the lease, because no replica has confirmed it.
+  void schedule_early(Deadline from) noexcept;
   // Records that the key is gone or belongs to another holder, so that the lease is lost. Returns false if the reply
   // came too late to count.
   bool on_not_ours(std::uint64_t number, Deadline now) noexcept;
-  // Schedules an early renewal because some servers of a quorum may lack the lease. A renewal restores it there; until
-  // then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay doubles with
-  // each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
+  // Brings the next renewal forward because some servers of a quorum may lack the lease. A renewal restores it there;
+  // until then, the failure of one server could end the lease. The renewal is due 10 ms after `from`. That delay
+  // doubles with each renewal that has been sent. If the regular renewal is due earlier, this call changes nothing.
   void repair(Deadline from) noexcept;
   // Call this if the lease was not acquired with this plan's ttl, and so may have much more time left. Such a lease is
   // renewed at once, and then as often as any other. That adds no time, but shows whether the key is still ours.
@@ -115,22 +137,25 @@ class RenewalPlan {
   // This value of interval_ is longer than any ttl, so it limits nothing.
   static constexpr Millis no_interval{std::numeric_limits<std::int32_t>::max()};
 
-  bool has_interval() const noexcept { return Millis(interval_) != no_interval; }
-  LeaseClock::duration max_interval() const noexcept { return Millis(interval_); }
+  LeaseClock::duration regular_pause() const noexcept;
+  LeaseClock::duration early_pause() const noexcept;
   bool in_flight() const noexcept { return give_up_at_ != Deadline::max(); }
   bool was_sent(std::uint64_t number) const noexcept { return number > 0 && number <= number_; }
+  void extend(Deadline counted_from) noexcept;
   void schedule(Deadline counted_from) noexcept;
   void renew_at(Deadline) noexcept;
   LeaseClock::duration jittered(LeaseClock::duration) noexcept;
 
   Deadline deadline_;
   Deadline cap_;
-  Deadline due_{Deadline::max()};         // when to send the next renewal, or max() if none is planned
-  Deadline give_up_at_{Deadline::max()};  // when the renewal in flight times out, or max() if none is in flight
+  Deadline due_{Deadline::max()};         // when to send the next regular renewal, or max() if none is planned
+  Deadline early_due_{Deadline::max()};   // the same for the next early renewal
+  Deadline give_up_at_{Deadline::max()};  // when the regular renewal in flight times out, or max() if none is
   LeaseClock::duration term_;             // how long the holder can rely on a renewal: the ttl less the drift margin
   // With the shortest interval, sequence numbers of 32 bits would run out after 16 months.
-  std::uint64_t number_{0};    // the sequence number of the latest renewal that was sent
-  std::uint64_t answered_{0};  // the sequence number of the latest renewal that succeeded
+  std::uint64_t number_{0};          // the sequence number of the latest renewal that was sent
+  std::uint64_t regular_number_{0};  // that of the latest regular one
+  std::uint64_t answered_{0};        // the sequence number of the latest renewal that succeeded
   // These four durations are in milliseconds. The types are small because a Client may hold very many leases.
   std::int32_t ttl_;
   std::int32_t op_timeout_;
@@ -139,10 +164,11 @@ class RenewalPlan {
   std::uint32_t random_;
   std::uint8_t failures_{0};  // how many renewals in a row have failed, counted until the backoff stops growing
   bool renew_ : 1;
-  bool asked_ : 1 {false};        // The holder's work has been asked to stop.
-  bool ended_ : 1 {false};        // The lease was lost, or end() was called.
-  bool reaches_cap_ : 1 {false};  // The ttl of the latest renewal, or of the grant, lasts until the cap.
-  bool repairing_ : 1 {false};    // repair() has brought the next renewal forward.
+  bool asked_ : 1 {false};            // The holder's work has been asked to stop.
+  bool ended_ : 1 {false};            // The lease was lost, or end() was called.
+  bool reaches_cap_ : 1 {false};      // The ttl of the latest renewal, or of the grant, lasts until the cap.
+  bool early_in_flight_ : 1 {false};  // An early renewal has been sent, and has no result yet.
+  bool repairing_ : 1 {false};        // repair() has brought the next renewal forward.
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,6 +1,7 @@
 #include "redlease/detail/plan/renewal_plan.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/backoff.hpp"
@@ -13,13 +14,18 @@ namespace {
 // retry, since its reply would come too late.
 constexpr LeaseClock::duration min_retry_backoff = std::chrono::microseconds(300);
 
-// If some servers of a quorum lack a new lease, an early renewal creates the key there after this delay. The delay
+// If some servers of a quorum lack a new lease, a renewal creates the key there after this delay. The delay
 // gives competing clients, which lost the vote, time to release those servers. It also saves the renewal altogether if
 // the lease is held only briefly.
 constexpr Millis first_repair_backoff{10};
 // repair() brings at most this many of a lease's first renewals forward. Its delay doubles each time, and would
 // otherwise overflow.
 constexpr std::uint32_t max_repairs = 12;
+
+// The pause before an early renewal if no interval is configured. A guard that is released sooner sends none.
+constexpr Millis default_early_pause{500};
+// An early renewal that has failed may have started an attempt to connect. The next one follows soon, to use it.
+constexpr Millis max_early_backoff{250};
 
 }  // namespace
 
@@ -50,15 +56,21 @@ RenewalPlan::Next RenewalPlan::next() const noexcept {
 }
 
 // This must stay far below the interval, or each reply would make the next renewal due at once.
-LeaseClock::duration RenewalPlan::early() const noexcept {
+LeaseClock::duration RenewalPlan::lead() const noexcept {
   if (repairing_) return {};
-  return std::min<LeaseClock::duration>(ttl() / 60, max_interval() / 20);
+  return std::min<LeaseClock::duration>(ttl() / 60, LeaseClock::duration(Millis(interval_)) / 20);
+}
+
+// With the whole ttl, the key of a holder that freezes at the end of max_hold would stay for another ttl.
+Millis RenewalPlan::early_ttl(Deadline now) const noexcept {
+  if (deadline_ < cap_) return ttl();
+  return std::min(ttl(), std::chrono::ceil<Millis>(cap_ - now + margin()));
 }
 
 // Renewals that go on at the cap come ever closer to the deadline. But the lease does not depend on them, so they must
 // not look late to the observers, which would raise an alert.
 LeaseClock::duration RenewalPlan::slack(Deadline now) const noexcept {
-  if (has_interval() && deadline_ == cap_) return term_;
+  if (deadline_ == cap_) return term_;
   return deadline_ - now;
 }
 
@@ -66,39 +78,57 @@ std::uint64_t RenewalPlan::sent(Deadline now) noexcept {
   REDLEASE_ASSERT(!ended_ && !in_flight());
   REDLEASE_ASSERT(now < deadline_);
   give_up_at_ = std::min(deadline_after(now, op_timeout()), deadline_);
+  schedule_early(now);
+  regular_number_ = ++number_;
+  return number_;
+}
+
+std::uint64_t RenewalPlan::sent_early() noexcept {
+  REDLEASE_ASSERT(!ended_ && !early_in_flight_);
+  early_in_flight_ = true;
+  early_due_ = Deadline::max();
   return ++number_;
 }
 
 // A report of progress wakes nobody, so the renewal is soon due again, in case one has come by then.
 void RenewalPlan::withheld(Deadline now) noexcept {
   REDLEASE_ASSERT(!ended_ && !in_flight());
-  renew_at(now + std::min(LeaseClock::duration(ttl()) / 20, max_interval()));
+  renew_at(now + LeaseClock::duration(ttl()) / 20);
 }
 
 bool RenewalPlan::on_renewed(std::uint64_t number, Deadline counted_from, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
-  deadline_ = std::max(deadline_, std::min(deadline_after(counted_from, term_), cap_));
+  extend(counted_from);
   failures_ = 0;
-  if (number == number_) give_up_at_ = Deadline::max();
+  if (number >= regular_number_) give_up_at_ = Deadline::max();
   schedule(counted_from);
+  return true;
+}
+
+bool RenewalPlan::on_renewed_elsewhere(Deadline counted_from, Deadline now) noexcept {
+  if (ended_ || now >= deadline_) return false;
+  extend(counted_from);
+  // A failure shortly before the former deadline may have left no time for a retry.
+  renew_at(std::min(due_, deadline_after(counted_from, regular_pause())));
+  schedule_early(counted_from);
+  // Whoever configures an interval must not stay with a former primary for a third of the ttl. So the next renewal is a
+  // regular one, unless those are failing.
+  if (has_interval() && failures_ == 0) renew_at(std::min(due_, early_due_));
   return true;
 }
 
 bool RenewalPlan::on_failed(std::uint64_t number, Deadline now) noexcept {
   REDLEASE_ASSERT(was_sent(number));
-  if (ended_ || number != number_ || !in_flight()) return false;
+  if (ended_ || number != regular_number_ || !in_flight()) return false;
   give_up_at_ = Deadline::max();
   // A retry should succeed before the work is asked to stop. If it is too late for that, it can still save the lease.
   const Deadline signal_at = signal().at;
   const Deadline needed_by = signal_at - now >= 2 * min_retry_backoff ? signal_at : deadline_;
   // The backoff takes at most half of the time until then. The other half is left for the retry's reply.
   const LeaseClock::duration max_backoff = (needed_by - now) / 2;
-  // A configured interval counts from when the failed renewal was due, so that it is not added to a timeout.
-  const LeaseClock::duration rest_of_interval = time_left(deadline_after(due_, max_interval()), now);
-  const LeaseClock::duration backoff =
-      jittered(std::min(LeaseClock::duration(ttl()) / 40 * (1 << failures_), rest_of_interval));
+  const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
   failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
   if (max_backoff < min_retry_backoff) {
     renew_at(Deadline::max());
@@ -106,6 +136,11 @@ bool RenewalPlan::on_failed(std::uint64_t number, Deadline now) noexcept {
     renew_at(now + std::clamp(backoff, min_retry_backoff, max_backoff));
   }
   return true;
+}
+
+void RenewalPlan::on_early_failure(Deadline sent_at, Deadline now) noexcept {
+  const LeaseClock::duration pause = std::min<LeaseClock::duration>(early_pause(), max_early_backoff);
+  early_due_ = std::min(early_due_, std::max(sent_at + pause, now));
 }
 
 bool RenewalPlan::on_not_ours(std::uint64_t number, Deadline now) noexcept {
@@ -124,22 +159,44 @@ void RenewalPlan::repair(Deadline from) noexcept {
 }
 
 void RenewalPlan::take_over(Deadline now) noexcept {
-  if (deadline_ <= deadline_after(now, term_)) return;
-  reaches_cap_ = false;
-  renew_at(now);
+  if (deadline_ > deadline_after(now, term_)) {
+    reaches_cap_ = false;
+    renew_at(now);
+  }
+  schedule_early(now);
+}
+
+// The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
+// asked to stop by then, so the renewal is due at the latest after 3/4 of the time until that stop request. But the
+// pause is at least a twelfth of the ttl, so that renewals never follow each other without one.
+LeaseClock::duration RenewalPlan::regular_pause() const noexcept {
+  const LeaseClock::duration whole = ttl();
+  const LeaseClock::duration work_time = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
+  return std::clamp(work_time * 9 / 4, whole / 4, whole) / 3;
+}
+
+LeaseClock::duration RenewalPlan::early_pause() const noexcept {
+  return has_interval() ? Millis(interval_) : default_early_pause;
+}
+
+void RenewalPlan::extend(Deadline counted_from) noexcept {
+  deadline_ = std::max(deadline_, std::min(deadline_after(counted_from, term_), cap_));
 }
 
 void RenewalPlan::schedule(Deadline counted_from) noexcept {
   repairing_ = false;
-  if (!has_interval()) reaches_cap_ = reaches_cap_ || deadline_after(counted_from, term_) >= cap_;
-  const LeaseClock::duration whole = ttl();
-  // The renewal is normally due after a third of the ttl. With a large margin or stop_before, the work would have been
-  // asked to stop by then, so the renewal is due at the latest after 3/4 of the time until that stop request. But the
-  // interval is at least a twelfth of the ttl, so that renewals never follow each other without a pause.
-  const LeaseClock::duration work_time = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
-  const LeaseClock::duration three_intervals = std::clamp(work_time * 9 / 4, whole / 4, whole);
-  const LeaseClock::duration interval = jittered(std::min(three_intervals, 3 * max_interval())) / 3;
-  renew_at(deadline_after(counted_from, interval));
+  reaches_cap_ = reaches_cap_ || deadline_after(counted_from, term_) >= cap_;
+  renew_at(deadline_after(counted_from, jittered(regular_pause())));
+  schedule_early(counted_from);
+}
+
+void RenewalPlan::schedule_early(Deadline from) noexcept {
+  early_due_ = Deadline::max();
+  // The pauses are compared in whole milliseconds, so that an interval of ttl / 3 adds no renewal for any ttl.
+  const bool regular_ones_suffice = !reaches_cap_ && early_pause() >= std::chrono::floor<Millis>(regular_pause());
+  if (!renew_ || regular_ones_suffice) return;
+  // The default pause has no jitter, because the Renewer takes such leases in turn, and relies on their order.
+  early_due_ = deadline_after(from, has_interval() ? jittered(early_pause()) : early_pause());
 }
 
 // Sets the time of the next renewal, unless renewing is switched off or max_hold ends the lease first.

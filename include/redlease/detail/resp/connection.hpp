@@ -140,6 +140,8 @@ class Connection final : public Pollable {
   // Returns true if a request has missed its deadline and no reply has come for a while. The connection may then be
   // dead although the socket reports no error.
   bool is_stalled() const noexcept;
+  // Returns for how long the requests in flight have got no reply.
+  LeaseClock::duration silence() const noexcept;
   // Returns whether the connection must get no new requests. Requests in flight may still get their replies.
   bool is_retired() const noexcept { return retired_ || !is_open() || primary_.stop_requested(); }
   void retire() noexcept { retired_ = true; }
@@ -196,7 +198,6 @@ class Connection final : public Pollable {
   bool verify(Reply&) noexcept;
   void on_unexpected_reply();
   void on_error_reply(const InFlight&, std::string_view text);
-  LeaseClock::duration silence() const noexcept;
   void on_broken(const Transfer&) noexcept;
   InFlight& entry_of(const Request& request) noexcept {
     REDLEASE_ASSERT(request.connection_ == this);

@@ -44,6 +44,8 @@ class Dialer {
   virtual bool follows_failover() const noexcept { return false; }
   // How many addresses the server's host name had when the latest connection was made.
   std::size_t address_count() const noexcept { return address_count_; }
+  // When a server has last accepted a login. open() may have failed afterwards, if the server could not be verified.
+  Deadline logged_in_at() const noexcept { return logged_in_at_; }
   // Tells the observers if the TLS files can no longer be loaded. The Link calls this after open(). open() does not
   // report the warning itself, because it also runs on the event loop that watches sentinels, and that loop's events
   // might never reach an observer.
@@ -67,6 +69,7 @@ class Dialer {
   ConnectProgress progress_;
   std::string dialed_;
   std::size_t address_count_{1};
+  Deadline logged_in_at_{Deadline::min()};
   std::string checked_server_;               // the server that was last asked for its eviction policy
   Deadline minimal_until_{Deadline::min()};  // until this time, handshakes leave out the optional commands
 };

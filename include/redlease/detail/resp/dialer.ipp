@@ -162,6 +162,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancell
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});
 
     if (!error && connection.is_open()) {
+      logged_in_at_ = loop_.cached_now();
       if (endpoint.has_connected) *endpoint.has_connected = true;
       if (endpoint.asks_for_slots) connection.reader().restore_size_limits();
       co_return std::move(opened);

@@ -23,6 +23,8 @@ struct ConnectionState {
   // order.
   std::uint64_t id{0};
   Deadline opened_at{};
+  // Whether only an early renewal has asked for this connection: see Link::connect_early().
+  bool is_provisional{false};
   ServerClock clock{};
   // The Script::bit() of each script whose next call must carry its text, usually because it has got NOSCRIPT. This
   // outranks cached_scripts, since a good reply to one script of a request puts all scripts of that request there.

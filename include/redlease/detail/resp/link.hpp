@@ -13,6 +13,7 @@
 
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/dialer.hpp"
+#include "redlease/detail/resp/early_connect_pace.hpp"
 #include "redlease/detail/resp/reconnect_backoff.hpp"
 #include "redlease/detail/resp/replacement_pace.hpp"
 
@@ -93,6 +94,17 @@ class Link final : private Connection::Handler {
   // Starts to connect for a request with this deadline. If an attempt is running already, a second one starts only if
   // the first has taken longer than the request has left, and is not in a slow handshake.
   void reconnect(Deadline) noexcept;
+  // Starts to connect for early renewals, unless the Link has a connection, is connecting, or has just tried. Returns
+  // whether it has started.
+  //
+  // Such a connection is provisional. It is opened at the first moment at which any server answers, and a load balancer
+  // may turn to a new primary only afterwards. So the next regular renewal replaces it.
+  bool connect_early() noexcept;
+  // Call this when the server has executed a renewal on the connection with this id.
+  void on_renewed(std::uint64_t id, bool is_early) noexcept;
+  // Returns whether a regular renewal would use the current connection, and would keep it.
+  bool has_regular_connection() const noexcept { return is_usable() && !current_->state().is_provisional; }
+  bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
   // Opens a new connection to replace the one with this id, which stays in use until the new one is ready. Behind a
   // load balancer or a host name, a new connection may reach a server that works.
   void replace(std::uint64_t id) noexcept;
@@ -126,7 +138,6 @@ class Link final : private Connection::Handler {
 
   // These functions open and replace connections. They are defined in link_connect.ipp.
   bool needs_connection() const noexcept { return !is_usable() || is_outdated_; }
-  bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
   bool is_handshake_overdue() const noexcept;
   bool is_replacement_paused() const noexcept;
   bool at_connection_limit() const noexcept;
@@ -147,6 +158,8 @@ class Link final : private Connection::Handler {
   Error last_error_;
   ReconnectBackoff backoff_;
   ReplacementPace replacement_pace_;
+  EarlyConnectPace early_pace_;
+  bool is_connecting_early_{false};  // whether only connect_early() has asked for the running attempt
   // How long the last successful attempt to connect took at the address that worked. The time that it spent at silent
   // addresses says nothing about the server.
   LeaseClock::duration connect_time_{};

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/resp/link.hpp"
 
 namespace redlease::inline v0::detail {
@@ -22,9 +23,24 @@ Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::mov
 // request which now needs a connection. In that case a second attempt is started beside the first.
 void Link::reconnect(Deadline deadline) noexcept {
   loop().assert_locked();
+  is_connecting_early_ = false;
   if (is_connecting() && dialer_.is_shaking_hands()) return;
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
+}
+
+bool Link::connect_early() noexcept {
+  loop().assert_locked();
+  if (open_connection() != nullptr || is_connecting() || !early_pace_.allows(loop().cached_now())) return false;
+  early_pace_.on_attempt(loop().cached_now());
+  is_connecting_early_ = true;
+  start_attempt(Deadline::min());
+  return true;
+}
+
+void Link::on_renewed(std::uint64_t id, bool is_early) noexcept {
+  early_pace_.on_renewed();
+  if (!is_early && current_ && current_->state().is_provisional) replace(id);
 }
 
 void Link::replace(std::uint64_t id) noexcept {
@@ -99,6 +115,9 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
+  const bool is_early = std::exchange(is_connecting_early_, false);
+  const bool has_reached_server = dialer_.logged_in_at() >= begun || (error != nullptr && !is_unreachable(error->code));
+  if (is_early && has_reached_server) early_pace_.on_server_reached(loop());
   if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
   has_reported_failure_ = error != nullptr;
   loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
@@ -109,6 +128,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
     connect_time_ = loop().now() - opened.value()->address().tried_at;
     timed_out_after_ = {};
     replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
+    // With Sentinel or Cluster, the Dialer has verified the server, and a failover closes the connection.
+    opened.value()->state().is_provisional = is_early && !dialer_.follows_failover();
     rival.cancel();
     install(std::move(opened).value());
     co_return;

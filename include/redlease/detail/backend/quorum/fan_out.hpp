@@ -39,6 +39,8 @@ class QuorumServers {
   // Whether requests to this server should fail at once instead of waiting for a connection. They should if this
   // server's connection has failed while a majority of the servers is still connected.
   bool is_skipped(std::size_t server) noexcept;
+  // Returns how many servers' Links fulfil the predicate, after reading what has arrived on their connections.
+  std::size_t count_links(bool (Link::*predicate)() const noexcept) noexcept;
   // Estimates the servers' current time in microseconds, or returns 0 if no server's clock is known yet. It takes the
   // median, so that a minority of wrong clocks does not spoil the estimate.
   std::int64_t server_time() noexcept;

@@ -57,6 +57,13 @@ bool QuorumServers::is_skipped(std::size_t server) noexcept {
   return static_cast<std::size_t>(std::ranges::count_if(routers_, is_connected)) >= majority_of(size());
 }
 
+std::size_t QuorumServers::count_links(bool (Link::*predicate)() const noexcept) noexcept {
+  return static_cast<std::size_t>(std::ranges::count_if(routers_, [predicate](const auto& router) {
+    Link& link = router->node.commands;
+    return link.open_connection() != nullptr && (link.*predicate)();
+  }));
+}
+
 std::int64_t QuorumServers::server_time() noexcept {
   std::array<std::int64_t, max_nodes> times;
   std::size_t known = 0;

@@ -89,10 +89,19 @@ class QuorumBackend::RenewalInFlight {
   const FanOut& requests_;
 };
 
+void QuorumBackend::connect_early(std::string_view) {
+  for (std::size_t i = 0; i < servers_.size(); ++i) (void)servers_[i].node.commands.connect_early();
+}
+
 Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
   if (auto error = reason_not_to_send(cancellation, request.ttl))
     co_return Renewal{.error = named("renew", request.key, *std::move(error))};
-  co_await servers_.connect(cancellation);
+  if (!request.is_early) {
+    co_await servers_.connect(cancellation);
+  } else if (servers_.count_links(&Link::is_usable) < majority_of(servers_.size())) {
+    // A minority could not show a loss, but would restore its missing keys, and so hide that loss from later renewals.
+    co_return Renewal{.error = no_reply(server()), .lacks_connection = true};
+  }
   const QuorumGrants::Grant grant = grants_.renewing(request.token, request.ttl, loop().cached_now());
   // A renewal recreates the key at servers that lack it, and needs the lease's fence for that. If another Client
   // acquired the lease, adopt() has to read the fence first.
@@ -103,7 +112,9 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   const auto encode = [&](Encoder& out, std::size_t) {
     encode_quorum_renew(out, retention_, request, grant, {grant.fence, cancellation.deadline}, loop().cached_now());
   };
-  FanOut requests(servers_, {.priority = Link::Priority::renewal, .late_until = request.late_until}, cancellation);
+  const Command command{
+      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_early = request.is_early};
+  FanOut requests(servers_, command, cancellation);
   const RenewalInFlight in_flight(*this, request.token, requests);
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());
@@ -126,7 +137,10 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
           {.key = std::string(request.key), .token = std::string(request.token), .unanswered = lost.unanswered},
           all_servers, std::max<Deadline>(lost.until, loop().cached_now() + request.ttl));
     }
-    co_return not_renewed_by(votes.ballot(), replies.taken, named("renew", request.key, votes.error("renewed it")));
+    Renewal failed =
+        not_renewed_by(votes.ballot(), replies.taken, named("renew", request.key, votes.error("renewed it")));
+    failed.lacks_connection = !votes.ballot().refused() && servers_.count_links(&Link::is_usable) < servers_.size();
+    co_return std::move(failed);
   }
 
   REDLEASE_ASSERT(2 * votes.ballot().count(Ballot::Vote::yes) > servers_.size());
@@ -135,6 +149,9 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
                   .counted_from = counted_from,
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
   if (request.adopt) renewal.fence = grant.fence;
+  // Only a regular renewal connects to a server that has come back, and so restores the lease there.
+  if (request.is_early)
+    renewal.used_regular_connection = servers_.count_links(&Link::has_regular_connection) == servers_.size();
   // Some servers may have refused to recreate our missing key because they have granted the lease to another client
   // since. A majority has just confirmed our lease, so that client's attempt must have failed. So we send the renewal
   // to those servers again, now with the fence of that client's grant, because a server recreates the key only for a

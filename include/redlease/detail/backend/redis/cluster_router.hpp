@@ -28,6 +28,7 @@ class ClusterRouter final : public Router {
   std::optional<Error> validate(std::string_view key) const override;
   Node* on_redirection(Node& from, const Redirection&) override;
   bool on_failure(Node&) override;
+  void on_early_failure() override;
 
  private:
   Node& node_of(ClusterTopology::Member&);
@@ -35,6 +36,7 @@ class ClusterRouter final : public Router {
 
   const std::shared_ptr<ClusterTopology> topology_;
   SlotRefresher refresher_;
+  Deadline next_early_search_{Deadline::min()};
   std::vector<std::unique_ptr<Node>> nodes_;  // indexed by Member::number; an element is null until it is needed
 };
 

@@ -11,6 +11,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+// All Clients ask for the slot map in an outage, and that of a large cluster is costly to send.
+constexpr Millis early_search_interval{900};
+
 // Connects to one node of the cluster. An unrelated server may have taken over the node's address, so each new
 // connection must prove that it has reached our cluster. Any node of the cluster will do, because a node redirects the
 // requests for slots that it does not own.
@@ -131,6 +134,12 @@ bool ClusterRouter::on_failure(Node& node) {
   topology_->on_failure(member_of(node));
   refresher_.start();
   return true;
+}
+
+void ClusterRouter::on_early_failure() {
+  if (loop().cached_now() < next_early_search_) return;
+  next_early_search_ = loop().cached_now() + early_search_interval;
+  refresher_.start_unconfirmed();
 }
 
 Connection* ClusterRouter::connection_to(const ServerConfig& address) {

@@ -27,6 +27,9 @@ struct Command {
   std::uint64_t behind{0};
   // Once the command has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
+  // Whether the command is an early renewal: see RenewRequest::is_early. It does not wait beyond the call's deadline,
+  // but its connection counts as stalled only if it has had no reply by `late_until`.
+  bool is_early{false};
   // While a cluster moves a slot, its nodes may refuse scripts with several keys, and the command backs off. From this
   // time on, it is sent in a form that has only one key (Encoder::single_key), and follows ASK redirections.
   Deadline single_key_from{Deadline::max()};
@@ -42,6 +45,8 @@ struct Command {
 struct Execution : Response {
   Node* node{nullptr};  // the node that was tried last, or null if none was
   bool asking{false};   // whether the command has followed an ASK redirection to that node
+  // Whether an early renewal was not sent because that node has no connection.
+  bool lacks_connection{false};
 };
 
 // Sends the command and waits for its reply. It follows MOVED and ASK, sends a script's text after NOSCRIPT, replaces a

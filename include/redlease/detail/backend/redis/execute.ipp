@@ -87,6 +87,8 @@ class Attempts {
     if (!execution.has_reply()) return on_failure(execution);
     const std::string_view error = error_text_of(execution.reply);
     if (error.empty() && is_new_write()) link_to(*execution.node).replacement_pace().on_served(execution.received_at);
+    if (error.empty() && command_.priority == Link::Priority::renewal)
+      link_to(*execution.node).on_renewed(execution.connection, command_.is_early);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
     if (!reading_time_) return next;
 
@@ -132,6 +134,7 @@ class Attempts {
     Node& node = *execution.node;
     const bool may_replace = !should_wait_out(text, link_to(node));
     if (const auto redirection = redirection_in(text)) {
+      if (command_.is_early && redirection->kind == Redirection::Kind::down) return Next::done;
       if (Node* const target = router_.on_redirection(node, *redirection)) {
         execution.error = redirected(execution, redirection->kind, command_.key);
         if (may_replace) look_for_successor(link_to(node), execution.connection, *redirection);
@@ -160,10 +163,10 @@ class Attempts {
     return on_failure(execution);
   }
 
-  // Returns whether to keep the connection for now, so that the server can recover in peace. A renewal cannot afford
-  // that, since its lease may run out meanwhile. Renewals are few anyway, and each Client sends them at other times.
-  // A renew_interval makes them many, but its holder must learn at once if the address now leads to another server.
+  // Returns whether to keep the connection for now, so that the server can recover in peace. A regular renewal cannot
+  // afford that, since its lease may run out meanwhile. Those renewals are few anyway.
   bool should_wait_out(std::string_view refusal, Link& link) const noexcept {
+    if (command_.is_early) return true;
     if (command_.priority == Link::Priority::renewal || !is_recovering(refusal)) return false;
     const bool has_lasted = link.replacement_pace().on_refused(router_.loop());
     return !has_lasted;
@@ -200,7 +203,7 @@ class Attempts {
     const std::error_code code = execution.error.code;
     const bool in_doubt = execution.delivery == Delivery::in_doubt;
     bool may_fail_over = false;
-    if (is_unreachable(code)) may_fail_over = router_.on_failure(*execution.node);
+    if (is_unreachable(code) && !command_.is_early) may_fail_over = router_.on_failure(*execution.node);
     if (in_doubt && !command_.idempotent) return Next::done;
 
     const bool broke = code == Errc::connection_closed && execution.connection != 0;
@@ -226,6 +229,16 @@ class Attempts {
   bool time_read_{false};
   bool in_doubt_{false};  // an attempt got no reply, and may have been executed
 };
+
+// Returns whether an early renewal may be sent on the Link, and otherwise writes the reason to the Execution. Behind
+// requests that have been unanswered for its whole timeout, it would only fill the connection.
+bool may_send_early(Link& link, LeaseClock::duration timeout, Execution& execution) {
+  const Connection* const connection = link.open_connection();
+  if (link.is_usable() && connection->silence() < timeout) return true;
+  execution.lacks_connection = connection == nullptr;
+  execution.error = no_reply(link.server());
+  return false;
+}
 
 // Waits for the reply to a withdrawal, even after the call's deadline. Giving up and sending the withdrawal again would
 // not help on the same connection, where the copy would wait behind the original. So the wait goes on until the link
@@ -255,7 +268,9 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
   Loop& loop = router.loop();
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
-  const RequestTime time{loop.cached_now(), cancellation.deadline};
+  const RequestTime time{loop.cached_now(), command.is_early ? command.late_until : cancellation.deadline};
+  // If the connection is full, regular renewals must not have to wait behind early ones.
+  const Link::Priority priority = command.is_early ? Link::Priority::release : command.priority;
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
   Backoff backoff(Millis(5), Millis(100));
@@ -274,11 +289,12 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
     if (execution.node != nullptr) execution = {};
     execution.node = node;
     execution.server = link.server();
+    if (command.is_early && !may_send_early(link, cancellation.deadline - time.begun, execution)) break;
     Request request(loop, encode, time, execution);
     request.is_idempotent = command.idempotent;
     request.on_reply = command.on_reply;
-    link.submit(request, command.priority, command.behind);
-    const bool may_be_late = command.late_until > cancellation.deadline;
+    link.submit(request, priority, command.behind);
+    const bool may_be_late = !command.is_early && command.late_until > cancellation.deadline;
     bool done = false;
     if (may_be_late && command.priority != Link::Priority::renewal) {
       done = co_await await_until_replaced(request, execution, link, router, cancellation, command.late_until);

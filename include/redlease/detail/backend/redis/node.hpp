@@ -56,6 +56,8 @@ struct Node {
   Link bulk;
   Subscriber subscriber;
   AckGroup acks;
+  // When the first of the early renewals was sent that this node has left unanswered or refused, or else max().
+  Deadline failing_since{Deadline::max()};
 };
 
 // Chooses the node to which a command goes. The default implementations suit a single server.
@@ -85,6 +87,9 @@ class Router {
   virtual Node* on_redirection(Node& /*from*/, const Redirection&) { return nullptr; }
   // Is called when a node cannot be reached or does not reply. Returns whether another node may take over its keys.
   virtual bool on_failure(Node&) { return false; }
+  // Is called instead if only early renewals have failed. It looks for a failover with as few new connections as it
+  // can.
+  virtual void on_early_failure() {}
 
  private:
   Loop& loop_;

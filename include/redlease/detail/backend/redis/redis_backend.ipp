@@ -18,6 +18,9 @@ constexpr int max_late_acquires = 3;
 // script uses several keys. A release retries that script for at most this long, and then falls back to a script that
 // only frees the key. Most slots finish moving sooner.
 constexpr Millis max_hand_over_delay{500};
+// Early renewals look for a failover only if their node has been silent or refusing for this long. A cluster needs
+// longer to replace a node, and a short stall should cost no new connection.
+constexpr Millis min_failure_to_search{3'000};
 
 // Returns whether a SET that got this reply may have stored its value. Even an error may not rule that out, since a
 // proxy can send one for a command that has run.
@@ -137,16 +140,20 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
                         .priority = Link::Priority::renewal,
                         .idempotent = true,
                         .late_until = request.late_until,
+                        .is_early = request.is_early,
                         .single_key_from = Deadline::min(),
                         .on_reply = note_kept_meta};
+  const Deadline begun = loop().cached_now();
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   renewal.kept_meta = kept_meta;
   recycle_reply(execution);
 
-  // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
-  if (config_.acks > 0 && renewal.outcome == RenewOutcome::renewed) {
+  if (request.is_early) {
+    on_early_renewal(execution, begun, renewal);
+  } else if (config_.acks > 0 && renewal.outcome == RenewOutcome::renewed) {
+    // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, cancellation);
     renewal.counted_from = lease.counted_from;
@@ -159,6 +166,27 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   }
   if (renewal.error.code) renewal.error = named("renew", request.key, std::move(renewal.error));
   co_return std::move(renewal);
+}
+
+// Completes the result of an early renewal, and keeps track of how long its node has been failing.
+void RedisBackend::on_early_renewal(const Execution& execution, Deadline begun, Renewal& renewal) {
+  renewal.lacks_connection = execution.lacks_connection;
+  renewal.is_unconfirmed = config_.acks > 0;
+  if (execution.node == nullptr) return;
+  Node& node = *execution.node;
+  renewal.is_connecting = node.commands.is_connecting();
+  if (renewal.lacks_connection && !renewal.is_connecting) return;
+  renewal.used_regular_connection = node.commands.has_regular_connection();
+  node.failing_since = renewal.error.code ? std::min(node.failing_since, begun) : Deadline::max();
+  if (node.failing_since <= loop().cached_now() - min_failure_to_search) router_->on_early_failure();
+}
+
+void RedisBackend::connect_early(std::string_view key) {
+  Node* const node = router_->node_for(key);
+  if (node == nullptr) return;
+  const bool has_failed_before = static_cast<bool>(node->commands.last_error().code);
+  const bool has_started = node->commands.connect_early();
+  if (has_started && has_failed_before) router_->on_early_failure();
 }
 
 Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancellation& cancellation) {

@@ -21,6 +21,8 @@ class SlotRefresher {
 
   // Starts a refresh, unless one is running.
   void start();
+  // Like start(), but the map is not confirmed on a new connection afterwards.
+  void start_unconfirmed();
   // Like start(), for when a node has answered CLUSTERDOWN.
   void on_cluster_down();
   // Like start(), for when a new connection has met another server than expected. This refresh uses new connections,
@@ -46,6 +48,7 @@ class SlotRefresher {
   ClusterTopology& topology_;
   MapConnections connections_;
   bool wants_new_connections_{false};  // whether the next request for a map must open a connection
+  bool wants_confirmation_{false};     // whether start() has been called since a refresh last began
   BackgroundTimeout max_timeout_;
   Millis first_timeout_;  // how long each node is waited for in the first pass over the nodes
   ReconnectBackoff backoff_;

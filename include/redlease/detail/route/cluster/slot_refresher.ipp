@@ -199,6 +199,11 @@ SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology,
       first_timeout_(min_fetch_timeout) {}
 
 void SlotRefresher::start() {
+  wants_confirmation_ = true;
+  start_unconfirmed();
+}
+
+void SlotRefresher::start_unconfirmed() {
   if (task_.empty()) task_.spawn(run());
 }
 
@@ -266,9 +271,10 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
   const std::span<ServerConfig> nodes(sources.nodes);
   if (nodes.empty()) co_return Error{Errc::connect_failed, "no node of the cluster has a usable address"};
   const bool first_map = !topology_.is_known();
+  const bool wants_confirmation = std::exchange(wants_confirmation_, false);
   if (!first_map && !wants_new_connections_) {
     connections_.put_connected_first(nodes.first(sources.owner_count));
-    if (confirmation_.empty()) confirmation_.spawn(confirm_later());
+    if (wants_confirmation && confirmation_.empty()) confirmation_.spawn(confirm_later());
   }
   Millis timeout = first_timeout_;
   Search search(*this);
