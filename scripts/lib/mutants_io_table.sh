@@ -192,7 +192,7 @@ script 'a second release is told that it was released' queue/release "s/return '
   scripts_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'the first waiters are told that a min_hold ends the lease sooner' lib/queue "s/publish(waiter.channel_id, 'ask')/0/" \
   waiting_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/queue '/if woken >= 3/d' \
+script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/queue '/if woken >= /d' \
   waiting_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
 script 'only the holder frees' exclusive/free "/return {'taken'/d" \
   scripts_test ScriptRules.OnlyTheHolderFrees
@@ -220,7 +220,7 @@ script 'an entry of the releasing token is dropped' queue/release 's/waiter.toke
   waiting_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
 script 'an unreachable waiter is skipped' lib/queue 's/return subscribers ~= 0/return true/' \
   waiting_test QueueDeadWaiters.UnreachableWaiterIsSkipped
-script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/hand_over '/then waiter.ttl_ms = reservation_ms/d' \
+script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/hand_over '/waiter.ttl_ms = reservation_ms/d' \
   waiting_test QueueReserve.ScriptReservesForWaitersThatItCannotNotify
 script 'whoever finds the lease reserved for a waiter is told for how long' lib/hand_over '/pcall(set_ttl/d' \
   scripts_test ScriptRules.UnannouncedTurnReportsItsReservationTime
@@ -324,7 +324,7 @@ script 'shares: a sweep cuts the expiry of the key' lib/totals "/redis.call('PEX
   semaphores_test ShareRules.SweepLetsTheKeyEndWithItsLastShare
 script 'shares: an expired share is not released' lib/totals 's/was_held = remaining_ms >= 0/was_held = true/' \
   semaphores_test ShareRules.ExpiredShareIsNeitherReleasedNorCountedTwice
-script 'shares: waiters beyond one call are told to ask' lib/admit '/then wake_first_waiters/d' \
+script 'shares: waiters beyond one call are told to ask' lib/admit '/if gave_up and has_granted then/d' \
   semaphores_test ShareRules.WaitersBeyondOneCallAreToldToAsk
 script 'shares: many holders are not read for a busy reply' lib/grant_share 's/totals.holders <= MAX_LISTED_SHARES/true/' \
   semaphores_test ShareRules.CommandsDoNotDependOnTheNumberOfHolders
@@ -688,22 +688,83 @@ mutant 'a stop request is reported' background/renewer_step.ipp '/ report_stop_r
 mutant 'the end of a turn by max_hold is not reported' background/renewer_step.ipp 's/cause == LossCause::max_hold || //' \
   observers_virtual_test StopRequest.WorkThatTakesTurnsByMaxHoldStaysSilent
 
-# --- The interval between renewals ---
-often() { mutant "renew_interval: $1" "$2" "$3" renewal_virtual_test "$4"; }
-often 'it reaches the plan' lease/guard_state.ipp 's/options.renew_interval/std::nullopt/' RenewInterval.EachKindOfGuardNoticesABreak/server
-often 'it is converted to AsyncOptions' lease/async_acquire.ipp '/.renew_interval = renew_interval/d' \
-  RenewInterval.EachKindOfGuardNoticesABreak/server
-often 'it reaches an asynchronous guard' lease/async_acquire.ipp '/.renew_interval = options.renew_interval/d' \
-  RenewInterval.EachKindOfGuardNoticesABreak/server
-often 'many guards do not renew each other early without end' plan/renewal_plan.ipp 's/max_interval() \/ 20/ttl()/' \
-  RenewIntervalAtServer.ManyGuardsRenewOnceInEachInterval
-often 'a long outage does not delay the news of a loss' plan/renewal_plan.ipp 's/, rest_of_interval)/, LeaseClock::duration::max())/' \
-  RenewIntervalInOutage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
-often 'a renewal does not wait out a recovering server' backend/redis/execute.ipp \
+# --- Early renewals ---
+early() { mutant "early renewals: $1" "$2" "$3" renewal_virtual_test "$4"; }
+in_outage=EarlyRenewalInOutage
+early 'an interval reaches the plan' lease/guard_state.ipp 's/options.renew_interval/std::nullopt/' \
+  EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
+early 'an interval is converted to AsyncOptions' lease/async_acquire.ipp '/.renew_interval = renew_interval/d' \
+  EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
+early 'an interval reaches an asynchronous guard' lease/async_acquire.ipp '/.renew_interval = options.renew_interval/d' \
+  EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
+early 'many guards with an interval do not bring each other forward without end' plan/renewal_plan.ipp \
+  's/LeaseClock::duration(Millis(interval_)) \/ 20/ttl()/' EarlyRenewalCost.ManyGuardsWithAnIntervalRenewOnceInEach
+early 'they keep to the budget' background/renewer_early.ipp '/early_budget_.on_sent(now)/d' EarlyRenewalCost.ClientSendsAtMostTwentyASecond
+early 'a loss brings others forward' background/renewer_requests.ipp '/early_budget_.on_loss(/d' \
+  EarlyRenewal.ThousandsOfGuardsNoticeThatAllLeasesAreGone/server
+early 'a loss at one shard brings enough others forward' background/renewer_early.ipp 's/backend_.server_of(entry.key)/nullptr/' \
+  EarlyRenewalAtCluster.GuardsOfOneEmptyShardAreAllFound
+early 'work that hangs gets none' background/renewer_early.ipp 's/entry.progress.has_expired(now)/false/' \
+  EarlyRenewal.WorkThatGoesOnAfterAHangNoticesABreak/server
+early 'they request no time beyond max_hold' background/renewer_requests.ipp 's/entry.plan.early_ttl(now)/entry.plan.ttl()/' \
+  EarlyRenewal.KeyIsNotExtendedBeyondMaxHold/server
+early 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/entry.plan.deadline() - now/' \
+  EarlyRenewalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
+early 'they open no connection while the calls have one' background/renewer_early.ipp '/renewal = co_await renew_on_call_loop/d' \
+  EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
+early 'they connect if the Client has no connection' background/renewer_early.ipp '/backend_.connect_early(/d' \
+  $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
+early 'they connect ever more seldom to a server that refuses' resp/link_connect.ipp '/early_pace_.on_server_reached/d' \
+  EarlyRenewalAtServer.ServerThatRefusesTheLoginIsTriedEverMoreSeldom
+early "a cluster's node that is loading counts as reached" resp/link_connect.ipp 's/dialer_.logged_in_at() >= begun/error == nullptr/' \
+  $in_outage.LoadingServerGetsFewConnections/cluster
+early 'a renewal ends the backoff for connecting' resp/link_connect.ipp '/early_pace_.on_renewed()/d' \
+  EarlyRenewalAtServer.EachOfManyRestartsIsNoticedSoon
+early 'a refusal replaces no connection' backend/redis/execute.ipp '/if (command_.is_early) return true;/d' \
+  $in_outage.LoadingServerGetsFewConnections/server
+early 'a timeout starts no search' backend/redis/execute.ipp 's/is_unreachable(code) && !command_.is_early/is_unreachable(code)/' \
+  $in_outage.ShortStallOpensNoConnectionAndTellsNobody/cluster
+early 'a timeout does not make the connection count as stalled' backend/redis/execute.ipp \
+  's/command.is_early ? command.late_until : cancellation.deadline/cancellation.deadline/' \
+  $in_outage.CallKeepsTheConnectionOnWhichAnEarlyRenewalHasTimedOut/server
+early 'they do not pile up at a hung server' backend/redis/execute.ipp 's/ && connection->silence() < timeout//' \
+  $in_outage.HungServerGetsOnlyAFewOfThem/server
+early 'the failover of a hung node is found' backend/redis/redis_backend.ipp '/min_failure_to_search) router_/d' \
+  EarlyRenewalInFailover.ReplicaOfAHungPrimaryLacksTheLease/cluster
+early 'the failover of a dead node is found' backend/redis/redis_backend.ipp '/has_started && has_failed_before/d' \
+  EarlyRenewalInFailover.ReplicaOfADeadPrimaryLacksTheLease/cluster
+early 'their search confirms no map on a new connection' route/cluster/slot_refresher.ipp 's/wants_confirmation && //' \
+  EarlyRenewalInFailover.ReplicaOfADeadPrimaryLacksTheLease/cluster
+early 'one that no replica has confirmed does not extend the lease' backend/redis/redis_backend.ipp '/renewal.is_unconfirmed = /d' \
+  EarlyRenewalInFailover.BreakIsNoticedWhileTheReplicasConfirmNothing/sentinel
+early 'the connection of the calls does not postpone a regular renewal' background/renewer_early.ipp \
+  '/used_regular_connection = false/d' EarlyRenewalBehindOneName.FirstRegularRenewalOpensItsOwnConnection
+early 'a provisional connection does not postpone a regular renewal' resp/link.hpp 's/ && !current_->state().is_provisional//' \
+  EarlyRenewalBehindOneName.RegularRenewalLeavesTheConnectionThatAnEarlyOneHasOpened
+early 'a regular renewal replaces a provisional connection' resp/link_connect.ipp '/is_provisional) replace(id)/d' \
+  EarlyRenewalBehindOneName.RegularRenewalLeavesTheConnectionThatAnEarlyOneHasOpened
+early 'a regular renewal does not wait out a recovering server' backend/redis/execute.ipp \
   's/command_.priority == Link::Priority::renewal || !is_recovering/!is_recovering/' \
-  RenewIntervalBehindOneName.NewServerIsNoticedWhileTheFormerOneIsLoading
-often 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/before - now/' \
-  RenewIntervalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
+  EarlyRenewalBehindOneName.RegularRenewalDoesNotWaitOutALoadingServer
+early 'at a quorum, they postpone no renewal while a server is missing' backend/quorum/quorum_renew.ipp \
+  's/servers_.count_links(&Link::has_regular_connection) == servers_.size()/true/' EarlyRenewalAtQuorum.ServerThatComesBackGetsTheLeaseAgain
+
+# --- Frozen waiters ---
+frozen() { mutant "frozen waiters: $1" "$2" "$3" waiting_virtual_test "FrozenWaiter.$4"; }
+frozen 'a hand-over after a longer hold only reserves the lease' lua/lib/hand_over.lua '/waiter.ttl_ms = math.min(/d' \
+  NextWaiterGetsTheLeaseWithinTwoSeconds
+frozen 'a reservation is no longer than the ttl' lua/lib/hand_over.lua 's/math.min(waiter.ttl_ms, CLAIM_MS)/CLAIM_MS/' \
+  NextWaiterGetsTheLeaseWithinTwoSeconds
+frozen 'a reservation is not published as a grant' lua/lib/hand_over.lua 's/^  if is_quick then/  if true then/' LiveWaiterClaimsItsWholeTtl
+frozen 'the next waiter learns of a reservation' lua/lib/hand_over.lua '/then wake_first_waiters(1)/d' NextWaiterGetsTheLeaseWithinTwoSeconds
+frozen 'the next waiter learns of a reserved share' lua/lib/admit.lua '/then wake_first_waiters(1)/d' NextWaiterGetsTheLeaseWithinTwoSeconds
+frozen 'no other waiter is woken' lua/lib/queue.lua 's/(count or 3)/3/' OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
+frozen 'a quick hand-over reserves nothing' lua/lib/hand_over.lua 's/return age >= 0 and .*/return false/' \
+  OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
+frozen 'a fence ahead of the clock is not recent' lua/lib/hand_over.lua 's/age >= 0 and //' FenceAheadOfTheClockIsNoSignOfAShortHold
+frozen 'the hold of the released share counts' lua/lib/admit.lua 's/own_fence or //' HoldOfThePermitThatIsReleasedCounts
+frozen 'a waiter learns that it has missed its reservation' lease/wait.ipp 's/plan.on_reservation(at)/plan.on_hint(at)/' DistantWaiterDoesNotStarve
+frozen 'a stop during the claim withdraws it' lease/wait.ipp 's/had_place = .*/had_place = false;/' StopDuringTheClaimIsAnOrdinaryCancellation
 
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
@@ -1058,7 +1119,7 @@ mutant 'a release by on_lost does not report the loss again' lease/guard_state.i
   renewal_virtual_test LossAtRelease.OnLostMayReleaseTheGuardWhoseDestructorWaitsForIt
 mutant 'a lease that was seen as lost is never held again' lease/guard_state.ipp '/wait_for_current_reply/d' \
   renewal_virtual_test RenewalThread.LeaseThatWasSeenAsLostIsNeverHeldAgain
-mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/work_done_ < max_work_per_step && !due_/!due_/' \
+mutant 'a step at its work limit begins no renewal' background/renewer_step.ipp 's/!has_done_enough() && !due_/!due_/' \
   renewal_virtual_test RenewerSteps.NoRenewalBeginsPastItsDeadlineWhenAStepReachesItsWorkLimit
 mutant 'the key of a lost lease remains for the drift margin' background/renewer_requests.ipp \
   's/lost_at, entry.plan.margin()/lost_at, Millis(0)/' \
@@ -1248,6 +1309,8 @@ simulated 'once: the start is recorded before the work' lease/once_run.ipp 's/if
 simulated "once: a cancellation does not overwrite another run's record" lua/common/record.lua \
   "s/^if record == expected/if (record == expected or string.find(desired, 'cancelled='))/"
 simulated 'once: a record is kept for its retention' lua/common/record.lua "s/'PX', retention_ms/'PX', retention_ms \/ 2/"
+simulated 'notice: a broken lease is soon noticed' background/renewer_early.ipp 's/^  join_rotation(entry.slot);//'
+simulated 'progress: a frozen waiter holds up nobody for long' lua/lib/hand_over.lua '/waiter.ttl_ms = math.min(/d'
 simulated 'progress: a release hands the lease over' lua/queue/release.lua 's/first = has_time and/first = false and/'
 simulated 'progress: a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d'
 simulated 'starvation: a waiting writer is admitted' lua/lib/grant_share.lua \

@@ -2,6 +2,7 @@
 # A rule is written as it is when the line is there. The change takes it away.
 
 plan() { mutant "$1" include/redlease/detail/plan/renewal_plan.ipp "$2" "RenewalPlan.$3"; }
+budget() { mutant "early renewals: $1" include/redlease/detail/plan/early_renewal_budget.ipp "$2" "EarlyRenewalBudget.$3"; }
 rounds() { mutant "quorum: $1" include/redlease/detail/plan/quorum_round.ipp "$2" "QuorumRound.$3"; }
 waits() { mutant "waiting: $1" include/redlease/detail/plan/wait_plan.ipp "$2" "WaitPlan.$3"; }
 
@@ -10,23 +11,23 @@ plan 'a renewal counts from the time before its request was sent' \
   RenewalCountsFromRequestTimeMinusMargin
 plan 'the deadline is earlier than the end of the ttl by the margin' \
   's/term_(config.ttl - config.margin)/term_(config.ttl)/' RenewalCountsFromRequestTimeMinusMargin
-plan 'a renewal that is answered after the deadline does not count' '/::on_renewed/,/^}/s/ || now >= deadline_//' \
+plan 'a renewal that is answered after the deadline does not count' '/::on_renewed(/,/^}/s/ || now >= deadline_//' \
   ReplyAtOrAfterDeadlineIsIgnored
 plan 'a "not held" answer after the deadline does not count' '/::on_not_ours/,/^}/s/ || now >= deadline_//' \
   ReplyAtOrAfterDeadlineIsIgnored
-plan 'a renewal does not count once a later one was answered' '/::on_renewed/,/^}/s/number <= answered_ || //' \
+plan 'a renewal does not count once a later one was answered' '/::on_renewed(/,/^}/s/number <= answered_ || //' \
   ReplyIsIgnoredAfterReplyToLaterRenewal
 plan 'a "not held" answer does not count once a later renewal was answered' \
   '/::on_not_ours/,/^}/s/number <= answered_ || //' ReplyIsIgnoredAfterReplyToLaterRenewal
 plan 'the answer to a renewal counts even if the renewal was given up' \
-  '/::on_renewed/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
+  '/::on_renewed(/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
   ReplyToTimedOutRenewalStillCounts
 plan 'the answer to an earlier renewal does not end the wait for the later one' \
-  's/if (number == number_) give_up_at_/give_up_at_/' ReplyToEarlierRenewalLeavesLaterOnePending
+  's/if (number >= regular_number_) give_up_at_/give_up_at_/' ReplyToEarlierRenewalLeavesLaterOnePending
 plan 'a failed renewal does not move the deadline' \
   '/::on_failed/,/^}/s/give_up_at_ = Deadline::max();/give_up_at_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
   AFailedRenewalDoesNotMoveTheDeadline
-plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != number_ || //' \
+plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != regular_number_ || //' \
   AFailureOfARenewalThatIsNotInFlightChangesNothing
 plan 'a failed renewal is tried again' 's/renew_at(now + std::clamp.*/renew_at(Deadline::max());/' \
   RenewalWithoutReplyIsRetriedAfterOpTimeout
@@ -49,7 +50,7 @@ plan 'a lease is lost at its deadline even if a renewal is in flight' \
   's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight
 plan 'a lease that was lost or released gets no further signal' '/::signal/,/^}/s/if (ended_) return.*//' \
   NothingChangesALostOrReleasedLease
-plan 'a renewal does not revive a lease that was lost or released' '/::on_renewed/,/^}/s/ended_ || //' \
+plan 'a renewal does not revive a lease that was lost or released' '/::on_renewed(/,/^}/s/ended_ || //' \
   NothingChangesALostOrReleasedLease
 plan 'a "not held" answer does not count for a lease that was lost or released' '/::on_not_ours/,/^}/s/ended_ || //' \
   NotHeldReplyLosesLeaseImmediately
@@ -63,12 +64,12 @@ plan 'a lease is not renewed once its deadline is the end of max_hold' \
   's/renew_ && !reaches_cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold
 plan 'a renewal never moves the deadline back' 's/deadline_ = std::max(deadline_, /deadline_ = std::max(Deadline::min(), /' \
   ALongLeaseThatIsTakenOverIsRenewedWithinTheNewTtlAndKeepsItsDeadline
-plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^  reaches_cap_ = false;/d' \
+plan 'a long lease that is taken over is renewed, although it outlasts max_hold' '/^    reaches_cap_ = false;/d' \
   ALongLeaseThatOutlastsMaxHoldIsRenewedUntilItsLastTtl
 plan 'a withheld renewal is soon due again' '/::withheld/,/^}/s/ \/ 20/ \/ 2/' AWithheldRenewalIsSoonDueAgainAndMovesNoDeadline
 plan 'a lease with renew = false is not renewed' 's/renew_ && !reaches_cap_ ? at/!reaches_cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
-plan 'the next renewal is due after a third of the ttl' 's/max_interval())) \/ 3/max_interval())) \/ 2/' \
+plan 'the next renewal is due after a third of the ttl' 's/whole) \/ 3;/whole) \/ 2;/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
@@ -83,24 +84,51 @@ plan 'the work is asked to stop as long before the deadline as stop_before says'
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
-plan 'renew_interval: it sets the pause between renewals' 's/std::min(three_intervals, 3 \* max_interval())/three_intervals/' \
+early() { plan "early renewals: $1" "$2" "$3"; }
+early 'one is due after half a second' 's/default_early_pause{500}/default_early_pause{5000}/' EarlyRenewalIsDueAfterHalfASecond
+early 'an interval sets the pause between them' 's/has_interval() ? Millis(interval_) : default_early_pause/default_early_pause/' \
   IntervalSetsThePauseBetweenRenewals
-plan 'renew_interval: it never makes a renewal later' \
-  's/std::min(three_intervals, 3 \* max_interval())/has_interval() ? 3 * max_interval() : three_intervals/' IntervalNeverMakesARenewalLater
-plan 'renew_interval: a renewal is sent early by only a part of it' 's/max_interval() \/ 20/ttl()/' \
-  RenewalIsSentEarlyByOnlyAPartOfTheInterval
-plan 'renew_interval: it limits the backoff after a failed renewal' 's/, rest_of_interval)/, LeaseClock::duration::max())/' \
-  FailedRenewalIsRepeatedAtTheInterval
-plan 'renew_interval: it is not added to the timeout of a renewal' 's/, rest_of_interval)/, max_interval())/' \
-  IntervalIsNotAddedToTheTimeoutOfARenewal
-plan 'renew_interval: it limits the pause after a withheld renewal' '/::withheld/,/^}/s/max_interval()/LeaseClock::duration::max()/' \
-  WithheldRenewalIsDueAgainAfterTheInterval
-plan 'renew_interval: renewals go on until the end of max_hold' 's/if (!has_interval()) reaches_cap_/reaches_cap_/' \
-  IntervalKeepsRenewalsGoingUntilTheEndOfMaxHold
-plan 'renew_interval: renewals before the end of max_hold do not look late' '/deadline_ == cap_) return term_/d' \
-  IntervalKeepsRenewalsGoingUntilTheEndOfMaxHold
-plan 'renew_interval: without it, the slack is the time until the deadline' 's/has_interval() \&\& deadline_ == cap_/deadline_ == cap_/' \
-  SlackIsTheTimeUntilTheDeadline
+early 'there are none if the regular ones are as frequent' 's/!renew_ || regular_ones_suffice/!renew_/' \
+  NoEarlyRenewalIsSentIfTheRegularOnesAreAsFrequent
+early 'an interval of a third of any ttl adds none' 's/std::chrono::floor<Millis>(regular_pause())/regular_pause()/' \
+  NoEarlyRenewalIsSentIfTheRegularOnesAreAsFrequent
+early 'there are none without renewals' 's/!renew_ || regular_ones_suffice/regular_ones_suffice/' \
+  NoEarlyRenewalIsSentWithoutRenewalsOrAfterTheEnd
+early 'only one is in flight' '/early_in_flight_ = true/d' NoEarlyRenewalIsDueWhileOneIsInFlight
+early 'one is sent ahead by only a part of the interval' 's/LeaseClock::duration(Millis(interval_)) \/ 20/ttl()/' \
+  RenewalIsSentAheadByOnlyAPartOfTheInterval
+early 'a failed one is soon repeated' 's/(early_pause(), max_early_backoff)/(early_pause(), ttl())/' \
+  FailedEarlyRenewalLeavesTheRegularOnesAlone
+early 'the pause is not added to a timeout' 's/std::max(sent_at + pause, now)/now + pause/' PauseIsNotAddedToTheTimeoutOfAnEarlyRenewal
+early 'a regular one still fails after an early one has followed it' 's/number != regular_number_/number != number_/' \
+  EarlyRenewalsGoOnWhileARegularOneIsInFlight
+early 'a regular one still succeeds after an early one has followed it' 's/number >= regular_number_/number == number_/' \
+  ReplyEndsARegularRenewalThatAnEarlyOneHasFollowed
+early 'a regular one takes the place of an early one' '/::sent(/,/^}/s/schedule_early(now);//' \
+  WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection
+elsewhere='/::on_renewed_elsewhere/,/^}/'
+early 'one on another connection does not postpone the regular one' "${elsewhere}s/schedule_early(/schedule(/" \
+  RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne
+early 'one on another connection extends the lease' "${elsewhere}s/extend(counted_from);//" \
+  RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne
+early 'one on another connection does not count after the deadline' "${elsewhere}s/ || now >= deadline_//" \
+  RenewalOnAnotherConnectionDoesNotCountAfterTheDeadline
+early 'one on another connection revives the regular ones' "${elsewhere}s/deadline_after(counted_from, regular_pause())/due_/" \
+  RenewalOnAnotherConnectionRevivesTheRegularOnes
+early 'with an interval, a regular one follows one on another connection' 's/has_interval() && failures_ == 0/false/' \
+  WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection
+early 'failing regular ones keep their backoff' 's/ && failures_ == 0//' WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection
+early 'they go on until the end of max_hold' 's/= !reaches_cap_ && early_pause()/= early_pause()/' EarlyRenewalsGoOnUntilTheEndOfMaxHold
+early 'they do not extend the key beyond max_hold' 's/if (deadline_ < cap_) return ttl();/return ttl();/' \
+  EarlyRenewalsGoOnUntilTheEndOfMaxHold
+early 'before the end of max_hold they do not look late' '/deadline_ == cap_) return term_/d' EarlyRenewalsGoOnUntilTheEndOfMaxHold
+early 'the first one counts from a take-over' '/::take_over/,/^}/s/schedule_early(now);//' EarlyRenewalCountsFromATakeOver
+budget 'a Client sends 20 a second' 's/time_per_early_renewal{50}/time_per_early_renewal{40}/' AllowsTwentyASecond
+budget 'a Client saves up no more than 10' 's/std::max(refilled_at_, now)/refilled_at_/' AllowsTenAtOnceHoweverLongItWasUnused
+budget 'a loss allows two more for each server' 's/2 \* servers/2/' LossAllowsTwoMoreForEachServer
+budget 'those do not count towards the rate' 's/--follow_ups_;/--follow_ups_, refilled_at_ += time_per_early_renewal;/' \
+  LossAllowsTwoMoreForEachServer
+budget 'the search for losses ends when nothing is due' 's/{ follow_ups_ = 0; }/{}/' SearchForLossesEndsWhenNothingIsDue
 
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
@@ -243,7 +271,7 @@ waits 'a waiter that gets no subscription for a heartbeat tries again after six 
 waits 'time without a subscription counts only since the waiter last had one' \
   '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' UnsubscribedTimeCountsFromLastSubscription
 waits 'a waiter that goes on without a subscription asks the server to reserve its turn' \
-  's/if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;//' WaiterDeniedSubscriptionRequestsReservation
+  '/return QueueMode::reserve/s/subscription_ == SubscriptionState::refused || //' WaiterDeniedSubscriptionRequestsReservation
 waits 'a subscription that the server cannot reach is replaced' 's/subscription_ == SubscriptionState::up \&\& !position.subscribed/false/' \
   UnreachableSubscriptionIsReplacedOnlyOnce
 waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/no_subscriber_count_ < 2/true/' \
@@ -254,7 +282,7 @@ waits 'the loss of a subscription does not matter to a waiter that goes on witho
   's/polling = subscription_ == SubscriptionState::refused;/polling = (subscription_ = SubscriptionState::none, false);/' \
   PollingWaiterIgnoresSubscriptionLoss
 waits 'the first waiter in the queue polls if it has no subscription' \
-  's/subscription_ == SubscriptionState::refused || //' \
+  '/must_poll/s/subscription_ == SubscriptionState::refused || //' \
   UnsubscribedFirstWaiterPollsWithBackoff
 waits 'a waiter polls if the server cannot publish' 's/ || position.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter far back polls less often' 's/ahead \* poll_per_position/Millis(0)/' \
@@ -292,3 +320,8 @@ waits 'a waiter with a position asks no sooner after a timeout' '/if (until_expi
   QueuedWaiterAsksAfterATimeoutOnlyWithItsHeartbeat
 waits 'the backoff after timeouts grows' 's/2 \* timeout_backoff_/timeout_backoff_/' OtherWaitersBackOffToAHeartbeatAfterTimeouts
 waits 'a request that was not sent needs no withdrawal' 's/failure.maybe_executed && //' RequestThatWasNotSentLeavesNoQueueEntry
+waits 'a reservation is claimed at once' '/::on_reservation/,/^}/s/on_hint(now);//' ReservationIsClaimedAtOnce
+waits 'a waiter that has missed its reservation asks for a longer one' 's/ || missed_reservation_) return/) return/' \
+  WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait
+waits 'a waiter that has missed its reservation polls' 's/ || missed_reservation_ || position/ || position/' \
+  WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait

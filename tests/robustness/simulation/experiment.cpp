@@ -81,6 +81,8 @@ void run_experiment(World& world) {
     busy_name_among_several({worker});
     if (world.scenario.is(Topology::cluster)) few_guards_end_together({worker});
     if (world.scenario.is(Topology::single)) hand_over_after_restart({worker});
+    broken_lease({worker});
+    if (!world.scenario.is(Topology::quorum)) frozen_waiter({worker});
     choose_kind(world.scenario)({worker});
     record_milestone("the experiment is over");
     for (Node* const node : world.nodes) node->capacity = {};

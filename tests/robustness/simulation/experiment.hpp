@@ -32,6 +32,8 @@ void holds_beyond_retention(const Experiment&);
 void busy_name_among_several(const Experiment&);
 void few_guards_end_together(const Experiment&);
 void hand_over_after_restart(const Experiment&);
+void broken_lease(const Experiment&);
+void frozen_waiter(const Experiment&);
 void outage_under_load(const Experiment&);
 void overload(const Experiment&);
 void outage_with_waiters(const Experiment&);

@@ -1,4 +1,6 @@
 // Experiments with a few leases, in situations that the random workload seldom gets into.
+#include <deque>
+
 #include "experiment.hpp"
 #include "fault.hpp"
 #include "redlease/multi_guard.hpp"
@@ -132,6 +134,42 @@ void hand_over_after_restart(const Experiment& experiment) {
   sleep_for(2s);
   released_at = now();
   (void)holder.release();
+}
+
+// Breaks one of several leases of a Client. Its holder must soon be told, whatever its ttl and its age are.
+void broken_lease(const Experiment& experiment) {
+  std::deque<LeaseGuard> guards;
+  for (auto count = 1 + dice().one_of(20); count > 0; --count) {
+    const Call call = experiment.begin(experiment.new_name(dice().one_of(experiment.world.servers.shards())));
+    guards.emplace_back(experiment.client, call.key, LeaseOptions{.ttl = millis_between(1s, 3s)});
+  }
+  sleep_for(dice().up_to(2s));
+  const LeaseGuard& victim = guards[dice().one_of(guards.size())];
+  (void)experiment.client.break_lease(victim.key());
+  sleep_for(1'500ms);
+  if (victim.held())
+    report_violation("notice", std::string(victim.key().str()), "was broken, and its holder is not told");
+}
+
+// The first waiter is paused when a lease is handed over after a longer hold. The second must soon get it.
+void frozen_waiter(const Experiment& experiment) {
+  const std::string key = experiment.begin(experiment.new_name(experiment.shard)).key;
+  LeaseGuard holder(experiment.client, key);
+  const std::jthread first = experiment.start_rival([&](const Worker& rival) {
+    const LeaseGuard guard(rival.client, key, {.ttl = millis_between(3s, 60s), .wait = forever});
+  });
+  sleep_for(1s);
+  Host& frozen = experiment.world.processes[1].host;
+  const std::jthread ending([&] {
+    sleep_for(1s);
+    ++summary().faults;
+    record_milestone("the first waiter is paused");
+    frozen.pause();
+    (void)holder.release();
+  });
+  const AcquireResult second = experiment.client.try_acquire(key, {.wait = 3s});
+  if (!second) report_violation("progress", key, "is kept for a frozen waiter for more than 2 s");
+  frozen.resume();
 }
 
 }  // namespace redlease::sim
