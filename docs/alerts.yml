@@ -77,12 +77,13 @@ groups:
         annotations:
           summary: "A caller in {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} has waited for more than 5 minutes. A holder may hang: see `redlease ls --sort waiters`. If the caller is a standby, set long_lived"
       - alert: RenewalsComeLate
-        # Half a second of the default ttl's 30 s: the next hiccup loses leases.
-        expr: histogram_quantile(0.01, sum by (job, group, le) (rate(redlease_renewal_slack_seconds_bucket[10m]))) < 0.5
+        # Half a second of the default ttl's 30 s: the next hiccup loses leases. The rule counts them, because a quantile would
+        # be swamped by the early renewals of healthy guards.
+        expr: sum by (job, group) (increase(redlease_renewal_slack_seconds_bucket{le="0.5"}[10m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of the renewals of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} come less than 0.5 s before the deadline"
+          summary: "Renewals of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} have come less than 0.5 s before the deadline"
       - alert: LeaseOutcomesUnknown
         # The window is shorter than `for`, so that one short outage raises no alert.
         expr: sum by (job, group) (rate(redlease_unknown_outcomes_total[4m])) > 0.01
