@@ -759,9 +759,9 @@ frozen 'a reservation is not published as a grant' lua/lib/hand_over.lua 's/^  i
 frozen 'the next waiter learns of a reservation' lua/lib/hand_over.lua '/then wake_first_waiters(1)/d' NextWaiterGetsTheLeaseWithinTwoSeconds
 frozen 'the next waiter learns of a reserved share' lua/lib/admit.lua '/then wake_first_waiters(1)/d' NextWaiterGetsTheLeaseWithinTwoSeconds
 frozen 'no other waiter is woken' lua/lib/queue.lua 's/(count or 3)/3/' OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
-frozen 'a quick hand-over reserves nothing' lua/lib/hand_over.lua 's/return age >= 0 and .*/return false/' \
+frozen 'a quick hand-over reserves nothing' lua/lib/hand_over.lua 's/return math.abs(.*/return false/' \
   OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
-frozen 'a fence ahead of the clock is not recent' lua/lib/hand_over.lua 's/age >= 0 and //' FenceAheadOfTheClockIsNoSignOfAShortHold
+frozen 'a fence ahead of the clock is not recent' lua/lib/hand_over.lua 's/math.abs//' FenceAheadOfTheClockIsNoSignOfAShortHold
 frozen 'the hold of the released share counts' lua/lib/admit.lua 's/own_fence or //' HoldOfThePermitThatIsReleasedCounts
 frozen 'a waiter learns that it has missed its reservation' lease/wait.ipp 's/plan.on_reservation(at)/plan.on_hint(at)/' DistantWaiterDoesNotStarve
 frozen 'a stop during the claim withdraws it' lease/wait.ipp 's/had_place = .*/had_place = false;/' StopDuringTheClaimIsAnOrdinaryCancellation

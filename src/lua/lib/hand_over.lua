@@ -10,11 +10,10 @@ local function grant_exclusive(request, condition, retention_ms, now_us, last_fe
   return fence
 end
 
--- Returns whether the grant with this fence was made in the last 100 ms. A fence that is ahead of the clock does not
--- tell its age.
+-- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a
+-- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.
 local function is_recent_grant(fence, now_us)
-  local age = clock_fence(now_us) - fence
-  return age >= 0 and age < FENCES_PER_SECOND / 10
+  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / 10
 end
 
 -- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.

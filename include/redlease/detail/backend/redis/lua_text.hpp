@@ -312,11 +312,10 @@ namespace redlease::inline v0::detail::lua {
   "  return fence\n" \
   "end\n" \
   "\n" \
-  "-- Returns whether the grant with this fence was made in the last 100 ms. A fence that is ahead of the clock does not\n" \
-  "-- tell its age.\n" \
+  "-- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a\n" \
+  "-- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.\n" \
   "local function is_recent_grant(fence, now_us)\n" \
-  "  local age = clock_fence(now_us) - fence\n" \
-  "  return age >= 0 and age < FENCES_PER_SECOND / 10\n" \
+  "  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / 10\n" \
   "end\n" \
   "\n" \
   "-- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.\n" \
@@ -1088,7 +1087,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "f994846c6cdf7cd1143013473fd605397858a597";
+inline constexpr std::string_view common_break_sha = "6849367137c22dcd9a8189b2fcf856ff25f15d14";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1421,7 +1420,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "bc0b08fe342c06583b5766de9b06761208466c12";
+inline constexpr std::string_view queue_acquire_sha = "380129db1cfe88be59a7dffab539d666f50d9cba";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1484,7 +1483,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "fdf52353aeffada0f9aec3c51a5ec543d0261bd3";
+inline constexpr std::string_view queue_release_sha = "ec02c8726dcda90f9e1fe59f0545ca2b7acc04e0";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1822,7 +1821,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "301061c949d072748af76e2543a892079870379b";
+inline constexpr std::string_view shares_acquire_sha = "7848b40869433fb66d037fa1905e9c0aac36ce2c";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -1920,7 +1919,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "fcba5e3daeb4dddf75bff591ab8823de74ffff84";
+inline constexpr std::string_view shares_release_sha = "6bce25a0c78baf32fcdeeb9d7d725834623cc345";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
