@@ -130,6 +130,11 @@ budget 'those do not count towards the rate' 's/--follow_ups_;/--follow_ups_, re
   LossAllowsTwoMoreForEachServer
 budget 'the search for losses ends when nothing is due' 's/{ follow_ups_ = 0; }/{}/' SearchForLossesEndsWhenNothingIsDue
 
+mutant 'quorum: a count waits for the replies that may show a loss' include/redlease/detail/plan/quorum_round.ipp \
+  's/may_reply = count(Vote::yes) + count(Vote::no)/may_reply = count(Vote::yes)/' QuorumBallot.BallotCountsVotesAsSpecified
+mutant 'quorum: a count ends once no majority can reply' include/redlease/detail/plan/quorum_round.ipp \
+  's/may_reply < majority()/may_reply == 0/' QuorumBallot.BallotCountsVotesAsSpecified
+
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
   's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides"

@@ -6,7 +6,7 @@
 -- `fence` is 0 if the lease must not be restored. `held_ms` is the time since the grant. `min_hold` is 'min_hold' if
 -- the key may remain after a release, and 'none' otherwise. The replies are:
 --   renewed, restored, gone, taken
---   late, now_us                    gone, and this request came too late to restore it
+--   late, now_us                    gone, and not_after_us has passed; the caller sends 0 to learn this without restoring
 --   granted_since, now_us, fence    gone, and granted to another client since
 
 -- include lib/lease.lua
@@ -30,8 +30,8 @@ if fence == 0 then return {'gone', request_id} end
 local meta = parse_meta(redis.call('GET', meta_key), token)
 if meta.is_revoked then return {'gone', request_id} end
 local now_us = server_time_us()
-if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 if meta.fence > fence then return {'granted_since', now_us, meta.fence, request_id} end
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
 -- A min_hold counts from the original grant, not from now.
 local grant = {fence = fence, token = token, granted_us = now_us - tonumber(held_ms) * 1000, holder_name = holder_name}

@@ -5,7 +5,8 @@ add_executable(simulate history.cpp main.cpp world.cpp
   call.cpp checker.cpp formats.cpp ledger.cpp write_check.cpp
   convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp value_update.cpp worker.cpp
   fault.cpp server_faults.cpp topology_faults.cpp
-  connection_experiments.cpp crowd.cpp experiment.cpp lease_experiments.cpp load_experiments.cpp)
+  connection_experiments.cpp crowd.cpp experiment.cpp lease_experiments.cpp load_experiments.cpp
+  quorum_experiments.cpp)
 target_link_libraries(simulate PRIVATE redlease_sim_server redlease_sim_libc)
 
 foreach(topology single sentinel cluster quorum)

@@ -83,6 +83,10 @@ void run_experiment(World& world) {
     if (world.scenario.is(Topology::single)) hand_over_after_restart({worker});
     broken_lease({worker});
     if (!world.scenario.is(Topology::quorum)) frozen_waiter({worker});
+    if (world.scenario.is(Topology::quorum)) {
+      renewals_arrive_after_release({worker});
+      loss_while_minority_is_down({worker});
+    }
     choose_kind(world.scenario)({worker});
     record_milestone("the experiment is over");
     for (Node* const node : world.nodes) node->capacity = {};

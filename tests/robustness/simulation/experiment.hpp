@@ -34,6 +34,8 @@ void few_guards_end_together(const Experiment&);
 void hand_over_after_restart(const Experiment&);
 void broken_lease(const Experiment&);
 void frozen_waiter(const Experiment&);
+void loss_while_minority_is_down(const Experiment&);
+void renewals_arrive_after_release(const Experiment&);
 void outage_under_load(const Experiment&);
 void overload(const Experiment&);
 void outage_with_waiters(const Experiment&);

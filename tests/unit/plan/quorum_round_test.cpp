@@ -306,7 +306,12 @@ TEST(QuorumBallot, BallotCountsVotesAsSpecified) {
       const std::size_t all = (std::size_t{1} << nodes) - 1;
       const auto refused = static_cast<std::size_t>(std::count(votes.begin(), votes.begin() + nodes, Vote::no));
       ASSERT_EQ(ballot.has_majority(), done(0, false)) << number;
-      ASSERT_EQ(ballot.decided(), done(0, false) == done(all, false)) << number;
+      // The missing replies matter if they can complete a majority of yes votes, of no votes, or of any replies.
+      const std::size_t open = ballot.count(Vote::open);
+      const auto may_complete = [&](std::size_t count) { return 2 * count < nodes && 2 * (count + open) > nodes; };
+      const std::size_t yes = ballot.count(Vote::yes);
+      const bool replies_matter = may_complete(yes) || may_complete(refused) || may_complete(yes + refused);
+      ASSERT_EQ(ballot.decided(), !replies_matter) << number;
       ASSERT_EQ(ballot.may_be_done(), done(all, true)) << number;
       ASSERT_EQ(ballot.refused(), 2 * (nodes - refused) < nodes) << number;
     }

@@ -64,8 +64,10 @@ class Ballot {
   bool has_majority() const noexcept { return count(Vote::yes) >= majority(); }
   // Whether so many servers have voted no that the rest cannot form a majority.
   bool refused() const noexcept { return count(Vote::no) > nodes_ - majority(); }
-  // Whether has_majority() is final, whatever the outstanding replies will say.
-  bool decided() const noexcept { return has_majority() || count(Vote::yes) + count(Vote::open) < majority(); }
+  // Whether the caller can stop waiting for replies: a majority agrees, or so many servers have failed that no majority
+  // can reply. It is not enough that a majority of yes votes has become impossible, because the outstanding replies may
+  // still show that the lease is lost.
+  bool decided() const noexcept;
   // Whether a majority may have executed the request, counting the servers whose reply is outstanding or lost.
   bool may_be_done() const noexcept {
     return count(Vote::yes) + count(Vote::open) + count(Vote::unknown) >= majority();

@@ -28,6 +28,11 @@ std::size_t Ballot::count(Vote vote) const noexcept {
   return static_cast<std::size_t>(std::count(votes_.begin(), votes_.begin() + nodes_, vote));
 }
 
+bool Ballot::decided() const noexcept {
+  const std::size_t may_reply = count(Vote::yes) + count(Vote::no) + count(Vote::open);
+  return has_majority() || refused() || may_reply < majority() || count(Vote::open) == 0;
+}
+
 void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
   ballot_.record(node, vote);
   const bool majority_has_voted = ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority();

@@ -94,10 +94,7 @@ class AcquireAttempt {
 
   // Describes the requests of this attempt that are still in doubt. `connected` is a time before the first was sent.
   Unanswered unanswered(Deadline connected) const noexcept {
-    ServerSet servers = round.maybe_granted();
-    for (std::size_t i = 0; i < servers_.size(); ++i) {
-      if (round.votes.ballot().vote(i) == Ballot::Vote::yes) servers &= ~only(i);
-    }
+    const ServerSet servers = round.maybe_granted() & ~servers_that_voted(round.votes.ballot(), Ballot::Vote::yes);
     return {servers, connected, round.requests.refused_after()};
   }
 
@@ -229,6 +226,7 @@ Task<Acquisition> QuorumBackend::win_majority(Waiter& waiter, const Cancellation
                    .until = now + request.ttl,
                    .ordered_since = connected,
                    .servers = attempt.round.maybe_granted(),
+                   .confirmed = servers_that_voted(votes.ballot(), Ballot::Vote::yes),
                    .granted_at = now,
                    .unanswered = unanswered},
                   now);

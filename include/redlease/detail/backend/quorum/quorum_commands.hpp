@@ -19,10 +19,11 @@ void encode_quorum_acquire(Encoder&, Millis retention, const AcquireRequest&, De
 void encode_quorum_raise(Encoder&, std::string_view key, std::string_view token, FencingToken);
 
 // Lets a renewal restore the lease, with this fence, at a server that lacks it. The server does so only if the request
-// arrives by `until`, because a request that was delayed for long could revive a lease that has ended.
+// arrives by `until`, because a request that was delayed for long could revive a lease that has ended. Without
+// `until`, the server restores nothing, and only reports that it lacks the lease.
 struct Repair {
   FencingToken fence;
-  Deadline until;
+  std::optional<Deadline> until;
 };
 void encode_quorum_renew(Encoder&, Millis retention, const RenewRequest&, const QuorumGrants::Grant&, Repair,
                          Deadline now);

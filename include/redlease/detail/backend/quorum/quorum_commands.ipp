@@ -32,8 +32,8 @@ void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& req
   const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
   // The server recreates a missing key only until `not_after`, by its own clock. While we do not know that clock, we
   // send 0, so the server extends an existing key but does not recreate a missing one. If the key is missing, the
-  // server replies "late" and reports its time, so that the next renewal can compute `not_after` and recreate the key.
-  const Decimal not_after(out.not_after(repair.until).value_or(0));
+  // server replies "late" and reports its time, so that the next request can compute `not_after` and recreate the key.
+  const Decimal not_after(repair.until ? out.not_after(*repair.until).value_or(0) : 0);
   out.script(Scripts::quorum_renew, /*keys=*/2,
              {request.key, names.meta(), request.token, Decimal(ttl), grant.who, Decimal(repair.fence), not_after,
               Decimal(retention), Decimal(age), request.adopt ? "min_hold" : "none"});

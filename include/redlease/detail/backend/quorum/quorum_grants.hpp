@@ -15,8 +15,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The acquires and renewals of one owner token that were sent but got no reply. At a quorum, both kinds of request
-// create a missing key. So if a release on another connection overtakes such a request, the released key can reappear.
+// The requests of one owner token that can create a missing key, and were sent but got no reply. These are acquires and
+// some renewals. If a release on another connection overtakes such a request, the released key can reappear.
 struct Unanswered {
   std::uint32_t servers{0};  // a bit mask of the servers that have not replied
   // A release cannot overtake these requests if its connection was already open at this time.
@@ -38,6 +38,7 @@ class QuorumGrants {
     // sets this to Deadline::min(), which means that any release may overtake a request.
     Deadline ordered_since{Deadline::min()};
     std::uint32_t servers{~0U};            // a bit mask of the servers that may have the lease
+    std::uint32_t confirmed{0};            // a bit mask of the servers whose latest reply has confirmed the lease
     Deadline renewed{Deadline::min()};     // when the latest successful renewal was sent, by ClientOptions::clock
     Deadline granted_at{Deadline::max()};  // when this Client acquired or adopted the lease, by the event loop's clock
     Unanswered unanswered{};
@@ -51,11 +52,14 @@ class QuorumGrants {
   // Adds the servers in this bit mask to those that may have the lease. It is called when a renewal was sent to them,
   // because a renewal recreates a missing key.
   void on_sent(std::string_view token, std::uint32_t servers) noexcept;
-  // Records that these servers have not replied to a renewal. At a quorum, a renewal also recreates a missing key, so
-  // that request could bring a released lease back if it arrives late. The servers refuse it after `refused_after`.
+  // Records that these servers have not replied to a renewal that may recreate a missing key. That request could bring
+  // a released lease back if it arrives late. The servers refuse it after `refused_after`.
   void on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after, Deadline now) noexcept;
-  // Records that a majority has confirmed the renewal that was sent at the time `sent`.
-  void renewed(std::string_view token, Deadline sent) noexcept;
+  // Records a server's reply to a renewal.
+  void on_reply(std::string_view token, std::size_t server, bool has_lease) noexcept;
+  // Records that these servers, which are a majority, have confirmed the renewal that was sent at the time `sent`. The
+  // others no longer count as confirmed, because their replies may never be read.
+  void renewed(std::string_view token, std::uint32_t servers, Deadline sent) noexcept;
   // Whether a majority has confirmed a renewal that was sent after `sent`. For an unknown token, the cautious answer is
   // true.
   bool may_be_renewed_after(std::string_view token, Deadline sent) noexcept;

@@ -40,10 +40,20 @@ void QuorumGrants::on_unanswered(std::string_view token, std::uint32_t servers, 
   all = {servers, Deadline::min(), std::max(all.refused_after, refused_after)};
 }
 
-void QuorumGrants::renewed(std::string_view token, Deadline sent) noexcept {
+void QuorumGrants::on_reply(std::string_view token, std::size_t server, bool has_lease) noexcept {
   const MutexLock lock(mutex_);
   const auto found = grants_.find(token);
-  if (found != grants_.end()) found->second.renewed = std::max(found->second.renewed, sent);
+  if (found == grants_.end()) return;
+  std::uint32_t& confirmed = found->second.confirmed;
+  confirmed = has_lease ? confirmed | (1U << server) : confirmed & ~(1U << server);
+}
+
+void QuorumGrants::renewed(std::string_view token, std::uint32_t servers, Deadline sent) noexcept {
+  const MutexLock lock(mutex_);
+  const auto found = grants_.find(token);
+  if (found == grants_.end()) return;
+  found->second.confirmed = servers;
+  found->second.renewed = std::max(found->second.renewed, sent);
 }
 
 bool QuorumGrants::may_be_renewed_after(std::string_view token, Deadline sent) noexcept {

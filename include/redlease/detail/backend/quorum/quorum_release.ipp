@@ -196,7 +196,11 @@ void QuorumBackend::queue_retries(Release& release, Deadline expires_by) {
 
 Task<Released> QuorumBackend::DeferredReleases::withdraw(PendingWithdrawal& withdrawal,
                                                          const Cancellation& cancellation) {
-  const QuorumRelease release{.key = withdrawal.key, .token = withdrawal.token, .min_hold = withdrawal.min_hold};
+  QuorumRelease release{.key = withdrawal.key, .token = withdrawal.token, .min_hold = withdrawal.min_hold};
+  // Once the server refuses the token's earlier requests, revoking the token would only make it forget the revocation
+  // of a later holder, whose requests may still be on their way.
+  const InDoubtRequests& earlier = withdrawal.in_doubt_requests;
+  if (!earlier.empty() && router_.loop().now() >= earlier.refused_after()) release.ordered_since = Deadline::max();
   const auto encode = [&](Encoder& out) { encode_quorum_release(out, router_.config().retention, release); };
   const Command command{.encode = encode, .late_until = withdrawal.expires_by};
   Execution execution;

@@ -1,6 +1,11 @@
 // How QuorumBackend renews a lease. A renewal succeeds if a majority of the servers extends the key. It also repairs
 // the lease, which means that it restores the key at servers that lack it. Without repairs, a lease that is held for
 // long would lose a server with each restart, and finally its majority.
+//
+// A renewal does not restore the key at a server whose latest reply has confirmed the lease. If the key is missing
+// there, the server says so, and a second request restores it. So a renewal that arrives after the lease has ended
+// cannot bring it back at a majority. The revoked token alone would not prevent that, since a server remembers only one
+// of them.
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -32,6 +37,12 @@ Renewal not_renewed_by(const Ballot& ballot, bool taken, Error error) {
 // Turns the replies of src/lua/quorum/renew.lua into votes.
 struct RenewalJudge {
   Ballot::Vote vote(FanOut::Result& result, Error& why) {
+    const Ballot::Vote vote = read_reply(result, why);
+    if (!Ballot::is_failure(vote)) grants.on_reply(token, result.index, vote == Ballot::Vote::yes);
+    return vote;
+  }
+
+  Ballot::Vote read_reply(FanOut::Result& result, Error& why) {
     const Reply& reply = result.reply;
     std::optional<Error> quarantined = servers.nodes.quarantined(result.index, servers.loop.cached_now());
     // "restored" means that the key was missing and this renewal has recreated it. That counts as a no. Another client
@@ -43,11 +54,11 @@ struct RenewalJudge {
     std::int64_t now_us = 0;
     std::int64_t other_fence = 0;
     if (matches(reply, "late", now_us) || matches(reply, "granted_since", now_us, other_fence)) {
-      // The key is missing, and the server has refused to recreate it. A server does that once the request's deadline
-      // has passed by its own clock, among other reasons. So we update our estimate of that clock, in case it was set
-      // forward and would make every further renewal look late.
+      // The key is missing, and the server has not recreated it. One reason can be that the request's deadline has
+      // passed by the server's clock. So we update our estimate of that clock, in case it was set forward and would
+      // make every further renewal look late.
       result.node->on_server_time(result, to_server_time(now_us));
-      granted_since[result.index] = to_fence(other_fence);
+      repair_with[result.index] = std::max(fence, to_fence(other_fence));
     } else {
       renewal = decode_renew(result);
     }
@@ -58,18 +69,20 @@ struct RenewalJudge {
   }
 
   QuorumServers& servers;
+  QuorumGrants& grants;
+  const std::string_view token;
+  const FencingToken fence;
   bool taken{false};  // At least one server has reported another holder.
-  // A server refuses to recreate our missing key if it has granted the lease to another client in the meantime. This
-  // array has the fence of that grant for each such server, and 0 for the others.
-  std::array<FencingToken, max_nodes> granted_since{};
+  // For each server that lacks the key, the fence with which it would recreate it, and 0 for the others. That is our
+  // own fence, unless the server has granted the lease to another client in the meantime.
+  std::array<FencingToken, max_nodes> repair_with{};
 };
 
 }  // namespace
 
-// When a renewal ends, this records in QuorumGrants which servers have not replied. At a quorum, a renewal recreates a
-// missing key, so a delayed request could bring the key back after the lease is released. The release needs the list of
-// servers to guard against that. The recording is done in a destructor, because the renewing coroutine can be
-// cancelled.
+// When a renewal ends, this records in QuorumGrants which servers have not replied to a request that may recreate the
+// key. Such a request could bring the key back after the lease is released, and the release needs the list of servers
+// to guard against that. The recording is done in a destructor, because the renewing coroutine can be cancelled.
 class QuorumBackend::RenewalInFlight {
  public:
   RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests) noexcept
@@ -78,7 +91,8 @@ class QuorumBackend::RenewalInFlight {
   RenewalInFlight& operator=(const RenewalInFlight&) = delete;
   ~RenewalInFlight() { record(); }
 
-  void record() const noexcept { on_unanswered(requests_.unanswered(), requests_.refused_after()); }
+  void on_restoring(std::size_t server) noexcept { restoring_ |= only(server); }
+  void record() const noexcept { on_unanswered(requests_.unanswered() & restoring_, requests_.refused_after()); }
   void on_unanswered(ServerSet servers, Deadline refused_after) const noexcept {
     if (servers != 0) backend_.grants_.on_unanswered(token_, servers, refused_after, backend_.loop().cached_now());
   }
@@ -87,6 +101,7 @@ class QuorumBackend::RenewalInFlight {
   QuorumBackend& backend_;
   const std::string_view token_;
   const FanOut& requests_;
+  ServerSet restoring_{0};
 };
 
 void QuorumBackend::connect_early(std::string_view) {
@@ -99,7 +114,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   if (!request.is_early) {
     co_await servers_.connect(cancellation);
   } else if (servers_.count_links(&Link::is_usable) < majority_of(servers_.size())) {
-    // A minority could not show a loss, but would restore its missing keys, and so hide that loss from later renewals.
+    // A minority could neither renew the lease nor show its loss.
     co_return Renewal{.error = no_reply(server()), .lacks_connection = true};
   }
   const QuorumGrants::Grant grant = grants_.renewing(request.token, request.ttl, loop().cached_now());
@@ -109,16 +124,23 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
 
   const Deadline begun = loop().cached_now();
   const Deadline counted_from = servers_[0].lease_time();
-  const auto encode = [&](Encoder& out, std::size_t) {
-    encode_quorum_renew(out, retention_, request, grant, {grant.fence, cancellation.deadline}, loop().cached_now());
-  };
   const Command command{
       .priority = Link::Priority::renewal, .late_until = request.late_until, .is_early = request.is_early};
   FanOut requests(servers_, command, cancellation);
-  const RenewalInFlight in_flight(*this, request.token, requests);
+  RenewalInFlight in_flight(*this, request.token, requests);
+  const auto encode = [&](Encoder& out, std::size_t server) {
+    const Deadline now = loop().cached_now();
+    Repair repair{grant.fence, std::nullopt};
+    // A server in quarantine has restarted, perhaps since it confirmed the lease.
+    if ((grant.confirmed & only(server)) == 0 || nodes_.quarantined(server, now)) {
+      repair.until = cancellation.deadline;
+      in_flight.on_restoring(server);
+    }
+    encode_quorum_renew(out, retention_, request, grant, repair, now);
+  };
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());
-  RenewalJudge replies{servers_};
+  RenewalJudge replies{servers_, grants_, request.token, grant.fence};
   const auto judge = [&](FanOut::Result& result, Error& why) { return replies.vote(result, why); };
   VoteCount votes(servers_);
   co_await votes.count(requests, judge);
@@ -139,12 +161,13 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
     }
     Renewal failed =
         not_renewed_by(votes.ballot(), replies.taken, named("renew", request.key, votes.error("renewed it")));
-    failed.lacks_connection = !votes.ballot().refused() && servers_.count_links(&Link::is_usable) < servers_.size();
+    if (request.is_early && !votes.ballot().refused())
+      failed.lacks_connection = servers_.count_links(&Link::is_usable) < servers_.size();
     co_return std::move(failed);
   }
 
   REDLEASE_ASSERT(2 * votes.ballot().count(Ballot::Vote::yes) > servers_.size());
-  grants_.renewed(request.token, counted_from);
+  grants_.renewed(request.token, servers_that_voted(votes.ballot(), Ballot::Vote::yes), counted_from);
   Renewal renewal{.outcome = RenewOutcome::renewed,
                   .counted_from = counted_from,
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
@@ -152,16 +175,16 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
   // Only a regular renewal connects to a server that has come back, and so restores the lease there.
   if (request.is_early)
     renewal.used_regular_connection = servers_.count_links(&Link::has_regular_connection) == servers_.size();
-  // Some servers may have refused to recreate our missing key because they have granted the lease to another client
-  // since. A majority has just confirmed our lease, so that client's attempt must have failed. So we send the renewal
-  // to those servers again, now with the fence of that client's grant, because a server recreates the key only for a
-  // fence that is at least as high as its own. This is safe only while our lease is certain to last, so the servers
-  // accept these requests only until `repair_until`.
+  // We send the renewal again to the servers that lack the key, and let them recreate it. Some may have granted the
+  // lease to another client since. A majority has just confirmed our lease, so that client's attempt must have failed.
+  // Those servers get the fence of that client's grant, because a server recreates the key only for a fence that is at
+  // least as high as its own. This is safe only while our lease is certain to last, so the servers accept these
+  // requests only until `repair_until`.
   const Deadline repair_until = std::min(cancellation.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
     if (cancellation.stop.stop_requested()) return;  // The lease may have been released, and must not be restored then.
     for (std::size_t i = 0; i < servers_.size() && loop().cached_now() < repair_until; ++i) {
-      const Repair with{std::exchange(replies.granted_since[i], FencingToken{0}), repair_until};
+      const Repair with{std::exchange(replies.repair_with[i], FencingToken{0}), repair_until};
       if (with.fence == FencingToken{0}) continue;
       Connection* const connection = servers_[i].node.commands.connection();
       if (connection == nullptr) continue;
@@ -221,7 +244,12 @@ Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Cancellati
     co_return not_renewed_by(round.votes.ballot(), taken, named("renew", request.key, round.error("renewed it")));
   }
   const Deadline now = loop().now();
-  grants_.put(request.token, {.fence = round.votes.fence(), .until = now + request.ttl, .granted_at = now}, now);
+  grants_.put(request.token,
+              {.fence = round.votes.fence(),
+               .until = now + request.ttl,
+               .confirmed = servers_that_voted(round.votes.ballot(), Ballot::Vote::yes),
+               .granted_at = now},
+              now);
   co_return Renewal{.outcome = RenewOutcome::renewed, .fence = round.votes.fence(), .counted_from = counted_from};
 }
 

@@ -48,7 +48,7 @@ class VoteCount {
   using Judge = FunctionRef<Ballot::Vote(FanOut::Result&, Error& why)>;
   // How long count() waits for results.
   enum class Until : std::uint8_t {
-    // Wait until a majority has voted yes, or no longer can.
+    // Wait until a majority has voted yes or no, or too many servers have failed for that.
     majority,
     // Wait as for `majority`, but for at most one more timeout after the first result. This is for requests that accept
     // replies after their deadline.
@@ -72,6 +72,8 @@ class VoteCount {
   Ballot ballot_;
   NodeErrors errors_;
 };
+
+ServerSet servers_that_voted(const Ballot&, Ballot::Vote) noexcept;
 
 Ballot::Vote vote_of(ReleaseOutcome) noexcept;
 Ballot::Vote vote_of(RenewOutcome) noexcept;

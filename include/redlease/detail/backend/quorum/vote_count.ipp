@@ -93,6 +93,14 @@ Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {
   if (requests.is_stopped()) errors_.on_stop();
 }
 
+ServerSet servers_that_voted(const Ballot& ballot, Ballot::Vote vote) noexcept {
+  ServerSet servers = 0;
+  for (std::size_t i = 0; i < ballot.nodes(); ++i) {
+    if (ballot.vote(i) == vote) servers |= only(i);
+  }
+  return servers;
+}
+
 Ballot::Vote vote_of(ReleaseOutcome outcome) noexcept {
   switch (outcome) {
     case ReleaseOutcome::released: return Ballot::Vote::yes;

@@ -1643,7 +1643,7 @@ inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease
 -- `fence` is 0 if the lease must not be restored. `held_ms` is the time since the grant. `min_hold` is 'min_hold' if
 -- the key may remain after a release, and 'none' otherwise. The replies are:
 --   renewed, restored, gone, taken
---   late, now_us                    gone, and this request came too late to restore it
+--   late, now_us                    gone, and not_after_us has passed; the caller sends 0 to learn this without restoring
 --   granted_since, now_us, fence    gone, and granted to another client since
 
 )lua" REDLEASE_LUA_LEASE R"lua(
@@ -1667,8 +1667,8 @@ if fence == 0 then return {'gone', request_id} end
 local meta = parse_meta(redis.call('GET', meta_key), token)
 if meta.is_revoked then return {'gone', request_id} end
 local now_us = server_time_us()
-if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 if meta.fence > fence then return {'granted_since', now_us, meta.fence, request_id} end
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
 -- A min_hold counts from the original grant, not from now.
 local grant = {fence = fence, token = token, granted_us = now_us - tonumber(held_ms) * 1000, holder_name = holder_name}
@@ -1676,7 +1676,7 @@ write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "e0e236a58c8f22692e85cdb738430ccfc7dc524d";
+inline constexpr std::string_view quorum_renew_sha = "f85911ed729fc362ec5b0e35d986aea9d3be8d8c";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
