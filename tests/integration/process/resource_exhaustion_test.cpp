@@ -112,6 +112,22 @@ TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
   resume = true;
 }
 
+TEST_F(ResourceExhaustion, AllCallbacksRunIfNoFurtherThreadCanBeStarted) {
+  PolledClock clock;
+  Client client("memory:", {.clock = &clock});
+  std::atomic<int> losses{0};
+  const auto block_briefly = [&](LossCause) {
+    sleep_for(2ms);
+    ++losses;
+  };
+  const LeaseOptions watched{.ttl = 5s, .renew = false, .on_lost = block_briefly};
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 100; ++i) guards.push_back(client.acquire(std::to_string(i), watched));
+  const NoThreads no_threads;
+  clock.advance(5s);
+  EXPECT_TRUE(eventually([&] { return losses == 100; }));
+}
+
 TEST_F(ResourceExhaustion, AsyncAcquireThrowsAndSendsNothingIfNoThreadCanBeStarted) {
   AsyncCaller caller{Client(server.unix_url())};
   const NoThreads no_threads;

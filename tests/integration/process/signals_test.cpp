@@ -118,14 +118,43 @@ TEST(ThreadSignals, FaultProxyTakesTheSignalOfAFaultButNotSigterm) {
   });
 }
 
-// guard.hpp and docs/usage.md advise kill() instead of raise() for shutting down at a loss.
-TEST(ThreadSignals, OnLostReachesTheProgramsHandlerWithKillButNotWithRaise) {
+TEST(ThreadSignals, OnLostReachesTheProgramsHandlerWithKillAndWithRaise) {
   expect_success_in_child([] {
-    std::signal(SIGTERM, note_signal);
-    call_in_on_lost([] { std::raise(SIGTERM); });
-    require(!was_handled, "a thread of the library has handled SIGTERM");
-    call_in_on_lost([] { ::kill(::getpid(), SIGTERM); });
-    require(signal_gets_handled(), "SIGTERM has not reached the program");
+    for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
+      std::signal(signal, note_signal);
+      was_handled = false;
+      call_in_on_lost([=] { std::raise(signal); });
+      require(signal_gets_handled(), "a raised signal has not reached the program");
+      was_handled = false;
+      call_in_on_lost([=] { ::kill(::getpid(), signal); });
+      require(signal_gets_handled(), "a signal for the process has not reached the program");
+    }
+  });
+}
+
+TEST(ThreadSignals, SignalsThatAStopCallbackRaisesReachSigwait) {
+  expect_success_in_child([] {
+    block(SIGTERM);
+    block(SIGHUP);
+    ManualClock clock;
+    const Client client("memory:", {.clock = &clock});
+    const LeaseGuard guard(client, "job", {.ttl = 30s, .renew = false});
+    const std::stop_callback on_stop(guard.stop_token(), [] {
+      std::raise(SIGTERM);
+      std::raise(SIGHUP);
+    });
+    clock.advance(30s);
+    sigset_t pending;
+    ::sigpending(&pending);
+    require(sigismember(&pending, SIGTERM) == 1 && sigismember(&pending, SIGHUP) == 1, "a signal is missing");
+  });
+}
+
+// The kernel sends SIGPIPE to the thread that writes to a closed pipe. Passing that on would end the process.
+TEST(ThreadSignals, SigpipeOfACallbackIsNotPassedOn) {
+  expect_success_in_child([] {
+    std::signal(SIGPIPE, SIG_DFL);
+    call_in_on_lost([] { std::raise(SIGPIPE); });
   });
 }
 

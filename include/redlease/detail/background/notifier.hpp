@@ -2,7 +2,6 @@
 // The Notifier calls the program's code on behalf of the Renewer and Withdrawals: stop callbacks, on_lost functions and
 // the Observer. It does so on threads of its own, named redlease-notify, so that a slow callback cannot delay a
 // renewal. Any thread may use it.
-#include <cstddef>
 #include <memory>
 #include <string_view>
 
@@ -13,15 +12,12 @@
 
 namespace redlease::inline v0::detail {
 
-// Each running callback has a thread to itself, up to max_threads, so one slow callback does not delay the others. That
-// thread also drops the Notifier's reference to the callback, which may destroy what it captured. Idle threads end
-// after a second.
+// Each running callback has a thread to itself. Quick callbacks share a few threads, and more are started only while
+// the running ones block, so a slow callback does not delay the others. Stop callbacks go first, and only one thread at
+// a time delivers events to the Observer. A callback's thread also drops the Notifier's reference to it, which may
+// destroy what it captured. Idle threads end after a second.
 class Notifier {
  public:
-  // At most this many threads run stop callbacks at a time, and as many again run on_lost functions. Stop callbacks are
-  // started first. Only one thread at a time delivers events to the Observer.
-  static constexpr std::size_t max_threads = 64;
-
   // A batch of work for post(): stop tokens to stop, on_lost functions to call, and events for the Observer.
   struct Calls {
     StopQueue stops;

@@ -4,12 +4,13 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <cstddef>
+#include <exception>
+#include <list>
 #include <mutex>
 #include <string>
-#include <system_error>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/os/thread.hpp"
@@ -24,6 +25,11 @@ thread_local std::thread::id notifier_thread;
 
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds idle_timeout{1};
+  // This many callbacks may run at a time. If fewer than that have returned after `patience`, the running ones count as
+  // blocked, and as many more may start. So 5,000 callbacks that block have all begun after about a third of a second,
+  // whereas any number of quick ones needs no further threads.
+  static constexpr std::size_t batch_size = 16;
+  static constexpr std::chrono::milliseconds patience{1};
 
   State(std::shared_ptr<Observer> target, std::string_view of) : observer(std::move(target)), server(of) {}
 
@@ -38,9 +44,14 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   StopQueue stops;
   LossQueue losses;
   EventQueue events;
-  // The numbers of threads that are running stop callbacks, running on_lost functions, and delivering events.
-  std::size_t stopping{0}, losing{0}, delivering{0};
-  std::vector<std::jthread> threads;
+  // The numbers of threads that are running stop callbacks or on_lost functions, and that are delivering events.
+  std::size_t calling{0}, delivering{0};
+  // How many callbacks may run at a time, when that limit is reviewed next, and how many have returned since the last
+  // review.
+  std::size_t max_calling{0};
+  std::chrono::steady_clock::time_point review_at;
+  std::size_t returned{0};
+  std::list<std::jthread> threads;
   // The number of threads that are not running the program's code, and so can take the next call.
   std::size_t free{0};
   // The thread that ended most recently. The next thread that ends joins it, or else close() does.
@@ -49,14 +60,23 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   // True between reserve_thread() and release_reserved_thread(). The last idle threads then do not end.
   bool has_reservation{false};
 
-  // Whether a call is queued that may start now, given the limit on threads for its kind.
-  bool ready() const noexcept {
-    if (!stops.empty() && stopping < max_threads) return true;
-    if (!losses.empty() && losing < max_threads) return true;
-    return can_deliver();
-  }
-
+  bool has_callbacks() const noexcept { return !stops.empty() || !losses.empty(); }
+  bool can_call() const noexcept { return has_callbacks() && calling < max_calling; }
   bool can_deliver() const noexcept { return !events.empty() && delivering == 0; }
+  // Whether a free thread has something to do, if only to watch whether the running callbacks block.
+  bool has_work() const noexcept { return has_callbacks() || can_deliver(); }
+
+  // Raises max_calling if the running callbacks block, and lowers it again after they have returned. Returns whether it
+  // has found them blocked.
+  bool review_limit() noexcept {
+    const auto now = std::chrono::steady_clock::now();
+    if (now < review_at) return false;
+    const bool are_blocked = returned < batch_size;
+    max_calling = are_blocked ? calling + batch_size : std::max(calling, batch_size);
+    review_at = now + patience;
+    returned = 0;
+    return are_blocked;
+  }
 
   // Whether an idle thread must stay alive because of reserve_thread(). With an Observer, two threads stay. If there
   // were only one, each event would occupy it, and a new thread would be started to take its place in reserve.
@@ -65,73 +85,92 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     return has_reservation && !closing && free <= reserved;
   }
 
-  // Makes sure that a thread is free if a call is ready to start, or if a spare thread is wanted for reporting future
-  // losses. Returns false if a call is ready, but no thread is free and none can be started.
+  // Makes sure that a thread is free if there is work, or if a spare thread is wanted for reporting future losses.
+  // Returns false if there is work, but no thread is free and none can be started.
   bool ensure_worker() noexcept {
-    const bool needed = ready();
+    const bool needed = has_work();
     if (free > 0) {
       if (needed) posted.notify_one();
       return true;
     }
     if (!needed && (!has_reservation || closing)) return true;
+    return try_start() || !needed;
+  }
+
+  // Gets a thread ready for each callback of the next batch. If each thread started or woke only the next one, every
+  // callback would wait for the scheduler once more than the one before, which takes long on a busy machine.
+  void prepare_batch() noexcept {
+    for (std::size_t i = 0; i < batch_size; ++i) posted.notify_one();
+    while (free <= batch_size) {
+      if (!try_start()) return;
+    }
+  }
+
+  bool try_start() noexcept {
     try {
       start();
       return true;
-    } catch (const std::system_error&) {
-      return !needed;
+    } catch (const std::exception&) {
+      return false;
     }
   }
 
   void start() {
-    threads.reserve(threads.size() + 1);
-    threads.push_back(start_thread("redlease-notify", [self = shared_from_this()] { self->work(); }));
+    std::list<std::jthread> added(1);
+    added.front() =
+        start_thread("redlease-notify", [self = shared_from_this(), own = added.begin()] { self->work(own); });
+    threads.splice(threads.end(), added);
     ++free;
   }
 
-  void work() noexcept {
+  // `own` is this thread's element of `threads`.
+  void work(std::list<std::jthread>::iterator own) noexcept {
     std::unique_lock lock(mutex);
     for (;;) {
-      if (!ready() && !closing) posted.wait_for(lock, idle_timeout, [&] { return closing || ready(); });
-      if (!ready()) {
-        if (must_stay_in_reserve()) continue;
+      posted.wait_for(lock, idle_timeout, [&] { return closing || has_work(); });
+      if (can_call() || can_deliver()) {
+        --free;
+        notifier_thread = std::this_thread::get_id();
+        call_next(lock);
+        ++free;
+      } else if (has_callbacks()) {
+        posted.wait_until(lock, review_at);
+        if (has_callbacks() && review_limit()) prepare_batch();
+      } else if (!must_stay_in_reserve()) {
         break;
       }
-      --free;
-      notifier_thread = std::this_thread::get_id();
-      call_next(lock);
-      ++free;
     }
     --free;
-    const auto self = std::find_if(threads.begin(), threads.end(),
-                                   [](const auto& t) { return t.get_id() == std::this_thread::get_id(); });
-    // If this thread is no longer in the list, close() has taken its std::jthread and is responsible for joining it.
-    if (self == threads.end()) return;
+    if (closing) return;  // close() takes this thread's std::jthread, and joins it.
     // Each thread joins the one that ended before it, without the mutex: a thread's end destroys the program's
     // thread_local objects, which may take long.
-    std::jthread before = std::exchange(ended, std::move(*self));
-    threads.erase(self);
+    std::jthread before = std::exchange(ended, std::move(*own));
+    threads.erase(own);
     lock.unlock();
     join(before);
   }
 
-  // Runs the next queued call on this thread. At least one must be queued. If max_threads holds back all queued calls,
+  // Runs the next queued call on this thread. At least one must be queued. If max_calling holds back all queued calls,
   // only close() calls this function, and the limit is then ignored.
   void call_next(std::unique_lock<std::mutex>& lock) noexcept {
-    if (!stops.empty() && (stopping < max_threads || !ready())) {
-      call(lock, stopping, [loss_callback = stops.pop()]() mutable {
+    if (can_deliver() && !can_call()) {
+      in_delivery.take(events);
+      call(lock, delivering, [this] { in_delivery.deliver(*observer, server, events_until); });
+      return;
+    }
+    if (!stops.empty()) {
+      call(lock, calling, [loss_callback = stops.pop()]() mutable {
         loss_callback->stop();
         loss_callback.reset();
       });
-    } else if (!losses.empty() && (losing < max_threads || !ready())) {
-      call(lock, losing, [loss_callback = losses.pop()]() mutable {
+    } else {
+      call(lock, calling, [loss_callback = losses.pop()]() mutable {
         loss_callback->lose();
         // This may destroy what on_lost has captured, which has to happen before the mutex is locked again.
         loss_callback.reset();
       });
-    } else {
-      in_delivery.take(events);
-      call(lock, delivering, [this] { in_delivery.deliver(*observer, server, events_until); });
     }
+    ++returned;
   }
 
   void call(std::unique_lock<std::mutex>& lock, std::size_t& running, auto function) noexcept {
@@ -142,6 +181,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     (void)ensure_worker();
     lock.unlock();
     function();
+    pass_on_raised_signals();
     lock.lock();
     --running;
   }
@@ -167,6 +207,7 @@ bool Notifier::post(Calls& calls) noexcept {
   state_->stops.take(calls.stops);
   state_->losses.take(calls.losses);
   state_->events.take(calls.events);
+  if (state_->has_callbacks()) (void)state_->review_limit();
   return state_->ensure_worker();
 }
 
@@ -174,7 +215,7 @@ bool Notifier::is_callback_thread() noexcept { return notifier_thread == std::th
 
 bool Notifier::is_caught_up() const noexcept {
   const std::scoped_lock lock(state_->mutex);
-  return !state_->ready() && state_->stopping + state_->losing + state_->delivering == 0;
+  return !state_->has_work() && state_->calling + state_->delivering == 0;
 }
 
 void Notifier::close(Deadline events_until) noexcept {
@@ -186,14 +227,14 @@ void Notifier::close(Deadline events_until) noexcept {
   state->closing = true;
   state->posted.notify_all();
   for (;;) {
-    std::vector<std::jthread> threads = std::exchange(state->threads, {});
+    std::list<std::jthread> threads = std::exchange(state->threads, {});
     std::jthread last = std::exchange(state->ended, {});
     if (!threads.empty() || last.joinable()) {
       lock.unlock();
       for (std::jthread& thread : threads) join(thread);
       join(last);
       lock.lock();
-    } else if (!state->stops.empty() || !state->losses.empty() || state->can_deliver()) {
+    } else if (state->has_work()) {
       // Calls remain for which no thread could be started, so the closing thread runs them itself.
       state->call_next(lock);
     } else {

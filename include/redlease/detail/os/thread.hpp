@@ -54,6 +54,11 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
+// raise() signals only the calling thread, so it has no effect on one that blocks the signal. This function sends such
+// pending signals to the whole process instead, if they are among those that programs use to shut down or reload. It
+// leaves the others alone, since the SIGPIPE of a failed write, for example, would end the process.
+void pass_on_raised_signals() noexcept;
+
 // Returns the exception for a thread that could not be started. That of std::jthread does not say what has failed.
 std::system_error no_thread(const char* name, std::error_code);
 

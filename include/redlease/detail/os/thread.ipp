@@ -1,5 +1,8 @@
 #include "redlease/detail/os/thread.hpp"
 
+#include <unistd.h>
+
+#include <ctime>
 #include <string>
 
 namespace redlease::inline v0::detail {
@@ -7,7 +10,30 @@ namespace {
 
 thread_local ThreadCleanup thread_cleanup = nullptr;
 
+// Removes a pending signal. Returns false if it was sent to the whole process, and another thread has taken it since.
+bool take_pending_signal(int signal) noexcept {
+  sigset_t one;
+  sigemptyset(&one);
+  sigaddset(&one, signal);
+#ifdef __APPLE__
+  // macOS has no sigtimedwait(). There a pending signal belongs to one thread, so sigwait() returns at once.
+  return ::sigwait(&one, &signal) == 0;
+#else
+  const timespec no_wait{};
+  return ::sigtimedwait(&one, nullptr, &no_wait) == signal;
+#endif
+}
+
 }  // namespace
+
+// sigpending() also lists the signals of the whole process. Each is taken before it is sent, so it still arrives once.
+void pass_on_raised_signals() noexcept {
+  sigset_t pending;
+  if (::sigpending(&pending) != 0) return;
+  for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
+    if (sigismember(&pending, signal) == 1 && take_pending_signal(signal)) ::kill(::getpid(), signal);
+  }
+}
 
 void set_thread_cleanup(ThreadCleanup cleanup) noexcept { thread_cleanup = cleanup; }
 

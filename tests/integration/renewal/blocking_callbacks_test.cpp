@@ -1,0 +1,69 @@
+// Tests that callbacks which block delay no others, and that quick ones share a few threads.
+#include <deque>
+#include <functional>
+#include <set>
+#include <stop_token>
+
+#include "framework/fixtures/each_backend.hpp"
+
+namespace redlease::each_backend {
+namespace {
+
+void nothing() {}
+
+// Has guards that are all lost at the same moment.
+struct ManyCallbacks : OneServer {
+  void hold(int count, const std::function<void()>& on_stop, const std::function<void()>& on_lost) {
+    for (int i = 0; i < count; ++i) {
+      const LeaseOptions options{.ttl = 1s, .renew = false, .on_lost = [on_lost](LossCause) { on_lost(); }};
+      guards.emplace_back(memory, std::to_string(guards.size()), options);
+      stops.emplace_back(guards.back().stop_token(), on_stop);
+    }
+  }
+  void sleep_until_loss() { sleep_for(guards.back().deadline() - LeaseClock::now()); }
+
+  int begun{0};
+  std::set<std::thread::id> threads;
+  const Client memory{"memory:"};
+  std::deque<LeaseGuard> guards;
+  std::deque<std::stop_callback<std::function<void()>>> stops;
+};
+
+TEST_F(ManyCallbacks, BlockedCallbacksDelayNoOthers) {
+  const auto block = [this] {
+    ++begun;
+    sleep_for(3s);
+  };
+  hold(200, block, nothing);
+  hold(200, nothing, block);
+  sleep_until_loss();
+  sleep_for(50ms);
+  EXPECT_EQ(begun, 400);
+}
+
+TEST_F(ManyCallbacks, QuickCallbacksShareAFewThreads) {
+  const auto work_briefly = [this] {
+    ++begun;
+    threads.insert(std::this_thread::get_id());
+    sleep_for(200us);
+  };
+  hold(500, work_briefly, work_briefly);
+  sleep_until_loss();
+  sleep_for(50ms);
+  EXPECT_EQ(begun, 1'000);
+  EXPECT_LE(threads.size(), 32U);
+}
+
+TEST_F(ManyCallbacks, LaterLossDoesNotWaitForBlockedCallbacks) {
+  hold(200, nothing, [] { sleep_for(3s); });
+  sleep_for(100ms);
+  Deadline stopped_at = Deadline::max();
+  const auto note_time = [&] { stopped_at = LeaseClock::now(); };
+  hold(1, note_time, nothing);
+  sleep_until_loss();
+  sleep_for(50ms);
+  EXPECT_LT(stopped_at, guards.back().deadline() + 500us);
+}
+
+}  // namespace
+}  // namespace redlease::each_backend
