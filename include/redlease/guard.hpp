@@ -34,21 +34,19 @@ struct GuardState;
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
 ///
 /// **Callbacks.** At a loss, on_lost and stop callbacks run on threads that renew nothing, with no lock held. They may
-/// take long, acquire leases, and release or destroy guards and Clients. They delay no other lease, as long as fewer
-/// than 64 stop callbacks and fewer than 64 on_lost functions are running in one Client. If a callback calls fork(),
-/// the child must end in exec or _exit.
+/// take long, acquire leases, and release or destroy guards and Clients. While they block, the Client starts further
+/// threads for the callbacks of other leases. If a callback calls fork(), the child must end in exec or _exit.
 ///
-/// To shut the program down at a loss, let on_lost call `kill(getpid(), SIGTERM)`, which signals the whole process.
-/// `std::raise(SIGTERM)` does nothing on the library's threads, because it signals only the calling thread, and they
-/// block all signals except those of faults, such as SIGSEGV. If the program is PID 1 of a container, it must handle
-/// SIGTERM, because Linux otherwise discards the signal.
+/// To shut the program down at a loss, let on_lost call `std::raise(SIGTERM)`. The library's threads block that signal,
+/// and pass it on to the process when the callback has returned. They do the same for SIGINT, SIGHUP, SIGQUIT, SIGUSR1
+/// and SIGUSR2. If the program is PID 1 of a container, it must handle SIGTERM, because Linux otherwise discards it.
 ///
 /// A guard ends with release(), cancel(), an asynchronous release, an assignment to it, or its destructor. If it was
-/// lost before such a call began, on_lost has run when that returns, and it never runs later. The call waits for an
-/// on_lost that is running on another thread, even one that has released the guard, and otherwise calls on_lost itself.
-/// So on_lost must not wait for the thread that ends the guard, or lock a mutex that this thread holds. A loss that
-/// only the server's reply to the release shows does not call on_lost. The observers are told of it, and release()
-/// returns `not_held`.
+/// lost, on_lost has run when such a call returns, and it never runs later. The call waits for an on_lost that is
+/// running on another thread, even one that has released the guard, and otherwise calls on_lost itself. So on_lost must
+/// not wait for the thread that ends the guard, or lock a mutex that this thread holds. This includes a loss that only
+/// the server's reply to the release shows, unless the guard does not wait for that reply. After an asynchronous
+/// release, or a destructor without LeaseOptions::await_release, only the observers are told of such a loss.
 ///
 /// **Threads.** All const members may be called from several threads at once. The guard's own on_lost and stop
 /// callbacks may call them too, and release() or cancel(), while the work uses the guard or its owner ends it. These

@@ -1,7 +1,6 @@
 // Tests that each loss is reported once to on_lost and to the observers, even if the lease is released before anything
-// has noticed the loss. If only the reply to the release reveals the loss, on_lost is not called.
+// has noticed the loss, or if only the reply to the release reveals it.
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -63,33 +62,53 @@ TEST_F(LossAtRelease, EachEndOfAGuardCallsOnLostAfterAPause) {
   }
 }
 
-TEST_F(LossAtRelease, LossThatOnlyTheReplyShowsGoesToTheObserversAndTheOutcome) {
+TEST_F(LossAtRelease, LossThatOnlyTheReplyShowsIsToldBeforeTheReleaseReturns) {
   std::optional<LeaseGuard> gone = paused.acquire("a", options);
   break_lease("a");
   EXPECT_EQ(gone->release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(called, Causes{LossCause::gone});
   EXPECT_EQ(gone->loss(), LossCause::gone);
   EXPECT_EQ(gone->release(), ReleaseOutcome::not_held);
   gone.reset();
-  expect_only_observers_told(LossCause::gone);
+  expect_told_once(LossCause::gone);
 
   std::optional<Guard> taken = paused.acquire(multi_lease("a", "b"), options);
   break_lease("b");
   const LeaseGuard successor{other, "b"};
   taken.reset();
-  expect_only_observers_told(LossCause::taken);
+  expect_told_once(LossCause::taken);
   EXPECT_EQ(metrics->snapshot().lost_gone, 1U);
   EXPECT_EQ(metrics->snapshot().lost_taken, 1U);
   EXPECT_EQ(metrics->snapshot().hold_time.count, 3U);
 }
 
-TEST_F(LossAtRelease, OwnerMayEndAHeldGuardUnderTheMutexOfOnLostAfterARestart) {
-  std::mutex mutex;
-  options.on_lost = [&](LossCause) { EXPECT_TRUE(std::unique_lock(mutex, std::try_to_lock)) << "lock() would hang"; };
+TEST_F(LossAtRelease, DestructorCallsOnLostAfterARestart) {
   std::optional<LeaseGuard> guard = paused.acquire("a", options);
   servers.primary().restart(sim::Node::Data::lost);
   sleep_for(1s);
-  const std::scoped_lock lock(mutex);
   ASSERT_TRUE(guard->held());
+  guard.reset();
+  expect_told_once(LossCause::gone);
+}
+
+TEST_F(LossAtRelease, AssignmentCallsOnLostBeforeTheNewLeaseMovesIn) {
+  std::optional<LeaseGuard> guard;
+  options.on_lost = [&](LossCause cause) {
+    EXPECT_EQ(guard->key().str(), "a");
+    EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);
+    called.push_back(cause);
+  };
+  guard = paused.acquire("a", options);
+  break_lease("a");
+  *guard = other.acquire("b");
+  EXPECT_TRUE(guard->held());
+  expect_told_once(LossCause::gone);
+}
+
+TEST_F(LossAtRelease, LossThatAQueuedReleaseShowsGoesOnlyToTheObservers) {
+  options.await_release = false;
+  std::optional<LeaseGuard> guard = paused.acquire("a", options);
+  break_lease("a");
   guard.reset();
   expect_only_observers_told(LossCause::gone);
 }

@@ -123,8 +123,8 @@ class Round {
     EXPECT_FALSE(has_ended_) << name_ << ": the guard's end has not waited for on_lost";
   }
 
-  // Each thread calls this before it ends the guard. on_lost is promised only for a loss that came before the first
-  // of these calls.
+  // Each thread calls this before it ends the guard. The release may be queued, so on_lost is certain only for a loss
+  // that came before the first of these calls.
   void note_end_begins(const Guard& guard) {
     const bool is_lost = guard.loss().has_value();
     const bool is_first = !has_end_begun_.exchange(true, std::memory_order_relaxed);

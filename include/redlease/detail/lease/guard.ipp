@@ -40,14 +40,14 @@ const GuardState& name_to_blame(const GuardState& first) noexcept {
   return first;
 }
 
-// Ends a guard for its destructor, and returns its state. Returns null if a callback has taken that state away.
-std::unique_ptr<GuardState> end_for_destructor(Guard& guard, GuardState& first) noexcept {
+// Ends a guard for its destructor or an assignment, and releases its leases unless that is to be queued. Returns false
+// if a callback has taken the guard's state away.
+bool end_guard(GuardState& first) noexcept {
   const GuardEnd end(first);
-  if (end.is_state_gone()) return nullptr;
+  if (end.is_state_gone()) return false;
   if (!first.queues_release && !first.in_forked_child()) (void)release_all(first, ReleasedBy::destructor);
   end.call_missed_on_lost();
-  if (end.is_state_gone()) return nullptr;
-  return GuardState::take(guard);
+  return !end.is_state_gone();
 }
 
 // Destroys the state of a guard that has ended, or queues the releases that are still to be sent.
@@ -83,18 +83,18 @@ Guard& Guard::operator=(Guard&& other) noexcept {
   if (const GuardState* const first = first_) stop_work(*first);
   Guard incoming(std::move(other));
   if (GuardState* const first = first_) {
-    const GuardEnd end(*first);
-    end.call_missed_on_lost();
-    if (end.is_state_gone()) return *this;  // on_lost may have destroyed this guard, so `incoming` is released
+    if (!end_guard(*first)) return *this;  // on_lost may have destroyed this guard, so `incoming` is released
   }
-  const Guard before(std::move(*this));  // its destructor releases the old leases when this function returns
+  const Guard before(std::move(*this));  // its destructor disposes of the old state when this function returns
   first_ = GuardState::take(incoming).release();
   return *this;
 }
 
 Guard::~Guard() {
   // This is a loop because a callback may assign new leases to this guard.
-  while (GuardState* const first = first_) dispose_of_names(end_for_destructor(*this, *first));
+  while (GuardState* const first = first_) {
+    if (end_guard(*first)) dispose_of_names(GuardState::take(*this));
+  }
 }
 
 bool Guard::owns() const& noexcept {

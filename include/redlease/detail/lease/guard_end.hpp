@@ -25,24 +25,22 @@ class GuardEnd {
   // must then leave the guard's state alone.
   bool is_state_gone() const noexcept { return shared_ && shared_->guard_end.moves != moves_before_; }
 
-  // If the guard was lost before its end began, calls on_lost on this thread, unless it has been called before. After a
-  // pause of the process, the work often notices a loss and ends the guard before any background thread has run.
-  //
-  // A loss that only the release's reply shows gets no such call. The work is over by then, and its owner may be
-  // holding a lock that on_lost takes, or may already have destroyed what on_lost uses.
+  // If the guard is lost, calls on_lost on this thread, unless it has been called before. Call it after the release,
+  // because for short work often only its reply shows a loss. And after a pause of the process, the work often notices
+  // a loss and ends the guard before any background thread has run.
   void call_missed_on_lost() const noexcept {
-    if (missed_) missed_->lose_at_release(cause_);
+    if (owing_on_lost_ != nullptr && !is_state_gone()) call_on_lost_if_lost(*owing_on_lost_);
   }
 
  private:
   void wait_for_callbacks(GuardState& first) noexcept;
   void wait_for_on_lost(GuardState& first) const noexcept;
-  void find_missed_loss(const GuardState& first) noexcept;
+  static void call_on_lost_if_lost(const GuardState& first) noexcept;
 
   std::shared_ptr<LossCallback> shared_;  // that of the guard's first name, or null if the guard has no callbacks
   unsigned moves_before_{0};
-  std::shared_ptr<LossCallback> missed_;  // that of the first name that was lost
-  LossCause cause_{};
+  // The guard's first name, if it has an on_lost and this is its first end. A later end must not call on_lost.
+  const GuardState* owing_on_lost_{nullptr};
   std::unique_lock<std::recursive_mutex> lock_;  // declared after `shared_`, which keeps the mutex alive
 };
 

@@ -30,7 +30,7 @@ void GuardEnd::wait_for_callbacks(GuardState& first) noexcept {
   if (!lock_) lock_.lock();
   if (is_state_gone()) return;
   const bool had_begun = std::exchange(shared_->guard_end.has_begun, true);
-  if (!had_begun && shared_->has_on_lost()) find_missed_loss(first);
+  if (!had_begun && shared_->has_on_lost()) owing_on_lost_ = &first;
 }
 
 // The renewals end first, so that an on_lost that hangs cannot keep the guard's other names busy for ever.
@@ -44,12 +44,12 @@ void GuardEnd::wait_for_on_lost(GuardState& first) const noexcept {
   }
 }
 
-void GuardEnd::find_missed_loss(const GuardState& first) noexcept {
+void GuardEnd::call_on_lost_if_lost(const GuardState& first) noexcept {
   for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
     const std::optional<LossCause> cause = name->loss();
     if (!cause) continue;
-    missed_ = name->entry.loss_callback;
-    cause_ = *cause;
+    const std::shared_ptr<LossCallback> loss_callback = name->entry.loss_callback;
+    loss_callback->lose_at_release(*cause);
     return;
   }
 }
