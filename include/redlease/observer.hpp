@@ -65,11 +65,13 @@ struct Event {
   /// For `renewed`: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
   /// It is about the ttl once the deadline is the end of LeaseOptions::max_hold.
   std::chrono::nanoseconds slack{};
-  /// For `wait_ended`: how many attempts the wait took. For the events of run_once(): RunRecord::attempt.
+  /// For `wait_ended`, and for `busy` during a wait: how many attempts the wait has made. For the events of run_once():
+  /// RunRecord::attempt.
   unsigned attempts{};
   std::uint64_t count{};  ///< for `dropped`: how many events were not reported
   /// Why something has failed, or why the lease was lost. If a stop request has ended an acquire, the code is
-  /// Errc::cancelled, even if the outcome is `unknown`.
+  /// Errc::cancelled, even if the outcome is `unknown`. `busy` has an error only if the key is no lease and never
+  /// expires, and then not for the attempts of a wait that merely find this again.
   const Error* error{nullptr};
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};
@@ -141,10 +143,10 @@ class REDLEASE_EXPORT Logger final : public Observer {
  public:
   /// How much an event matters.
   enum class Level : std::uint8_t {
-    debug,    ///< renewals, waits, connections and withdrawals that went well, and run_skipped
+    debug,    ///< renewals, waits, connections and withdrawals that went well, a wait's repeated busy, and run_skipped
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
-    warning,  ///< failures, waits that ran out, stop_requested, polling, eviction_risk, tls_reload_failed, stalled,
-              ///< dropped
+    warning,  ///< failures, waits that ran out, a key that never expires, stop_requested, polling, eviction_risk,
+              ///< tls_reload_failed, stalled, dropped
     error,    ///< a lease was lost
   };
   /// Writes one line. It is called from several threads at once. Exceptions are ignored. The Logger's destructor may

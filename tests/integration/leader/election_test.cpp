@@ -1,6 +1,7 @@
 // Tests leader election with run_as_leader(), and what followers see through watch_leader() and current_leader().
 #include <stop_token>
 #include <utility>
+#include <vector>
 
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/servers/raw_client.hpp"
@@ -158,6 +159,39 @@ TEST_F(ElectionAtServer, TermThatEndsBeforeItsWorkCallsNoWorkAndWaivesMinHold) {
   const Client logged(url, {.observer = std::make_shared<Logger>(resign_at_grant, Logger::Level::debug)});
   run_as_leader(logged, "leader", {.min_hold = 60s}, resign.get_token(), [](auto&&...) { ADD_FAILURE(); });
   EXPECT_TRUE(client.inspect("leader").value().holders.empty());
+}
+
+// Lets a candidate wait for a minute, and returns what its Logger has written at the default level.
+std::vector<std::string> log_of_standby(const std::string& url) {
+  std::vector<std::string> lines;
+  const auto write = [&](Logger::Level level, std::string_view line) {
+    if (line.starts_with("busy")) lines.push_back(fmt::format("{} {}", to_string(level), line));
+  };
+  const Client logged(url, {.quarantine = 0ms, .observer = std::make_shared<Logger>(write)});
+  const std::jthread candidate([&](const std::stop_token& stop) {
+    run_as_leader(logged, "leader", {}, stop, [](auto&&...) { ADD_FAILURE(); });
+  });
+  sleep_for(1min);
+  return lines;
+}
+
+TEST_P(Election, StandbyLogsOnceThatTheLeaseIsBusy) {
+  const LeaseGuard leader{other, "leader"};
+  const std::vector<std::string> lines = log_of_standby(url);
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_TRUE(lines[0].starts_with("info busy"));
+}
+
+TEST_P(Election, StandbyWarnsOnceOfAKeyThatNeverExpires) {
+  if (GetParam() == "memory") return;  // It stores nothing but leases.
+  for (std::size_t shard = 0; shard < servers.shards(); ++shard) {
+    if (servers.has_hosted(shard, "leader"))
+      RawClient("redis://" + servers.primary(shard).address()).set("leader", "1583100000.25");
+  }
+  const std::vector<std::string> lines = log_of_standby(url);
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_TRUE(lines[0].starts_with("warning busy"));
+  EXPECT_TRUE(contains(lines[0], "never expires"));
 }
 
 TEST_F(ElectionAtServer, WrongPasswordIsThrown) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "framework/process/children.hpp"
+#include "framework/servers/raw_client.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 
@@ -59,6 +60,15 @@ class LoggerRepeats : public ::testing::Test {
       },
       Logger::Level::warning);
 };
+
+TEST_F(LoggerRepeats, TriesOfAKeyThatNeverExpiresAreCounted) {
+  const RedisServer server;
+  RawClient(server.unix_url()).set("lock", "1583100000.25");
+  const Client client(server.url(), {.observer = logger});
+  for (int i = 0; i < 10; ++i) (void)client.try_acquire("lock");
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_NE(lines[0].find("never expires"), std::string::npos);
+}
 
 TEST_F(LoggerRepeats, FirstFailureIsLoggedAtOnceAndRepeatsWithAnyEventAfterTheInterval) {
   fail_renewal(R"(renew "a": no reply for 9 ms)");

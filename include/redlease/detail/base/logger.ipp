@@ -72,6 +72,9 @@ Logger::Level level_of(const Event& event) noexcept {
   if (event.kind == Event::Kind::release_failed && event.loss) return Logger::Level::debug;
   // A program that stops its own wait needs no warning.
   if (event.error != nullptr && event.error->code == Errc::cancelled) return Logger::Level::info;
+  if (event.kind == Event::Kind::busy && event.error != nullptr) return Logger::Level::warning;
+  // A wait can ask many times a second, and a standby waits for ever.
+  if (event.kind == Event::Kind::busy && event.attempts > 1) return Logger::Level::debug;
   if (event.kind == Event::Kind::wait_ended && event.error != nullptr) {
     const bool has_stood_by = event.standby && event.outcome == AcquireOutcome::busy;
     return has_stood_by ? Logger::Level::info : Logger::Level::warning;
@@ -79,13 +82,13 @@ Logger::Level level_of(const Event& event) noexcept {
   return event_row(event.kind).level;
 }
 
-// Whether this is a warning that an outage causes for every request. The Logger writes the first such warning, and only
-// counts the repeats.
+// Whether this is a warning that an outage, or a key that never expires, causes for every request. The Logger writes
+// the first such warning, and only counts the repeats.
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
   using enum Event::Kind;
-  constexpr std::array kinds{unknown,        unavailable,     wait_ended,    renew_failed,
-                             release_failed, withdraw_failed, connect_failed};
+  constexpr std::array kinds{busy,         unknown,        unavailable,     wait_ended,
+                             renew_failed, release_failed, withdraw_failed, connect_failed};
   return std::ranges::find(kinds, event.kind) != kinds.end();
 }
 

@@ -359,7 +359,14 @@ const Error* Wait::mark_as_stopped(Acquisition& outcome) const noexcept {
 void Wait::report_attempt(Acquisition& outcome) const noexcept {
   (void)mark_as_stopped(outcome);
   Event event{.key = context_.key.str(), .elapsed = now() - step_begun_, .error = error_in(outcome)};
+  Error never_expires;
   if (const Busy* const busy = std::get_if<Busy>(&outcome)) {
+    if (may_wait()) event.attempts = attempts_;
+    const Busy* const before = std::get_if<Busy>(&latest_);
+    if (busy->may_be_data && (before == nullptr || !before->may_be_data)) {
+      never_expires = busy_error(*busy, context_, share_);
+      event.error = &never_expires;
+    }
     const std::string_view who = busy->holder;
     event.kind = Event::Kind::busy;
     event.holder = who.substr(0, who.find(' '));
