@@ -588,6 +588,23 @@ mutant 'the end of a guard waits for the release of a stop callback' lease/guard
   renewal_test ReleaseByCallback.ReleaseWaitsForThatOfAStopCallback
 mutant 'the end of a guard stops the renewals before it waits' lease/guard_end.ipp '/renewer().unregister/d' \
   renewal_test ReleaseByCallback.NothingIsRenewedWhileTheOwnerWaitsForOnLost
+mutant 'on_lost is called if only the release shows the loss' lease/guard.ipp \
+  '/^  end.call_missed_on_lost();/d; s/^  if (!first.queues_release/end.call_missed_on_lost(); &/' \
+  renewal_virtual_test LossAtRelease.DestructorCallsOnLostAfterARestart 3
+mutant 'callbacks that block get further threads' background/notifier.ipp 's/are_blocked = returned < batch_size/are_blocked = false/' \
+  renewal_virtual_test ManyCallbacks.BlockedCallbacksDelayNoOthers
+mutant 'callbacks that return get no further threads' background/notifier.ipp 's/are_blocked = returned < batch_size/are_blocked = true/' \
+  renewal_virtual_test ManyCallbacks.QuickCallbacksShareAFewThreads
+mutant 'a signal that a callback raises is passed on' background/notifier.ipp '/pass_on_raised_signals();/d' \
+  process_test ThreadSignals.SignalsThatAStopCallbackRaisesReachSigwait
+mutant 'the SIGPIPE of a callback is not passed on' os/thread.ipp 's/{SIGTERM, /{SIGPIPE, SIGTERM, /' \
+  process_test ThreadSignals.SigpipeOfACallbackIsNotPassedOn
+mutant 'a standby logs only its first attempt' base/logger.ipp '/event.attempts > 1/d' \
+  leader_virtual_test Election.StandbyLogsOnceThatTheLeaseIsBusy/server
+mutant 'a key that never expires is a warning' base/logger.ipp '/Kind::busy && event.error != nullptr/d' \
+  leader_virtual_test Election.StandbyWarnsOnceOfAKeyThatNeverExpires/server
+mutant 'a wait warns only once of a key that never expires' lease/wait.ipp 's/ || !before->may_be_data/ || true/' \
+  leader_virtual_test Election.StandbyWarnsOnceOfAKeyThatNeverExpires/server
 mutant 'the end of a guard comes before the new lease is assigned' lease/guard.ipp 's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/' \
   renewal_test Ends/OwnerAndOnLost.OwnerEndsFirstWhileOnLostRuns/assignment1
 
@@ -597,7 +614,7 @@ stressed 'the end of a guard waits for an on_lost that has released it' lease/gu
 stressed 'the end of a guard waits for the on_lost of each name' lease/guard_end.ipp 's/loss_callback->cancel();/shared_->cancel();/'
 stressed 'the end of a guard comes before the new lease is assigned' lease/guard.ipp \
   's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/'
-stressed 'on_lost has run when the release returns' lease/guard_end.ipp '/missed_ = name->entry/d'
+stressed 'on_lost has run when the release returns' lease/guard_end.ipp '/loss_callback->lose_at_release/d'
 stressed 'on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
 stressed 'a queued release is sent' lease/async_release.ipp 's/co_await name_->lease.send_release(releasing_)/{ReleaseOutcome::released}/'
 
@@ -823,6 +840,26 @@ mutant 'an acknowledgement counts only from a server that has the lease' backend
   failover_virtual_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
+mutant 'a renewal restores no key at a server that has confirmed the lease' backend/quorum/quorum_renew.ipp \
+  's/(grant.confirmed & only(server)) == 0/true/' \
+  quorum_virtual_test QuorumLateRenewal.ReleasedLeaseStaysFreeAfterTheReleaseOfAFormerHolder
+mutant 'a renewal restores the key at a quarantined server' backend/quorum/quorum_renew.ipp 's/ || nodes_.quarantined(server, now)//' \
+  quorum_virtual_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
+script 'quorum: a server names its higher fence even if it may not restore the lease' quorum/renew \
+  's/^if meta.fence > fence then/if meta.fence > fence and now_us <= tonumber(not_after_us) then/' \
+  quorum_virtual_test QuorumRepairByHand.OneRenewalRestoresTheKeyAfterARivalsGrant
+mutant 'a server that lacks the key no longer counts as confirmed' backend/quorum/quorum_renew.ipp \
+  's/if (!Ballot::is_failure(vote))/if (vote == Ballot::Vote::yes)/' \
+  quorum_virtual_test QuorumWithMinorityDown.KeyThatOneServerHasLostIsRestored/3
+mutant 'a server whose reply is not read no longer counts as confirmed' backend/quorum/quorum_grants.ipp 's/confirmed = servers;/confirmed |= servers;/' \
+  quorum_virtual_test QuorumRepairByHand.OneRenewalRestoresTheKeyAtAnyServer
+mutant 'a second request restores a key that a confirmed server has lost' backend/quorum/quorum_renew.ipp \
+  's/std::max(fence, to_fence(other_fence))/to_fence(other_fence)/' \
+  quorum_virtual_test QuorumRepairByHand.OneRenewalRestoresTheKeyAtAnyServer
+mutant 'a release is not repeated for a renewal that restores nothing' backend/quorum/quorum_renew.ipp 's/ & restoring_//' \
+  quorum_virtual_test QuorumLateRenewal.ReleaseIsNotRepeatedForARenewalThatCannotRestoreTheKey
+mutant 'the last repeat of a release revokes no token' backend/quorum/quorum_release.ipp 's/if (!earlier.empty() && /&false \&\& /' \
+  quorum_virtual_test QuorumLateRenewal.RepeatedReleaseOfTheHolderBeforeLetsNoRepairThrough
 mutant 'a late refusal withdraws nothing after a later renewal' backend/quorum/quorum_renew.ipp 's/ && !superseded//' \
   quorum_virtual_test QuorumRenewalLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
 mutant 'a late refusal withdraws the lease from the minority' backend/quorum/quorum_renew.ipp \
@@ -1194,7 +1231,7 @@ mutant 'a release that times out at one server of a quorum is repeated there' ba
   quorum_virtual_test QuorumReleaseRetry.ReleaseThatTimesOutAtOneServerIsRepeatedThere
 mutant 'a server at which a renewal has restored the key does not confirm the lease' backend/quorum/quorum_renew.ipp \
   's/return quarantined ? Ballot::Vote::yes : Ballot::Vote::no/return Ballot::Vote::yes/' \
-  quorum_virtual_test QuorumGuard.LeaseForgottenByMajorityIsLostAndNotRestored
+  quorum_virtual_test QuorumLateRenewal.RestoredKeyDoesNotConfirmTheLease
 mutant 'a renewal that was stopped restores no key' backend/quorum/quorum_renew.ipp '/if (cancellation.stop.stop_requested()) return;/d' \
   quorum_virtual_test QuorumRenewal.StoppedRenewalRestoresNoKey
 mutant 'a name server that hangs does not hide a failover' route/sentinel/sentinels.ipp 's/watcher.address ? dns_refresh_timeout : //' \
@@ -1294,7 +1331,9 @@ simulated 'completion: a call completes only once' lease/async.hpp 's/std::move(
 simulated 'loss: on_lost is called' background/loss_callback.hpp 's/on_lost_(cause);//'
 simulated 'loss: on_lost is called only once' background/loss_callback.hpp 's/on_lost_(cause);/& &/'
 simulated 'loss: on_lost is called only once for several names' lease/guard_builder.ipp 's/if (armed->exchange(false))/if (armed->load())/'
-simulated 'loss: on_lost has run when the release returns' lease/guard_end.ipp '/missed_ = name->entry/d'
+simulated 'loss: on_lost has run when the release returns' lease/guard_end.ipp '/loss_callback->lose_at_release/d'
+simulated 'loss: a quorum waits for the replies that may show it' plan/quorum_round.ipp 's/may_reply = count(Vote::yes) + count(Vote::no)/may_reply = count(Vote::yes)/'
+simulated 'release: a late renewal revives no lease at a quorum' backend/quorum/quorum_renew.ipp 's/(grant.confirmed & only(server)) == 0/true/'
 simulated 'loss: observers are told only once' lease/lease_state.ipp 's/if (loss_reported || /if (/'
 simulated 'loss: observers are told of a loss that the release finds' lease/lease_state.ipp '/report_loss(begun)/d'
 simulated 'loss: a renewal does not shorten a Lease' lease/lease_state.ipp 's/std::max(old_deadline, /std::max(Deadline::min(), /'
