@@ -6,7 +6,7 @@
 -- `fence` is 0 if the lease must not be restored. `held_ms` is the time since the grant. `min_hold` is 'min_hold' if
 -- the key may remain after a release, and 'none' otherwise. The replies are:
 --   renewed, restored, gone, taken
---   late, now_us                    gone, and not_after_us has passed; the caller sends 0 to learn this without restoring
+--   late, now_us                    gone, and not_after_us has passed, or is 0 to forbid restoring it
 --   granted_since, now_us, fence    gone, and granted to another client since
 
 -- include lib/lease.lua

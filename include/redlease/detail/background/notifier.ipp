@@ -26,8 +26,7 @@ thread_local std::thread::id notifier_thread;
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds idle_timeout{1};
   // This many callbacks may run at a time. If fewer than that have returned after `patience`, the running ones count as
-  // blocked, and as many more may start. So 5,000 callbacks that block have all begun after about a third of a second,
-  // whereas any number of quick ones needs no further threads.
+  // blocked, and as many more may start. So any number of quick callbacks needs no further threads.
   static constexpr std::size_t batch_size = 16;
   static constexpr std::chrono::milliseconds patience{1};
 

@@ -85,13 +85,13 @@ struct RenewalJudge {
 // to guard against that. The recording is done in a destructor, because the renewing coroutine can be cancelled.
 class QuorumBackend::RenewalInFlight {
  public:
-  RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests) noexcept
-      : backend_(backend), token_(token), requests_(requests) {}
+  RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests,
+                  const ServerSet& restoring) noexcept
+      : backend_(backend), token_(token), requests_(requests), restoring_(restoring) {}
   RenewalInFlight(const RenewalInFlight&) = delete;
   RenewalInFlight& operator=(const RenewalInFlight&) = delete;
   ~RenewalInFlight() { record(); }
 
-  void on_restoring(std::size_t server) noexcept { restoring_ |= only(server); }
   void record() const noexcept { on_unanswered(requests_.unanswered() & restoring_, requests_.refused_after()); }
   void on_unanswered(ServerSet servers, Deadline refused_after) const noexcept {
     if (servers != 0) backend_.grants_.on_unanswered(token_, servers, refused_after, backend_.loop().cached_now());
@@ -101,7 +101,7 @@ class QuorumBackend::RenewalInFlight {
   QuorumBackend& backend_;
   const std::string_view token_;
   const FanOut& requests_;
-  ServerSet restoring_{0};
+  const ServerSet& restoring_;  // the servers whose request may recreate the key
 };
 
 void QuorumBackend::connect_early(std::string_view) {
@@ -124,20 +124,21 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
 
   const Deadline begun = loop().cached_now();
   const Deadline counted_from = servers_[0].lease_time();
-  const Command command{
-      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_early = request.is_early};
-  FanOut requests(servers_, command, cancellation);
-  RenewalInFlight in_flight(*this, request.token, requests);
+  ServerSet restoring = 0;
   const auto encode = [&](Encoder& out, std::size_t server) {
     const Deadline now = loop().cached_now();
     Repair repair{grant.fence, std::nullopt};
     // A server in quarantine has restarted, perhaps since it confirmed the lease.
     if ((grant.confirmed & only(server)) == 0 || nodes_.quarantined(server, now)) {
       repair.until = cancellation.deadline;
-      in_flight.on_restoring(server);
+      restoring |= only(server);
     }
     encode_quorum_renew(out, retention_, request, grant, repair, now);
   };
+  const Command command{
+      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_early = request.is_early};
+  FanOut requests(servers_, command, cancellation);
+  const RenewalInFlight in_flight(*this, request.token, requests, restoring);
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());
   RenewalJudge replies{servers_, grants_, request.token, grant.fence};

@@ -1643,7 +1643,7 @@ inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease
 -- `fence` is 0 if the lease must not be restored. `held_ms` is the time since the grant. `min_hold` is 'min_hold' if
 -- the key may remain after a release, and 'none' otherwise. The replies are:
 --   renewed, restored, gone, taken
---   late, now_us                    gone, and not_after_us has passed; the caller sends 0 to learn this without restoring
+--   late, now_us                    gone, and not_after_us has passed, or is 0 to forbid restoring it
 --   granted_since, now_us, fence    gone, and granted to another client since
 
 )lua" REDLEASE_LUA_LEASE R"lua(
@@ -1676,7 +1676,7 @@ write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "f85911ed729fc362ec5b0e35d986aea9d3be8d8c";
+inline constexpr std::string_view quorum_renew_sha = "9a128648d0c51bc041e9c64b472eb122c66253c4";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
