@@ -81,6 +81,7 @@ struct Url {
     }
     url.hosts = take(text.find_first_of("/?"), 0);
     url.path = take(text.find('?'), 0);
+    if (text == "?") return url;  // some programs write the '?' even if they have no parameters
     while (!text.empty()) {
       text.remove_prefix(1);
       const std::string item = take(text.find('&'), 0);
@@ -146,7 +147,8 @@ struct Url {
   // comma ends the URL only if a known scheme and "://" follow it.
   static std::string_view take_first(std::string_view& list) noexcept {
     const auto begins_url = [](std::string_view text) {
-      const auto end = text.find("://");
+      constexpr std::size_t longest_scheme = 32;  // a longer search would make a list of many hosts slow
+      const auto end = text.substr(0, longest_scheme).find("://");
       return end != text.npos && parse_scheme(text.substr(0, end));
     };
     auto end = list.find(',');

@@ -250,7 +250,7 @@ script 'a waiter that leaves the queue removes its heartbeat' lib/queue "/'HDEL'
 # --- Inspecting ---
 script 'an inspection of the holders reads no entry of the queue' common/inspect "s/ or scope == 'holders'//" \
   waiting_test QueueCost.AskingForTheLeaderRunsSameCommandsFor2And200Waiters
-mutant 'watch_leader asks only for the holder' lease/leader.ipp 's/InspectScope::holders/InspectScope::all/' \
+mutant 'watch_leader asks only for the holder' lease/leader.ipp 's/full_key, InspectScope::holders/full_key, InspectScope::all/' \
   waiting_test QueueCost.AskingForTheLeaderRunsSameCommandsFor2And200Waiters
 script 'inspect leaves out a waiter whose heartbeat has run out' common/inspect 's/ or now_ms > alive_until_ms//' \
   waiting_test QueueDeadWaiters.InspectLeavesOutDeadWaitersAndRemovesNone

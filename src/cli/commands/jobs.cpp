@@ -6,8 +6,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/base/exit_code.hpp"
-#include "cli/base/flags.hpp"
 #include "cli/base/quantity.hpp"
 #include "cli/base/table.hpp"
 #include "cli/commands/once.hpp"
@@ -39,22 +37,6 @@ Cell missed_cell(const JobStatus& status) {
 }
 
 }  // namespace
-
-Jobs last_runs(const Client& client, const std::set<std::string>& names, const std::stop_token& stop) {
-  Jobs jobs;
-  for (const std::string& name : names) {
-    if (stop.stop_requested()) break;
-    const auto run = last_run(client, name);
-    if (run.has_value()) {
-      if (run.value()) jobs.emplace(name, *run.value());
-    } else if (run.error().code == Errc::not_a_lease) {
-      print_error(printable(user_message(run.error())));
-    } else {
-      throw failure(run.error());
-    }
-  }
-  return jobs;
-}
 
 std::vector<std::string> job_lines(const Jobs& jobs, std::size_t width, const Screen& screen) {
   constexpr std::size_t utc_columns = 20;  // the width of a time such as "2027-03-28T03:00:00Z"

@@ -1,10 +1,8 @@
 #pragma once
-// A job is work that runs once per period, and the server keeps a record of its last run. These functions read such
-// records and format them. The commands `ls` and `show` call them on the main thread.
+// A job is work that runs once per period, and the server keeps a record of its last run. These functions format such
+// records. The commands `ls` and `show` call them on the main thread.
 #include <cstddef>
 #include <map>
-#include <set>
-#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -17,10 +15,6 @@ namespace redlease::cli {
 
 /// The last run of each job, by name.
 using Jobs = std::map<std::string, RunRecord>;
-
-/// Reads the last run of each named job from the server. A name without a record is left out, and a malformed record is
-/// reported on stderr. Returns early if a stop is requested. Throws Failure if a request fails.
-Jobs last_runs(const Client&, const std::set<std::string>& names, const std::stop_token&);
 
 /// Formats the jobs as a table. The lines have no line ends, and are at most `width` columns wide unless `width` is 0.
 std::vector<std::string> job_lines(const Jobs&, std::size_t width, const Screen&);

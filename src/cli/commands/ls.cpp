@@ -66,10 +66,10 @@ Listing find_listing(const Context& context, const std::string& pattern, bool al
     job_names.insert(*name);
     add(look_at(client, {*name}, stop));
   } else {
-    scan_leases(context, client, pattern, all ? KeyFilter::all : KeyFilter::ours_and_jobs, stop, add);
+    scan_leases(context, client, pattern, all ? KeyFilter::all : KeyFilter::ours_and_jobs, stop, Deadline::max(), add);
   }
   std::erase_if(job_names, [&](const std::string& name) { return !found.leases.contains(name); });
-  if (!context.on_quorum()) found.jobs = last_runs(client, job_names, stop);
+  if (!context.on_quorum()) found.jobs = last_runs(client, {job_names.begin(), job_names.end()}, stop);
   std::erase_if(found.leases,
                 [&](const auto& lease) { return !is_listed(lease.second, all) && !found.jobs.contains(lease.first); });
   return found;

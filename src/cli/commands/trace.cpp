@@ -72,11 +72,11 @@ std::string title_of(const Context& context, const TraceInput& given) {
 // later one fails with a permanent error.
 Timeline follow(const Context& context, const TraceInput& given, const StopOnSignal& signals) {
   Client client = context.client();
-  Follower follower(context, client, given.keys, given.pattern);
   TimelineBuilder builder;
   std::set<std::string> seen;
   bool failing = false;
   const Deadline begun = LeaseClock::now(), end = deadline_in(given.length, begun);
+  Follower follower(context, client, given.keys, given.pattern, end);
   const auto time = [&](Deadline at) { return std::chrono::floor<Millis>(std::clamp(at, begun, end) - begun); };
   for (bool first = true; signals.signal() == 0; first = false) {
     const Deadline round = LeaseClock::now();

@@ -25,7 +25,7 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
   const StopOnSignal signals;
   Client client = context.client();
   const Deadline end = deadline_in(limit);
-  const auto inspect = [&] { return detail::inspect_holders(client, key); };
+  const auto inspect = [&] { return detail::inspect_name(client, key, detail::InspectScope::summary); };
   std::optional<Progress> progress(std::in_place, context, key, inspect);
   // Polls faster at first, for leases that end soon, and later once a second.
   for (Millis backoff = 50ms;; backoff = std::min<Millis>(backoff * 2, 1'000ms)) {

@@ -71,10 +71,10 @@ int follow_leases(const Context& context, const WatchInput& given) {
   const std::stop_callback on_signal(signals.token(), [&] { stop.request_stop(); });
   const auto exit_code = [&] { return signals.signal() != 0 ? 128 + signals.signal() : number(Exit::ok); };
   Client client = context.client();
-  Follower follower(context, client, {}, given.pattern);
+  const Deadline end = deadline_in(given.limit);
+  Follower follower(context, client, {}, given.pattern, end);
   WatchedLeases known;
   std::unique_ptr<View> view;
-  const Deadline end = deadline_in(given.limit);
   for (;;) {
     const Deadline begun = LeaseClock::now();
     try {

@@ -26,7 +26,17 @@ constexpr std::size_t max_keys = 100'000;
 constexpr Millis longest_scan{5'000};
 constexpr std::size_t batch = 5'000;
 
-// Lists the string keys under the prefix. The Probe keeps the result, so that both checks share one scan.
+// If another program's long keys make the page too large for a reply, this lowers `size` and asks again.
+std::optional<Reply> scan_page(Probe& probe, const std::string& cursor, const std::string& pattern, int& size) {
+  for (;; size /= 4) {
+    auto reply = probe.ask_for(Reply::Kind::array,
+                               {"SCAN", cursor, "MATCH", pattern, "COUNT", std::to_string(size), "TYPE", "string"});
+    if (reply || !probe.had_bad_reply() || size < 4) return reply;
+  }
+}
+
+// Lists the string keys under the prefix, except those too long for a lease. The Probe keeps the result, so that both
+// checks share one scan.
 std::optional<Probe::Keys> scan(Probe& probe) {
   if (probe.keys) return probe.keys;
   Probe::Keys scanned;
@@ -34,9 +44,9 @@ std::optional<Probe::Keys> scan(Probe& probe) {
   const std::string pattern = glob_escaped(probe.context().prefix()) + "*";
   const Deadline end = deadline_in(longest_scan);
   std::string cursor = "0";
+  int page_size = 1'000;
   do {
-    auto reply =
-        probe.ask_for(Reply::Kind::array, {"SCAN", cursor, "MATCH", pattern, "COUNT", "1000", "TYPE", "string"});
+    auto reply = scan_page(probe, cursor, pattern, page_size);
     if (!reply) return std::nullopt;
     if (reply->elements != 2 || reply->items[0].kind != Reply::Kind::text ||
         reply->items[1].kind != Reply::Kind::array) {
@@ -44,7 +54,10 @@ std::optional<Probe::Keys> scan(Probe& probe) {
       return std::nullopt;
     }
     cursor = reply->items[0].text;
-    for (std::size_t i = 0; i < reply->items[1].elements; ++i) seen.insert(std::move(reply->items[1].items[i].text));
+    for (std::size_t i = 0; i < reply->items[1].elements; ++i) {
+      std::string& key = reply->items[1].items[i].text;
+      if (key.size() <= LeaseKey::max_size || lease_of_helper(key)) seen.insert(std::move(key));
+    }
   } while (cursor != "0" && seen.size() < max_keys && LeaseClock::now() < end && !probe.stop().stop_requested());
   scanned.complete = cursor == "0";
   scanned.names.assign(seen.begin(), seen.end());

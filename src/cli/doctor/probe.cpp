@@ -150,8 +150,11 @@ std::vector<QueryResult> Probe::ask_all(const std::vector<Words>& commands) {
       // The connection was closed, and all replies are lost. Repeat the commands singly to find which one caused that.
       one_by_one = true;
     } else {
-      set_last_error(fmt::format("the connection was closed after {}", commands[next].front()));
+      const bool is_bad_reply = replies.error().code == Errc::bad_reply;
+      set_last_error(is_bad_reply ? user_message(replies.error())
+                                  : fmt::format("the connection was closed after {}", commands[next].front()));
       last_error_.hung_up = true;
+      last_error_.is_bad_reply = is_bad_reply;
       results[next++].hung_up = true;
     }
   }

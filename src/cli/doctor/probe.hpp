@@ -145,7 +145,9 @@ class Probe {
   const std::optional<TimeSample>& first_time() const { return first_time_; }
 
   const std::string& last_error() const { return last_error_.why; }
-  void set_last_error(std::string why) { last_error_ = {std::move(why), {}, {}}; }
+  void set_last_error(std::string why) { last_error_ = {std::move(why), {}}; }
+  /// Whether the cause of last_error() is a reply that could not be read, as one that is too large.
+  bool had_bad_reply() const { return last_error_.is_bad_reply; }
   /// An `unknown` verdict with last_error() as the reason, and the missing ACL rule if that is the cause. `before` is
   /// put in front of the reason.
   Verdict unknown(const std::string& before = {}) const;
@@ -191,6 +193,7 @@ class Probe {
     std::string why;
     std::string rule;  // the missing ACL rule, if the command was denied
     bool hung_up{false};
+    bool is_bad_reply{false};
   };
 
   void require_unused_scratch();

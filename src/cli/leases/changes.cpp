@@ -1,8 +1,20 @@
 #include "cli/leases/changes.hpp"
 
+#include <unordered_set>
+
 #include "cli/leases/holders.hpp"
 
 namespace redlease::cli {
+namespace {
+
+// A grant is known by its fence. Holders without one cannot be told apart.
+std::unordered_set<FencingToken> fences_of(const std::vector<LeaseInfo::Holder>& holders) {
+  std::unordered_set<FencingToken> fences;
+  for (const LeaseInfo::Holder& holder : holders) fences.insert(own_fence(holder));
+  return fences;
+}
+
+}  // namespace
 
 std::string_view name_of(ChangeKind kind) noexcept {
   switch (kind) {
@@ -20,15 +32,16 @@ std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Milli
   const LeaseInfo free;
   const LeaseInfo& last = before != nullptr ? *before : free;
   const std::vector<LeaseInfo::Holder> previous = holders_of(last), current = holders_of(now);
+  const auto previous_fences = fences_of(previous), current_fences = fences_of(current);
   std::vector<Change> out;
   for (const LeaseInfo::Holder& holder : previous) {
-    if (has_grant(current, holder)) continue;
+    if (current_fences.contains(own_fence(holder))) continue;
     const bool expired = holder.remaining && elapsed >= *holder.remaining;
     out.push_back({expired ? ChangeKind::expired : ChangeKind::released, holder, last.waiters});
   }
   const bool exclusive = !is_shared(last) && !is_shared(now);
   for (const LeaseInfo::Holder& holder : current) {
-    if (has_grant(previous, holder)) continue;
+    if (previous_fences.contains(own_fence(holder))) continue;
     if (exclusive && !out.empty() && out.back().kind == ChangeKind::released) {
       out.back() = {ChangeKind::handed_over, holder, now.waiters, previous.front()};
     } else {

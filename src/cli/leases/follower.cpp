@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "cli/base/glob.hpp"
@@ -11,8 +12,8 @@
 namespace redlease::cli {
 
 Follower::Follower(const Context& context, Client& client, const std::vector<std::string>& names,
-                   const std::optional<std::string>& pattern)
-    : context_(context), client_(client), named_(names.begin(), names.end()), pattern_(pattern) {
+                   const std::optional<std::string>& pattern, Deadline end)
+    : context_(context), client_(client), end_(end), named_(names.begin(), names.end()), pattern_(pattern) {
   context.require_server();
   if (pattern) {
     if (auto name = glob_literal(*pattern)) {
@@ -27,11 +28,20 @@ Follower::Follower(const Context& context, Client& client, const std::vector<std
 void Follower::find(const std::stop_token& stop) {
   const Deadline begun = LeaseClock::now();
   for (const std::string& name : free_) followed_.erase(name);
-  scan_leases(context_, client_, *pattern_, KeyFilter::ours, stop, [&](const std::vector<Look>& looks) {
+  const auto follow = [&](const std::vector<Look>& looks) {
     for (const Look& look : looks) {
       if (look.info && (is_ours(*look.info) || look.info->waiters > 0)) followed_.insert(look.key);
     }
-  });
+  };
+  // Even the shortest watch should see the leases of a server that is far away.
+  constexpr Millis time_for_first_scan(1'000);
+  const bool is_first = next_find_ == Deadline::min();
+  const Deadline end = is_first ? std::max(end_, begun + time_for_first_scan) : end_;
+  const bool is_complete = scan_leases(context_, client_, *pattern_, KeyFilter::ours, stop, end, follow);
+  if (is_first && !is_complete && !stop.stop_requested()) {
+    print_error(fmt::format("--for was over before all keys at {} had been scanned, so leases may be missing",
+                            context_.server()));
+  }
   const Deadline ended = LeaseClock::now();
   // Scans are costly for the server, so pause long enough that they take only a twentieth of the time.
   next_find_ = ended + 19 * (ended - begun);
@@ -44,7 +54,7 @@ std::vector<Look> Follower::round(const std::stop_token& stop) {
   for (const Look& look : looks) {
     const bool free = !look.info || (!look.info->held && look.info->waiters == 0);
     if (free && !named_.contains(look.key)) free_.push_back(look.key);
-    if (!look.info && named_.contains(look.key) && !stop.stop_requested()) {
+    if (!look.info && named_.contains(look.key)) {
       throw Failure(Exit::not_a_lease, "not_a_lease",
                     fmt::format("{} at {} holds data that is not a lease", printable(look.key), context_.server()));
     }

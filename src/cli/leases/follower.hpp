@@ -15,8 +15,9 @@ namespace redlease::cli {
 /// Repeatedly inspects the keys that the user has named, and those that match a pattern and are held or waited for.
 class Follower {
  public:
-  /// A pattern without wildcards is treated as a name.
-  Follower(const Context&, Client&, const std::vector<std::string>& names, const std::optional<std::string>& pattern);
+  /// A pattern without wildcards is treated as a name. A scan that is still running at `end` is cut short.
+  Follower(const Context&, Client&, const std::vector<std::string>& names, const std::optional<std::string>& pattern,
+           Deadline end);
 
   /// Inspects all followed keys once. Before that it may scan for new keys that match the pattern, but so rarely that
   /// scans take at most a twentieth of the time. Throws Failure.
@@ -27,6 +28,7 @@ class Follower {
 
   const Context& context_;
   Client& client_;
+  const Deadline end_;
   std::set<std::string> named_, followed_;
   std::vector<std::string> free_;  // keys that match the pattern and were last seen free; the next scan drops them
   std::optional<std::string> pattern_;

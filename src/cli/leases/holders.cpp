@@ -34,10 +34,6 @@ std::optional<FencingToken> sole_fence(const LeaseInfo& info) noexcept {
   return fence;
 }
 
-bool has_grant(const std::vector<LeaseInfo::Holder>& holders, const LeaseInfo::Holder& grant) {
-  return std::ranges::find(holders, own_fence(grant), own_fence) != holders.end();
-}
-
 PermitUse permit_use(const LeaseInfo& info) {
   PermitUse use;
   for (const LeaseInfo::Holder& holder : holders_of(info)) {

@@ -28,8 +28,6 @@ std::vector<LeaseInfo::Holder> holders_of(const LeaseInfo&);
 FencingToken own_fence(const LeaseInfo::Holder&) noexcept;
 /// Returns the fence of the only holder. It is empty if there are several or none, or if the holder has no fence.
 std::optional<FencingToken> sole_fence(const LeaseInfo&) noexcept;
-/// Whether the list has a holder with the same fence as this one. Holders without a fence cannot be told apart.
-bool has_grant(const std::vector<LeaseInfo::Holder>&, const LeaseInfo::Holder&);
 
 /// How many permits all holders of a name have together, and which limit applies to them.
 struct PermitUse {

@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <optional>
 #include <thread>
 #include <unordered_set>
 #include <utility>
 
 #include "cli/base/exit_code.hpp"
+#include "cli/base/flags.hpp"
 #include "cli/base/glob.hpp"
 #include "cli/base/output.hpp"
 #include "cli/base/text.hpp"
@@ -19,6 +19,7 @@
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/base/mutex.hpp"
+#include "redlease/detail/lease/inspect.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 
@@ -30,7 +31,6 @@ using namespace std::chrono_literals;
 
 constexpr auto reply_limit = 5'000ms;  // the timeout for one page of a scan
 constexpr int max_keys = 500, min_keys = 4;
-constexpr std::size_t looks_at_once = 8;
 
 Failure refused(const Reply& reply, const Context& context, std::string_view command) {
   const std::string_view word = reply.first_word();
@@ -148,8 +148,9 @@ std::optional<std::string> lease_of(std::string_view key, std::string_view suffi
 
 using Page = std::function<void(std::vector<Look>)>;
 
-void scan_server(const Context& context, const std::string& pattern, KeyFilter wanted, const std::stop_token& stop,
-                 const Page& page) {
+// Returns whether the scan has reached its last page.
+bool scan_server(const Context& context, const std::string& pattern, KeyFilter wanted, const std::stop_token& stop,
+                 Deadline end, const Page& page) {
   const std::string& prefix = context.prefix();
   std::string match = glob_escaped(prefix + glob_head(pattern)) + "*";
   // Ask only for the helper keys that redlease stores beside a lease, so that the server does not send all keys of the
@@ -164,8 +165,8 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
   };
   Pass pass(context, match, stop);
   std::vector<std::string> keys, others, names, jobs;
-  for (bool more = true; more && !stop.stop_requested();) {
-    more = pass.page(keys);
+  while (!stop.stop_requested() && LeaseClock::now() < end) {
+    const bool more = pass.page(keys);
     others.clear();
     names.clear();
     jobs.clear();
@@ -186,7 +187,9 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
     std::vector<Look> looks = pass.inspect(names);
     for (Look& look : looks) look.is_job = std::ranges::find(jobs, look.key) != jobs.end();
     page(std::move(looks));
+    if (!more) return true;
   }
+  return false;
 }
 
 }  // namespace
@@ -198,8 +201,8 @@ std::optional<std::string> lease_of_helper(std::string_view key) {
   return std::nullopt;
 }
 
-void scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
-                 const std::stop_token& stop, const Page& found) {
+bool scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
+                 const std::stop_token& stop, Deadline end, const Page& found) {
   // The names that the Client has inspected, so that none is inspected twice. A name is added only after its inspection
   // has succeeded. If the inspection fails during one server's scan, another server's scan must try it again.
   std::unordered_set<std::string> answered;
@@ -227,10 +230,7 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     answered.insert(to_ask.begin(), to_ask.end());
   };
   const auto servers = all_servers(context);
-  if (servers.size() == 1) {
-    scan_server(*servers.front(), pattern, wanted, stop, page);
-    return;
-  }
+  if (servers.size() == 1) return scan_server(*servers.front(), pattern, wanted, stop, end, page);
   // In a quorum, a lease is on a majority of the servers, so any majority finds it. We do not wait for the slowest
   // servers. In a cluster, each lease is on one node, so all must answer.
   std::size_t missing = context.on_cluster() ? servers.size() : servers.size() / 2 + 1;
@@ -240,12 +240,13 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
   std::optional<Failure> first_failure;
   const auto scan = [&](const Context& server) {
     try {
-      scan_server(server, pattern, wanted, enough.get_token(), [&](std::vector<Look> looks) {
-        const MutexLock lock(mutex);
-        if (!enough.stop_requested()) page(std::move(looks));
-      });
+      const bool is_complete =
+          scan_server(server, pattern, wanted, enough.get_token(), end, [&](std::vector<Look> looks) {
+            const MutexLock lock(mutex);
+            if (!enough.stop_requested()) page(std::move(looks));
+          });
       const MutexLock lock(mutex);
-      if (enough.stop_requested()) return;
+      if (!is_complete || enough.stop_requested()) return;
       --missing;
       if (missing == 0) enough.request_stop();
     } catch (const Failure& failure) {
@@ -257,35 +258,35 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
   for (const auto& server : servers) scans.emplace_back(scan, std::cref(*server));
   scans.clear();  // joins the threads
   if (missing > 0 && first_failure) throw *std::move(first_failure);
+  return missing == 0;
 }
 
 std::vector<Look> look_at(Client& client, const std::vector<std::string>& names, const std::stop_token& stop) {
+  auto found = inspect_all(client, names, stop);
+  if (stop.stop_requested()) return {};
+  if (!found.has_value()) throw failure(found.error());
   std::vector<Look> looks;
-  for (const std::string& name : names) looks.push_back({name, {}, {}});
-  std::atomic<std::size_t> next{0};
-  Mutex mutex;
-  std::optional<Error> error;  // the first error that any thread has met
-  const auto work = [&] {
-    for (std::size_t i = next++; i < looks.size() && !stop.stop_requested(); i = next++) {
-      const Deadline before = LeaseClock::now();
-      auto info = client.inspect(looks[i].key);
-      looks[i].margin = (LeaseClock::now() - before) / 2;
-      looks[i].at = before + looks[i].margin;
-      if (info.has_value()) {
-        looks[i].info = std::move(info).value();
-      } else if (info.error().code != Errc::not_a_lease) {
-        next = looks.size();  // makes all threads stop
-        const MutexLock lock(mutex);
-        if (!error) error = info.error();
-      }
-    }
-  };
-  std::vector<std::jthread> helpers;
-  for (std::size_t i = 1; i < std::min(looks_at_once, names.size() / 4); ++i) helpers.emplace_back(work);
-  work();
-  helpers.clear();  // joins the threads
-  if (error) throw failure(*error);
+  for (TimedInspection& each : found.value()) {
+    const LeaseClock::duration margin = (each.answered - each.asked) / 2;
+    looks.push_back({names[looks.size()], each.asked + margin, std::move(each.info), margin});
+  }
   return looks;
+}
+
+std::map<std::string, RunRecord> last_runs(const Client& client, const std::vector<std::string>& names,
+                                           const std::stop_token& stop) {
+  const auto runs = last_run_of_all(client, names, stop);
+  if (!runs.has_value()) throw failure(runs.error());
+  std::map<std::string, RunRecord> jobs;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const Result<std::optional<RunRecord>>& run = runs.value()[i];
+    if (!run.has_value()) {
+      print_error(printable(user_message(run.error())));
+    } else if (run.value()) {
+      jobs.emplace(names[i], *run.value());
+    }
+  }
+  return jobs;
 }
 
 }  // namespace redlease::cli

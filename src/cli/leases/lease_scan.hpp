@@ -4,6 +4,7 @@
 // and the queue of waiters. The functions block their caller, and join any threads that they start.
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "cli/input/context.hpp"
+#include "redlease/once.hpp"
 
 namespace redlease::cli {
 
@@ -25,22 +27,28 @@ enum class KeyFilter : std::uint8_t {
 struct Look {
   std::string key;
   Deadline at;                    ///< the approximate time of the reply
-  std::optional<LeaseInfo> info;  ///< empty if the key holds data that is not a lease, or a stop was requested
+  std::optional<LeaseInfo> info;  ///< empty if the key holds data that is not a lease
   LeaseClock::duration margin{};  ///< set by look_at(): the server read the key within this time of `at`
   bool is_job{false};             ///< whether scan_leases() has found a once-per-period job with this name
 };
 
-/// Inspects all names, several in parallel. Returns the results in the order of the names. Throws Failure.
+/// Inspects all names, many in parallel. Returns the results in the order of the names, or none if a stop is requested.
+/// Throws Failure.
 std::vector<Look> look_at(Client&, const std::vector<std::string>& names, const std::stop_token&);
+
+/// Reads the last run of each named job, many in parallel. A name without a record is left out, and a malformed record
+/// is reported on stderr. Throws Failure if a request fails or a stop is requested.
+std::map<std::string, RunRecord> last_runs(const Client&, const std::vector<std::string>& names,
+                                           const std::stop_token&);
 
 /// Finds the leases under the context's prefix that match `pattern` (see glob.hpp), and passes them to `page` in
 /// batches. Their names come without the prefix, and may come more than once. `page` may be called on other threads,
-/// but never on two at once. Throws Failure.
+/// but never on two at once. Returns false if a stop request or `end` has cut the scan short. Throws Failure.
 ///
 /// On a cluster, it scans every primary, and leaves out names that cannot be leased there. On a quorum, it scans a
 /// majority of the servers, and asks `client` about each name that it finds.
-void scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
-                 const std::function<void(std::vector<Look>)>& page);
+bool scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
+                 Deadline end, const std::function<void(std::vector<Look>)>& page);
 
 /// Returns the lease K that a helper key such as K:lease:meta or K:{K}lease:meta belongs to, or nothing for other keys.
 std::optional<std::string> lease_of_helper(std::string_view key);

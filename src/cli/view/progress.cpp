@@ -56,6 +56,8 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
     line += "free, but not granted yet";
   } else if (info.may_be_data) {
     line += "this key may be data, and never expires. Find out which program writes it";
+  } else if (info.holders.empty()) {
+    line += "held by hundreds of readers or holders of permits, or more";
   } else if (is_shared(info)) {
     line += "held by " + holders_summary(info);
   } else {

@@ -1,6 +1,7 @@
 #include "cli/view/timeline.hpp"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "cli/leases/holders.hpp"
@@ -25,6 +26,23 @@ std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fenc
       std::ranges::find_if(now.holders, [&](const LeaseInfo::Holder& holder) { return holder.fence > last_fence; });
   return next != now.holders.end() ? next->held_for : std::nullopt;
 }
+
+// Spreads the spans of one process over tracks. The spans must come in the order of their starts.
+class TrackChooser {
+ public:
+  // Returns the first track that is free when the span begins, or else `new_track`.
+  std::size_t place(const Span& span, std::size_t new_track) {
+    while (!busy_until_.empty() && busy_until_.begin()->first <= span.from)
+      free_.insert(busy_until_.extract(busy_until_.begin()).mapped());
+    const std::size_t track = free_.empty() ? new_track : free_.extract(free_.begin()).value();
+    busy_until_.emplace(span.to, track);
+    return track;
+  }
+
+ private:
+  std::multimap<Millis, std::size_t> busy_until_;
+  std::set<std::size_t> free_;
+};
 
 }  // namespace
 
@@ -128,16 +146,16 @@ KeyTimeline TimelineBuilder::timeline_of(const std::string& key, Seen seen, Mill
     return std::tuple(one.second.from, one.second.to, one.first, one.second.held);
   });
   KeyTimeline out{key, {}, std::move(seen.unseen), std::move(seen.silent)};
+  std::map<std::string, TrackChooser> tracks_of;
   for (const auto& one : seen.ended_spans) {
     const std::string& who = one.first;
     Span span = one.second;
     // The estimated time of an expiry can lie slightly after the end of the trace.
     span.to = std::min(span.to, length);
     span.from = std::min(span.from, span.to);
-    auto track = std::ranges::find_if(
-        out.tracks, [&](const Track& other) { return other.who == who && other.spans.back().to <= span.from; });
-    if (track == out.tracks.end()) track = out.tracks.insert(track, Track{who, {}});
-    track->spans.push_back(span);
+    const std::size_t track = tracks_of[who].place(span, out.tracks.size());
+    if (track == out.tracks.size()) out.tracks.push_back({who, {}});
+    out.tracks[track].spans.push_back(span);
   }
   return out;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <map>
 
 #include "cli/base/output.hpp"
 #include "cli/base/participant.hpp"
@@ -150,9 +151,7 @@ class Drawing {
 
   // A participant has the same colour under every key.
   std::size_t colour_of(const std::string& who) {
-    auto found = std::ranges::find(participants_, who);
-    if (found == participants_.end()) found = participants_.insert(found, who);
-    return static_cast<std::size_t>(found - participants_.begin()) % colours.size();
+    return participants_.try_emplace(who, participants_.size()).first->second % colours.size();
   }
 
   double draw_key(const KeyTimeline& key, double y) {
@@ -241,7 +240,7 @@ class Drawing {
   const Caption& caption_;
   const Millis length_;
   std::string body_;
-  std::vector<std::string> participants_;
+  std::map<std::string, std::size_t> participants_;  // numbered in the order in which they are drawn
 };
 
 }  // namespace

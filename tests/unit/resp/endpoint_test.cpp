@@ -188,7 +188,7 @@ TEST(Endpoint, InvalidUrlsAreRejectedWithReason) {
            {std::string("redis://h\0x", 10), "space, a line end or a control"},
            {"redis://h/2?db=1", "different databases"},
            {"redis://h/1?timeout=5", "unknown parameter 'timeout'"},
-           {"redis://h/1?", "empty key"},
+           {"redis://h/1?&", "empty key"},
            {"unix:///s?dB=1", "unknown parameter 'dB'"},
            {"unix:///s?db=1&x=2", "unknown parameter 'x'"},
            {"unix:///s?db=1&db=1", "db twice"},

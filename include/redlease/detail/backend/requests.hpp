@@ -135,6 +135,9 @@ enum class InspectScope : std::uint8_t {
   // The inspection need not read the entries of the queue, so a server's work is the same for any number of waiters.
   // LeaseInfo::waiting may then be empty, and LeaseInfo::waiters may include waiters that have died.
   holders,
+  // Like `holders`, but the server's work has a bound for any number of shares too. If a name has more than a few
+  // hundred, only LeaseInfo::held is set. That counts shares which have expired, until the next sweep or the key's end.
+  summary,
 };
 
 // Whether a release or withdrawal with this outcome leaves nothing on the server.

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 #include "redlease/detail/base/address_text.hpp"
 #include "redlease/detail/base/number.hpp"
+#include "redlease/detail/base/stray_characters.hpp"
 #include "redlease/detail/base/tls_support.hpp"
 #include "redlease/url.hpp"
 
@@ -187,7 +188,9 @@ void read_tcp(const Url& url, ServerConfig& endpoint) {
 // Reads a list of the form host[:port],host[:port] into `servers`. `port` is the default port, and the servers use TLS
 // if the endpoint `of` does.
 void read_hosts(std::string_view list, std::uint16_t port, const ServerConfig& of, std::vector<ServerConfig>& servers) {
+  constexpr std::size_t max_hosts = 1'000;  // the most nodes that a cluster is meant to have
   while (!list.empty()) {
+    if (servers.size() == max_hosts) refuse(fmt::format("it names more than {} hosts; a few are enough", max_hosts));
     const auto comma = std::min(list.find(','), list.size());
     ServerConfig& server = servers.emplace_back();
     server.kind = of.kind;
@@ -262,6 +265,7 @@ ServerConfig detail::parse_server(std::string_view url) {
   if (url.empty()) refuse("it is empty");
   const auto unfit = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; };
   if (std::ranges::any_of(url, unfit)) refuse("it holds a space, a line end or a control character");
+  if (const auto stray = stray_characters_in(url)) refuse(fmt::format("it {}", *stray));
 
   if (is_quorum(url)) refuse_here("quorum: names several servers, and here only one can be used");
   if (url.starts_with("memory:")) refuse_here("memory: names no server, and here one is needed");

@@ -39,13 +39,6 @@ Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name,
   return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, cancellation); });
 }
 
-Result<LeaseInfo> inspect_name(const Client& client, const LeaseKey& name, InspectScope scope) {
-  const std::shared_ptr<Core> core = Core::of(client);
-  const std::string key = core->full_name(name.str());
-  const Cancellation cancellation = core->call_cancellation();
-  return core->run([&](Backend& backend) { return backend.inspect(key, scope, cancellation); });
-}
-
 }  // namespace
 
 Client::Client(std::string_view url, const ClientOptions& options)
@@ -88,10 +81,6 @@ Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOpt
 }
 
 Result<LeaseInfo> Client::inspect(const LeaseKey& name) const { return inspect_name(*this, name, InspectScope::all); }
-
-Result<LeaseInfo> detail::inspect_holders(const Client& client, const LeaseKey& name) {
-  return inspect_name(client, name, InspectScope::holders);
-}
 
 Result<bool> Client::break_lease(const LeaseKey& key, BreakMode mode) const {
   return break_grant(core_, key, std::nullopt, mode);

@@ -79,7 +79,7 @@ void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions optio
 }
 
 Result<std::optional<Leader>> current_leader(const Client& client, const LeaseKey& key) {
-  const Result<LeaseInfo> info = inspect_holders(client, key);
+  const Result<LeaseInfo> info = inspect_name(client, key, InspectScope::holders);
   if (!info.has_value()) return info.error();
   return leader_in(info.value());
 }

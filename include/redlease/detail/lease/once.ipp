@@ -70,11 +70,7 @@ OnceResult detail::run_job(const Client& client, const LeaseKey& key, const Once
 Result<std::optional<RunRecord>> last_run(const Client& client, const LeaseKey& name) {
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = job_key(*core, name);
-  const Result<RecordReply> found = request_record(*core, {key}, core->call_cancellation());
-  if (!found.has_value()) return named("inspect", key, found.error());
-  std::optional<JobRecord> record = decode_record(found.value());
-  if (!record) return named("inspect", key, unreadable_record(*core, found.value()));
-  return std::optional<RunRecord>(std::move(record->last_run));
+  return last_run_in(*core, key, request_record(*core, {key}, core->call_cancellation()));
 }
 
 Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {

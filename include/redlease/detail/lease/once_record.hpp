@@ -3,9 +3,11 @@
 // access it with these helpers, which block the calling thread.
 #include <fmt/format.h>
 
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/lease/core.hpp"
@@ -35,6 +37,15 @@ inline Error unreadable_record(const Core& core, const RecordReply& reply) {
                     core.server)};
   }
   return {Errc::not_a_lease, fmt::format("the record of its last run at {} is malformed. Reset it", core.server)};
+}
+
+// Turns the reply to a read of a job's record into the result of last_run().
+inline Result<std::optional<RunRecord>> last_run_in(const Core& core, std::string_view key,
+                                                    const Result<RecordReply>& found) {
+  if (!found.has_value()) return named("inspect", key, found.error());
+  std::optional<JobRecord> record = decode_record(found.value());
+  if (!record) return named("inspect", key, unreadable_record(core, found.value()));
+  return std::optional<RunRecord>(std::move(record->last_run));
 }
 
 inline bool must_stop(const Guard& guard) { return !guard.held() || guard.stop_token().stop_requested(); }

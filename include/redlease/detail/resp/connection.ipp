@@ -42,6 +42,12 @@ std::uint64_t next_connection_id() noexcept {
   return ++last;
 }
 
+std::string why_broken(const ReplyReader& reader, std::string_view server) {
+  if (reader.is_over_raised_limit())
+    return fmt::format("{} sent {}, which is the limit for one reply", server, reader.last_error());
+  return fmt::format("{} sent an invalid reply ({}). Is it a Redis or Valkey server?", server, reader.last_error());
+}
+
 }  // namespace
 
 // Commands are numbered from a random start. The numbers serve as request IDs, so a reply that a proxy delivers to the
@@ -260,10 +266,7 @@ void Connection::parse(std::string_view bytes) {
     switch (reader_.next()) {
       case ReplyReader::State::needs_more: return;
       case ReplyReader::State::ready: on_reply(reader_.reply()); break;
-      case ReplyReader::State::broken:
-        close({Errc::bad_reply, fmt::format("{} sent an invalid reply ({}). Is it a Redis or Valkey server?", server_,
-                                            reader_.last_error())});
-        return;
+      case ReplyReader::State::broken: close({Errc::bad_reply, why_broken(reader_, server_)}); return;
     }
   }
 }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/stray_characters.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -26,10 +27,17 @@ std::string hint(const ServerConfig& to) {
 }
 
 // Advice for a refused login. It must not repeat the URL's user, which may be a password that lacks its colon.
-std::string_view login_advice(const ServerConfig& to) noexcept {
-  if (to.credential_cache || to.password) return "Check user, password and the user's ACL";
-  return "The URL has a user but no password. A password needs a colon before it, as in ':PASSWORD@host' or "
-         "'USER:PASSWORD@host'";
+std::string login_advice(const ServerConfig& to) {
+  if (!to.credential_cache && !to.password) {
+    return "The URL has a user but no password. A password needs a colon before it, as in ':PASSWORD@host' or "
+           "'USER:PASSWORD@host'";
+  }
+  std::string advice = "Check user, password and the user's ACL";
+  if (const auto stray = stray_characters_in(to.password.value_or("")))
+    advice += fmt::format(". The password {}", *stray);
+  if (!to.user.empty() && to.user != "default")
+    advice += ". A server that has only a password needs no user name, so leave that out, as in ':PASSWORD@host'";
+  return advice;
 }
 
 // Returns a warning if the reply to INFO shows that the server may evict keys. A missing maxmemory counts as a risk,

@@ -21,7 +21,7 @@ struct Reply {
   enum class Kind : std::uint8_t { nil, integer, text, status, error, array };
   Kind kind{Kind::nil};
   long long integer{0};
-  std::string text;          // a text or status, which may be any bytes, or an error, which has been made printable()
+  std::string text;          // a text or status, which may be any bytes, or an error, made printable() and cut short
   std::vector<Reply> items;  // the elements of an array, possibly followed by leftovers of an earlier reply
   std::size_t elements{0};   // the size of an array: only this many of `items` are valid
 
@@ -98,6 +98,9 @@ class ReplyReader {
 
   // Returns whether all bytes that were passed to feed() have been parsed into complete replies.
   bool empty() const noexcept { return bytes_ == 0; }
+
+  // Whether a reply has exceeded even the raised limit of bytes. A correct server can send such a reply.
+  bool is_over_raised_limit() const noexcept { return byte_limit_ > max_bytes && bytes_ > byte_limit_; }
 
   // Why the reader is broken.
   const std::string& last_error() const noexcept { return last_error_; }

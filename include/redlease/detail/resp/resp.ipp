@@ -33,6 +33,16 @@ char* put_word(char* to, std::string_view word) noexcept {
   return std::copy_n("\r\n", 2, to);
 }
 
+// Escapes a server's error, and cuts out the middle of a long one. The end is kept, because an error inside a script
+// ends with its line. Each part is escaped again, since the cut may split a character.
+std::string error_for_messages(std::string_view error) {
+  constexpr std::size_t head = 1'200, tail = 200;
+  std::string text = printable(error);
+  if (text.size() <= head + tail) return text;
+  const std::string_view whole = text;
+  return fmt::format("{} … {}", printable(whole.substr(0, head)), printable(whole.substr(whole.size() - tail)));
+}
+
 // The most memory of an array that is kept for a later reply. Each element keeps the memory of all that it has ever
 // held, so without a limit, replies of different shapes would add up for as long as their connection is open.
 constexpr std::size_t max_reused_memory = std::size_t{64} * 1024;
@@ -99,8 +109,8 @@ struct ReplyBuilder {
       default: return nullptr;
     }
     reply->text.append(bytes, size);  // the text is empty here, and append() is faster than assign()
-    // Many messages quote a server's error. It is escaped here, so that none of them can forget to do that.
-    if (reply->is_error()) reply->text = printable(reply->text);
+    // Many messages quote a server's error. It is prepared here, so that none of them can forget to do that.
+    if (reply->is_error()) reply->text = error_for_messages(reply->text);
     return reply;
   }
 

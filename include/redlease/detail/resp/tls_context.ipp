@@ -20,6 +20,7 @@
 #include <fmt/format.h>
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/base/process_wide.hpp"
+#include "redlease/detail/base/stray_characters.hpp"
 #include "redlease/detail/os/file.hpp"
 #include "redlease/detail/resp/openssl_use.hpp"
 
@@ -27,13 +28,31 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr std::size_t max_tls_contexts = 32;
+// Each new connection reads the files again. A bundle of all public authorities has about 0.2 MiB.
+constexpr off_t max_tls_file_mib = 16;
 
 Error no_context() {
   return {Errc::tls_failed, fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message())};
 }
 
+// If the file is in an encoding that OpenSSL would not name in its error, returns what is wrong with it.
+std::optional<std::string_view> wrong_encoding_of(const std::string& path) {
+  struct stat status {};
+  if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return std::nullopt;
+  const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::array<char, 4> head{};
+  if (::read(file.get(), head.data(), head.size()) != std::ssize(head)) return std::nullopt;
+  if (looks_like_utf16({head.data(), head.size()})) return "it is saved as UTF-16. Save it as UTF-8 or ASCII";
+  // DER begins with the tag of a sequence. Then comes a length of several bytes, or of one byte and an integer's tag.
+  const bool is_der = head[0] == 0x30 && (static_cast<unsigned char>(head[1]) > 0x80 || head[2] == 0x02);
+  if (is_der) return "it is binary (DER or PKCS #12). Convert it to PEM, as with `openssl x509 -inform DER -in FILE`";
+  return std::nullopt;
+}
+
 Error unusable_file(std::string_view what, const std::string& file) {
-  return {Errc::tls_failed, fmt::format("{} '{}' cannot be used: {}", what, file, take_openssl_error().message())};
+  const std::string reason = take_openssl_error().message();
+  return {Errc::tls_failed,
+          fmt::format("{} '{}' cannot be used: {}", what, file, wrong_encoding_of(file).value_or(reason))};
 }
 
 Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& options,
@@ -108,6 +127,9 @@ TlsSource examine_source(const std::string& path) {
   // A pipe can be read only once, so it counts as unchanged for as long as it is the same pipe.
   if (!S_ISREG(status.st_mode)) return {path, static_cast<std::size_t>(status.st_ino)};
 
+  if (status.st_size > max_tls_file_mib << 20)
+    return {.path = path, .error = make_error_code(std::errc::file_too_large)};
+
   const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (file.get() < 0) return unreadable_source(path);
   std::array<char, 16'384> chunk;
@@ -169,6 +191,12 @@ Result<std::shared_ptr<const TlsContext>> load_tls_context(const TlsOptions& opt
   std::vector<TlsSource> sources;
   sources.reserve(paths.size());
   for (const std::string& path : paths) sources.push_back(examine_source(path));
+  for (const TlsSource& source : sources) {
+    if (source.error != std::errc::file_too_large) continue;
+    return Error{Errc::tls_failed,
+                 fmt::format("'{}' cannot be used: it is larger than {} MiB, the limit for a TLS file", source.path,
+                             max_tls_file_mib)};
+  }
   if (previous) {
     if (previous->sources == sources) return previous;
     if (std::optional<Error> error = lost_source(previous->sources, sources)) return *std::move(error);

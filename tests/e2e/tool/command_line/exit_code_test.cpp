@@ -79,6 +79,16 @@ TEST(ExitCode, ExitCodeShowsWhetherRenewalIsInDoubt) {
   expect_error(release.wait(Millis(15'000)), 69, "connect_failed");
 }
 
+TEST(ExitCode, AdviceOnTheTimeoutDependsOnTheCodeAlone) {
+  const auto has_advice = [](Errc code, const std::string& detail) {
+    return std::string_view(cli::failure({code, detail}).what()).ends_with("raise --op-timeout");
+  };
+  EXPECT_TRUE(has_advice(Errc::timed_out, "timed out looking up the key's node"));
+  EXPECT_TRUE(has_advice(Errc::unknown_outcome, "no reply"));
+  EXPECT_TRUE(has_advice(Errc::no_quorum, "1 of 3 servers answered"));
+  EXPECT_FALSE(has_advice(Errc::denied, "not in time"));
+}
+
 TEST(ExitCode, ExitCodeReportsNameUnknownToSentinels) {
   const ScriptedServer sentinel([](const ScriptedServer::Command&) { return "$-1\r\n"; });
   const std::string url = "redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";

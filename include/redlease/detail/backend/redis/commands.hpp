@@ -41,8 +41,10 @@ void encode_touch(Encoder&, std::string_view key, std::string_view token);
 // If `only` is set, the request breaks only the grant with that fence, and the BreakMode is ignored. The mode decides
 // only whether another library's lock may be broken, and such a lock has no fence that `only` could match.
 void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
-// Unless `large_reply` is true, the server lists at most a few hundred holders. If the name has more, the server lists
-// none, and has_too_many_shares() recognizes that reply.
+// Each share is six elements of a reply, and this many fit into a large one (ReplyReader::raise_size_limits).
+inline constexpr std::int64_t max_listed_shares = 87'000;
+// The server lists at most max_listed_shares holders, and unless `large_reply` is true, only a few hundred. If the name
+// has more, the server lists none, and has_too_many_shares() recognizes that reply.
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, InspectScope = InspectScope::all,
                                     bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken, WriteId);

@@ -175,8 +175,8 @@ void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMod
 
 void encode_inspect(Encoder& out, std::string_view key, InspectScope scope, bool large_reply) {
   const HelperNames names(key);
-  const Decimal max_shares(large_reply ? largest_number : shares_in_a_small_reply);
-  const std::string_view scope_name = scope == InspectScope::holders ? "holders" : "all";
+  const Decimal max_shares(large_reply ? max_listed_shares : shares_in_a_small_reply);
+  const std::string_view scope_name = scope == InspectScope::all ? "all" : "holders";
   out.script(Scripts::inspect, 4, {key, names.meta(), names.queue(), names.seen(), max_shares, scope_name});
 }
 

@@ -251,6 +251,7 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, InspectScope
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   if (has_too_many_shares(execution.reply)) {
+    if (scope == InspectScope::summary) co_return LeaseInfo{.held = true};
     is_large = true;
     command.is_bulk = true;
     execution = {};

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/base/helper_names.hpp"
@@ -267,6 +268,12 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   const auto has_state = [&](std::string_view word) {
     return matches(response.reply, word, now_us, remaining_ms, value, meta, waiters, entries, shares);
   };
+  if (has_too_many_shares(response.reply)) {
+    return Error{Errc::unsupported,
+                 fmt::format("it has more than {} holders at {}, which is the most that can be listed. "
+                             "The lease itself is not affected",
+                             max_listed_shares, response.server)};
+  }
   const bool is_exclusive = has_state("held");
   if (!is_exclusive && !has_state("shared") && !has_state("free")) {
     reject_reply(response);

@@ -1,0 +1,31 @@
+#pragma once
+// Recognizes what editors and files of environment variables add to a value without showing it. The library and the
+// tool use this on any thread, to name the cause of an error. They never remove such characters, which may be meant.
+#include <optional>
+#include <string_view>
+
+namespace redlease::inline v0::detail {
+
+inline constexpr std::string_view utf8_bom = "\xef\xbb\xbf";
+
+// Whether the bytes look like the beginning of a text in UTF-16, with or without a byte order mark.
+constexpr bool looks_like_utf16(std::string_view bytes) noexcept {
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) return true;
+  return bytes.size() >= 4 && ((bytes[0] == 0 && bytes[2] == 0) || (bytes[1] == 0 && bytes[3] == 0));
+}
+
+// If the value seems to have stray characters, returns the end of a sentence that names them and their usual source.
+constexpr std::optional<std::string_view> stray_characters_in(std::string_view value) noexcept {
+  if (value.empty()) return std::nullopt;
+  if (value.find('\r') != value.npos) return "contains a carriage return (CR), as from a file with CRLF line ends";
+  if (value.find(utf8_bom) != value.npos)
+    return "contains a byte order mark (BOM), which an editor has put into a file";
+  constexpr std::string_view white_space = " \t\n";
+  if (white_space.find(value.back()) != white_space.npos) return "ends with white space";
+  if (white_space.find(value.front()) != white_space.npos) return "begins with white space";
+  const bool is_quoted = value.size() > 1 && value.front() == value.back() && (value[0] == '"' || value[0] == '\'');
+  if (is_quoted) return "is enclosed in quotes, which an env file such as Docker's keeps as part of the value";
+  return std::nullopt;
+}
+
+}  // namespace redlease::inline v0::detail
