@@ -12,6 +12,7 @@ string(JOIN "|" label_long
   "/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel|UnsafeSettings)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
   "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
+  "^ManyReaders\\.|^ToolSizes\\.ShowNames|/KilledTool\\..*/(nested_run|orphan)"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 
 function(label_tests tests all)

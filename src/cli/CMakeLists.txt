@@ -82,6 +82,8 @@ add_library(redlease_tool_parts OBJECT
   process/command.cpp
   process/descendants.cpp
   process/events.cpp
+  process/process_groups.cpp
+  process/process_table.cpp
   process/supervisor.cpp
   process/terminal.cpp
   process/watchdog.cpp

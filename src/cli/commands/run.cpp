@@ -107,21 +107,21 @@ struct CancelUnlessBegun {
   bool begun{false};
 };
 
-// The tool leaves other sessions alone, since that is how a daemon escapes on purpose. But `su -c` starts a session
-// too, and its user must not believe that the work has stopped. So this message is printed even with --quiet.
+// At a terminal, Ctrl-C ends the command before the tool learns of it. By then, work that the command had started in
+// another session looks like a daemon, which the tool leaves alone. The user must not believe that such work has
+// stopped, so this message is printed even with --quiet.
 void report_escaped(const Command& command, std::string_view names) {
   if (::getpid() == 1) return;  // When a container's first process ends, the kernel kills all others.
   std::vector<std::string> processes;
   std::set<pid_t> sessions;
   for (const Process& process : command.escaped()) {
-    processes.push_back(process.name_and_id());
-    sessions.insert(::getsid(process.id));
+    processes.push_back(name_and_id(process));
+    sessions.insert(process.session);
   }
   if (processes.empty()) return;
   print_error(fmt::format(
-      "part of the command still runs without the lease {}, because the tool does not stop processes in another "
-      "session: {}. To stop that work, run `pkill -s {}`. Instead of `su -c`, use: /usr/sbin/runuser -u USER -- "
-      "COMMAND",
+      "part of the command has left its session and outlived Ctrl-C, and now runs without the lease {}: {}. To stop "
+      "that work, run `pkill -s {}`",
       names, fmt::join(processes, ", "), fmt::join(sessions, ",")));
 }
 
@@ -136,7 +136,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   policy.renewal = given.options.op_timeout_or_default();
   guard.ensure_held();
   const std::string names = names_of(guard);
-  Watchdog watchdog(context.inherited, guard.deadline(), names);
+  Watchdog watchdog(context.inherited, guard.deadline(), names, guard.grants().front().token.str());
   Terminal terminal;
   const bool in_foreground = terminal.for_us_alone();
   Command command(context.command, environment_of(context, lease_variables(request, guard), once.run()),
@@ -156,8 +156,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   int exit = number(Exit::lost);
   if (!ending.cut_short) exit = once.finish(guard, ending.status, ending.stop_signal);
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
-  const bool was_signalled = ending.stop_signal != 0 || is_interrupted;
-  if (ending.stopped_any_process || was_signalled) report_escaped(command, names);
+  if (is_interrupted && ending.had_terminal) report_escaped(command, names);
   if (ending.cut_short || ending.stopped_for_lease) {
     print_error(fmt::format("the command ended with exit code {}", ending.status));
     return number(Exit::lost);

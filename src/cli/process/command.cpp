@@ -121,7 +121,7 @@ std::system_error failed(const char* what) { return {errno, std::generic_categor
 
 Command::Command(const std::vector<std::string>& argv, std::vector<std::string> environment, const Inherited& inherited,
                  const Watchdog& watchdog, Terminal& terminal, bool in_foreground)
-    : name_(argv.front()) {
+    : name_(argv.front()), watchdog_(watchdog) {
   Preparation prepared(argv, std::move(environment), inherited, watchdog);
   // Make the tool a subreaper: when a process of the command loses its parent, it becomes a child of the tool instead
   // of init. So the tool sees each such process end, and the ID of the command's process group cannot be reused until
@@ -154,7 +154,7 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
 
 Command::~Command() {
   while (!over_) {
-    signal_all(SIGKILL);
+    kill();
     ::usleep(1'000);
     reap();
   }
@@ -186,6 +186,17 @@ std::optional<Failure> Command::start_failure() const {
 }
 
 int Command::stopped_by() { return std::exchange(stopped_by_, 0); }
+
+void Command::claim_sessions() {
+  if (over_) return;
+  for (const pid_t group : descendants_.claim_sessions()) watchdog_.watch_over(group);
+}
+
+void Command::kill() {
+  signal_group(SIGSTOP);  // so that the group neither works nor forks while we search
+  claim_sessions();
+  signal_all(SIGKILL);
+}
 
 // A process keeps its ID until it is reaped, so this signal cannot hit another process.
 void Command::signal_leader(int signal) const {

@@ -15,13 +15,13 @@
 
 namespace redlease::cli {
 
-/// A running command, with all processes that it starts in this session. Its first process, the leader, is our child
-/// and gets a new process group. Most of its descendants stay in that group, but programs such as timeout(1) make their
-/// own. Use a Command only on the thread that created it.
+/// A running command, with all processes that it starts in this session, and those in sessions that it has claimed. Its
+/// first process, the leader, is our child and gets a new process group. Most of its descendants stay in that group,
+/// but programs such as timeout(1) make their own. Use a Command only on the thread that created it.
 class Command {
  public:
   /// `environment` is the complete environment, as NAME=value. If `in_foreground`, the group has the terminal from the
-  /// start. The Watchdog ends the group if this process dies.
+  /// start. The Watchdog ends the command if this process dies.
   Command(const std::vector<std::string>& argv, std::vector<std::string> environment, const Inherited&, const Watchdog&,
           Terminal&, bool in_foreground);
   /// Kills any processes of the command that still run, which happens if an exception has ended the supervision.
@@ -41,7 +41,7 @@ class Command {
   /// child has ended. The constructor does not wait for exec to succeed, because the child may be stopped or its file
   /// system slow, and the lease must be watched meanwhile.
   std::optional<Failure> start_failure() const;
-  /// Whether the leader and all processes that it has started in this session have ended.
+  /// Whether the leader and all other processes of the command have ended.
   bool over() const { return over_; }
   /// Once the leader has ended, returns the processes that it has left behind, without their own descendants.
   std::vector<Process> leftovers() const { return descendants_.children(); }
@@ -50,18 +50,24 @@ class Command {
   /// Returns the signal that has stopped the leader since the last call, or 0 if none has.
   int stopped_by();
 
+  /// From now on, the sessions that still hang on the command, as that of `su -c` does, are part of it: they get its
+  /// signals, and it is not over() before they are. Call this before a signal that is meant to end the command.
+  void claim_sessions();
+  /// Sends SIGKILL to all processes of the command, and to the sessions that hang on it.
+  void kill();
   /// Signals the leader, unless it has ended.
   void signal_leader(int) const;
   /// Signals the command's process group, unless all its members have ended.
   void signal_group(int) const;
-  /// Signals those of the command's descendants that are in this session, but in other process groups.
+  /// Signals the command's processes in other process groups.
   void signal_others(int) const;
   /// Signals all processes of the command, inside and outside its group.
   void signal_all(int) const;
 
  private:
   const std::string name_;
-  const Descendants descendants_;
+  const Watchdog& watchdog_;
+  Descendants descendants_;
   pid_t leader_{-1};
   int failure_{-1};  // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};

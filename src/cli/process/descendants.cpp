@@ -7,24 +7,14 @@
 
 #include <algorithm>
 #include <csignal>
-#include <cstdio>
-#include <cstdlib>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
+#include <map>
 #include <optional>
 #include <string>
-#include <system_error>
 
 #include "cli/base/output.hpp"
 
 namespace redlease::cli {
 namespace {
-
-// Selects processes by their ID alone, which is much faster than reading their files in /proc.
-using ProcessFilter = bool (*)(pid_t);
-
-bool is_in_our_session(pid_t id) { return ::getsid(id) == ::getsid(0); }
 
 bool is_running_child(pid_t id) {
   siginfo_t ended{};
@@ -32,30 +22,14 @@ bool is_running_child(pid_t id) {
   return is_child && ended.si_pid == 0;
 }
 
-// Reads a process's name, parent and group from /proc. Returns nothing if it has ended or is not wanted.
-std::optional<Process> process_of(pid_t id, ProcessFilter is_wanted) {
-  if (!is_wanted(id)) return std::nullopt;
-  std::ifstream in("/proc/" + std::to_string(id) + "/stat");
-  char text[512] = {};
-  in.read(text, sizeof text - 1);
-  // The file begins with "pid (name) state parent group", and the name may itself contain parentheses.
-  const char* const name_begin = std::strchr(text, '(');
-  const char* const name_end = std::strrchr(text, ')');
-  if (name_begin == nullptr || name_end == nullptr) return std::nullopt;
-  Process out{.id = id, .parent = 0, .group = 0, .name = std::string(name_begin + 1, name_end)};
-  if (std::sscanf(name_end, ") %*c %d %d", &out.parent, &out.group) != 2) return std::nullopt;
-  return out;
-}
-
-std::vector<Process> find_processes(ProcessFilter is_wanted) {
+// Reads the processes whose IDs `is_wanted` selects.
+template <class Filter>
+std::vector<Process> find_processes(Filter is_wanted) {
   std::vector<Process> out;
-  std::error_code error;
-  // After `unshare --pid`, /proc may list the IDs of another namespace, which would refer to the wrong processes here.
-  if (std::filesystem::read_symlink("/proc/self", error) != std::to_string(::getpid())) return out;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end; entry.increment(error)) {
-    const pid_t id = std::atoi(entry->path().filename().c_str());  // 0 if the entry is not a process
-    if (id == 0) continue;
-    if (const auto process = process_of(id, is_wanted)) out.push_back(*process);
+  ProcessIds ids;
+  while (const pid_t id = ids.next()) {
+    if (!is_wanted(id)) continue;
+    if (const auto process = read_process(id)) out.push_back(*process);
   }
   return out;
 }
@@ -89,10 +63,19 @@ class ProcessHandle {
 
 }  // namespace
 
-std::string Process::name_and_id() const { return fmt::format("{} (pid {})", printable(name), id); }
+std::string name_and_id(const Process& process) {
+  return fmt::format("{} (pid {})", printable(process.name.data()), process.id);
+}
 
 Descendants::Descendants()
-    : earlier_(find_processes([](pid_t id) { return is_in_our_session(id) || is_running_child(id); })) {}
+    : sessions_{::getsid(0)},
+      earlier_(find_processes([this](pid_t id) { return is_in_sessions(id) || is_running_child(id); })) {}
+
+bool Descendants::is_in_sessions(pid_t id) const { return sessions_.contains(::getsid(id)); }
+
+std::vector<Process> Descendants::find_in_sessions() const {
+  return find_processes([this](pid_t id) { return is_in_sessions(id); });
+}
 
 bool Descendants::counts(const Process& process) const {
   return std::none_of(earlier_.begin(), earlier_.end(), [&](const Process& earlier) {
@@ -107,15 +90,39 @@ bool Descendants::any() const {
 }
 
 std::vector<Process> Descendants::children() const {
-  std::vector<Process> out = find_processes(is_in_our_session);
+  std::vector<Process> out = find_in_sessions();
   std::erase_if(out, [&](const Process& process) { return process.parent != ::getpid() || !counts(process); });
   return out;
 }
 
 std::vector<Process> Descendants::escaped_children() const {
   std::vector<Process> out = find_processes(is_running_child);
-  std::erase_if(out, [&](const Process& process) { return is_in_our_session(process.id) || !counts(process); });
+  std::erase_if(out, [&](const Process& process) { return is_in_sessions(process.id) || !counts(process); });
   return out;
+}
+
+std::set<pid_t> Descendants::claim_sessions() {
+  std::set<pid_t> groups;
+  // The members of a new session are read only in the next pass, and may have started sessions of their own.
+  for (std::size_t known = 0; known != sessions_.size();) {
+    known = sessions_.size();
+    std::multimap<pid_t, Process> by_parent;
+    for (const Process& process : find_processes([this](pid_t id) { return is_in_sessions(id) || ::getsid(id) == id; }))
+      by_parent.emplace(process.parent, process);
+    for (std::vector<pid_t> parents{::getpid()}; !parents.empty();) {
+      const pid_t parent = parents.back();
+      parents.pop_back();
+      while (const auto child = by_parent.extract(parent)) {
+        const Process& process = child.mapped();
+        if (!counts(process)) continue;
+        if (process.leads_session() && parent != ::getpid()) sessions_.insert(process.session);
+        if (!sessions_.contains(process.session)) continue;
+        if (process.session != ::getsid(0)) groups.insert(process.group);
+        parents.push_back(process.id);
+      }
+    }
+  }
+  return groups;
 }
 
 void Descendants::signal(int number, pid_t group) const {
@@ -125,15 +132,16 @@ void Descendants::signal(int number, pid_t group) const {
   bool changed = true;
   for (int look = 0; changed && look < 10; ++look) {
     changed = false;
-    const auto all = find_processes(is_in_our_session);
+    const auto all = find_in_sessions();
     const auto signal_children = [&](const auto& again, pid_t parent, const ProcessHandle& held_parent) -> void {
       for (const Process& process : all) {
         if (process.parent != parent || !counts(process)) continue;
         const ProcessHandle held(process.id);
         // Since we read /proc, this process or its parent may have ended, and another process may have got its ID. Now
         // that `held` refers to one fixed process, check again that it is the child that we expect.
-        const auto now = process_of(process.id, is_in_our_session);
-        if (!now || now->parent != parent || !counts(*now) || !held_parent.exists()) {
+        const auto now = read_process(process.id);
+        if (!now || !sessions_.contains(now->session) || now->parent != parent || !counts(*now) ||
+            !held_parent.exists()) {
           changed = true;
           continue;
         }

@@ -4,21 +4,19 @@
 // them, on the main thread.
 #include <sys/types.h>
 
+#include <set>
 #include <string>
 #include <vector>
 
+#include "cli/process/process_table.hpp"
+
 namespace redlease::cli {
 
-/// A process, as /proc describes it.
-struct Process {
-  /// Returns a text such as "backup (pid 4711)", which is safe to show on a terminal.
-  std::string name_and_id() const;
+/// Returns a text such as "backup (pid 4711)", which is safe to show on a terminal.
+std::string name_and_id(const Process&);
 
-  pid_t id, parent, group;
-  std::string name;  ///< the name of its program, which the kernel cuts to 15 bytes
-};
-
-/// The descendants of this process that are in its session and were started after this object was created.
+/// The descendants of this process that were started after this object was created, and are in its session or in one
+/// that claim_sessions() has added.
 ///
 /// Members of process groups that existed earlier do not count. They may be the background jobs of a shell that has
 /// replaced itself with the tool (exec), and so have nothing to do with the user's command. A process whose parent has
@@ -33,15 +31,23 @@ class Descendants {
   bool any() const;
   /// Returns the descendants that are direct children of this process.
   std::vector<Process> children() const;
-  /// Returns the running children that would count if they had not left the session. The other functions ignore them.
+  /// Returns the running children that would count if they were not in another session. The other functions ignore
+  /// them.
   std::vector<Process> escaped_children() const;
+  /// Adds the sessions whose leaders are children of the descendants, as under `su -c`. Call it before any signal that
+  /// may end their parents, because an orphan in another session cannot be told from a daemon. Returns the process
+  /// groups of all added sessions.
+  std::set<pid_t> claim_sessions();
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;
 
  private:
   bool counts(const Process&) const;
+  bool is_in_sessions(pid_t id) const;
+  std::vector<Process> find_in_sessions() const;
 
+  std::set<pid_t> sessions_;            // our own session, and those that claim_sessions() has added
   const std::vector<Process> earlier_;  // our children and the session's processes when this object was created
 };
 

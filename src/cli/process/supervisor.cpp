@@ -44,7 +44,7 @@ bool is_pending(int signal) {
 std::string process_list(const std::vector<Process>& processes) {
   std::string see_all = fmt::format("see ps --ppid {}", ::getpid());
   if (processes.empty()) return see_all;
-  std::string first = processes.front().name_and_id();
+  std::string first = name_and_id(processes.front());
   if (processes.size() == 1) return first;
   return fmt::format("{} and {} more ({})", first, processes.size() - 1, see_all);
 }
@@ -124,7 +124,6 @@ Ending Supervisor::run() {
     }
   }
   ending_.status = *command_.status();
-  ending_.stopped_any_process = is_stopping_;
   return ending_;
 }
 
@@ -168,7 +167,7 @@ void Supervisor::watch_the_lease() {
   was_paused_ = late;
   const Guard::Grant at_risk = most_at_risk(guard_);
   if (killed_at_) {
-    command_.signal_all(SIGKILL);  // again, since a process may have forked just before it was killed
+    command_.kill();  // again, since a process may have forked just before it was killed
     if (now < deadline_in(kill_timeout, *killed_at_)) return;
     note(
         "a process of the command was sent SIGKILL and has not ended: it may be in uninterruptible sleep, or belong to "
@@ -214,11 +213,12 @@ void Supervisor::begin_stopping() {
 }
 
 void Supervisor::kill() {
-  command_.signal_all(SIGKILL);
+  command_.kill();
   killed_at_ = LeaseClock::now();
 }
 
 void Supervisor::terminate() {
+  command_.claim_sessions();
   command_.signal_all(SIGTERM);
   command_.signal_all(SIGCONT);  // a stopped process could not act on SIGTERM
 }
@@ -226,6 +226,7 @@ void Supervisor::terminate() {
 // Tells the command to end while the lease is safe. A service may want its workers to finish their tasks, and they
 // could not if they got the signal too.
 void Supervisor::ask_to_stop(int signal) {
+  command_.claim_sessions();
   if (signals_leader_only()) {
     command_.signal_leader(signal);
   } else {

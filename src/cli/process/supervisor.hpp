@@ -60,7 +60,6 @@ struct Ending {
   bool was_told_to_stop{};
   bool got_sigterm{};   ///< whether SIGTERM was among those signals
   bool had_terminal{};  ///< whether the command had the terminal when it ended, so that only the command got Ctrl-C
-  bool stopped_any_process{};
 };
 
 /// Supervises a command that runs while we hold a lease, until nothing of it is left. All decisions are made in

@@ -10,21 +10,24 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <csignal>
-#include <cstring>
 #include <ctime>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <type_traits>
+
+#include "cli/process/process_groups.hpp"
+#include "cli/process/process_table.hpp"
 
 namespace redlease::cli {
 namespace {
 
 // A message from this process to its watchdog.
 struct WatchdogMessage {
-  pid_t group;               // the process group to watch, or 0 to leave it unchanged
+  pid_t leader;              // the command's first process, which leads a group to watch, or 0
+  pid_t group;               // another process group to watch, or 0
   LeaseClock::rep deadline;  // the new deadline in ticks of LeaseClock, or 0 to leave it unchanged
 };
 static_assert(std::is_trivially_copyable_v<WatchdogMessage>);
@@ -50,48 +53,43 @@ void sleep_signal_safe(Deadline time) noexcept {
   ::clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &at, nullptr);
 }
 
-// Moves the watchdog into the command's process group, and returns false if that group has no other members left. While
-// the watchdog is a member, the group's ID cannot be reused, so signals to it cannot reach unrelated processes.
-bool try_join_group(pid_t group) noexcept {
-  ::setpgid(0, 0);
-  const bool has_others = ::kill(-group, 0) == 0 || errno == EPERM;
-  return has_others && ::setpgid(0, group) == 0;
+bool is_stopped(pid_t id) noexcept {
+  const std::optional<Process> process = read_process(id);
+  return process && process->is_stopped();
 }
 
-// Whether a signal has stopped the process. In /proc/PID/stat, the state follows the name, which is in parentheses.
-bool is_stopped(pid_t process) noexcept {
-  char path[32] = "/proc/";
-  char* const end = std::to_chars(path + 6, path + 20, process).ptr;
-  std::memcpy(end, "/stat", 6);
-  const int fd = ::open(path, O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return false;
-  char text[256];
-  const ssize_t size = ::read(fd, text, sizeof text);
-  ::close(fd);
-  const std::string_view stat(text, static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-  const std::string_view state = stat.substr(std::min(stat.size(), stat.rfind(')') + 1)).substr(0, 2);
-  return state == " T" || state == " t";
-}
-
-// Waits for the next message from the tool. Returns false if the watchdog has to end the command itself. That is so
-// when the tool has closed the pipe, or when the deadline has passed while the tool is stopped and the command's first
-// process is not.
-bool next_message(pid_t tool, pid_t group, Deadline deadline, WatchdogMessage& message) noexcept {
-  for (;;) {
+// Follows the tool's messages until the watchdog has to end the command itself, and returns the last deadline. That is
+// so when the tool has closed the pipe, or when the deadline has passed while the tool is stopped and the command's
+// first process is not.
+Deadline follow_tool(pid_t tool, Deadline deadline, ProcessGroups& groups) noexcept {
+  for (pid_t leader = 0;; groups.forget_ended()) {
     const Deadline now = LeaseClock::now();
     const auto left = now < deadline ? std::chrono::ceil<Millis>(deadline - now) : Millis(50);
     pollfd in{STDIN_FILENO, POLLIN, 0};
-    if (::poll(&in, 1, static_cast<int>(std::min(left, Millis(60'000)).count())) != 0) {
-      return ::read(STDIN_FILENO, &message, sizeof message) == sizeof message;
+    if (::poll(&in, 1, static_cast<int>(std::min(left, Millis(1'000)).count())) != 0) {
+      WatchdogMessage message{};
+      if (::read(STDIN_FILENO, &message, sizeof message) != sizeof message) return deadline;
+      if (message.leader != 0) leader = message.leader;
+      if (message.deadline != 0) deadline = Deadline(LeaseClock::duration(message.deadline));
+      groups.add(message.leader);
+      groups.add(message.group);
+      continue;
     }
-    const bool is_overdue = LeaseClock::now() >= deadline && group != 0;
+    const bool is_overdue = LeaseClock::now() >= deadline && leader != 0;
     if (!is_overdue || !is_stopped(tool)) continue;
-    // Even if the first process is stopped, others may be at work, and only the tool can find those in other process
-    // groups. So continue the tool, which sees that the deadline has passed, and kills them all.
-    const bool is_command_stopped = is_stopped(group);
+    // Even if the first process is stopped, others may be at work. So continue the tool, which sees that the deadline
+    // has passed, and kills them all.
+    const bool is_command_stopped = is_stopped(leader);
     ::kill(tool, SIGCONT);
-    if (!is_command_stopped) return false;
+    if (!is_command_stopped) return deadline;
   }
+}
+
+// Stops the known groups first, so that they neither work nor fork during the last search.
+void kill_all(ProcessGroups& groups) noexcept {
+  groups.signal(SIGSTOP);
+  groups.search();
+  groups.signal(SIGKILL);
 }
 
 // What the watchdog says on stderr when it ends the command.
@@ -99,7 +97,15 @@ struct WatchdogWarnings {
   std::string in_time, late;
 };
 
-[[noreturn]] void keep_watch(int read_end, Deadline deadline, const WatchdogWarnings& warnings) noexcept {
+void warn(const std::string& text) noexcept {
+  pollfd err{STDERR_FILENO, POLLOUT, 0};  // a blocked reader of stderr must not delay the SIGKILL
+  if (::poll(&err, 1, 0) == 1 && (err.revents & POLLOUT) != 0) (void)!::write(STDERR_FILENO, text.data(), text.size());
+}
+
+[[noreturn]] void keep_watch(int read_end, Deadline deadline, std::string_view token,
+                             const WatchdogWarnings& warnings) noexcept {
+  const pid_t tool = ::getppid();
+  ProcessGroups groups(token, /*spared=*/::getpgrp());
   ::setpgid(0, 0);  // so that signals to the tool's group, even SIGKILL, do not reach this process
   sigset_t all;
   sigfillset(&all);
@@ -108,35 +114,35 @@ struct WatchdogWarnings {
   ::close(STDOUT_FILENO);
   close_from(STDERR_FILENO + 1);
 
-  const pid_t tool = ::getppid();
-  pid_t group = 0;
-  for (WatchdogMessage message{}; next_message(tool, group, deadline, message);) {
-    if (message.group != 0) group = message.group;
-    if (message.deadline != 0) deadline = Deadline(LeaseClock::duration(message.deadline));
+  deadline = follow_tool(tool, deadline, groups);
+  // The tool has died, or it is stopped.
+  groups.forget_ended();
+  if (LeaseClock::now() >= deadline) {  // after the deadline, the command gets only SIGKILL
+    if (!groups.empty()) warn(warnings.late);
+    kill_all(groups);
+    ::_exit(0);
   }
-  // The tool has died or finished, or it is stopped.
-  if (group == 0 || !try_join_group(group)) ::_exit(0);
-  const bool in_time = LeaseClock::now() < deadline;
-  if (in_time) {  // after the deadline, the command gets only SIGKILL
-    ::kill(-group, SIGTERM);
-    ::kill(-group, SIGCONT);  // stopped processes could not act on SIGTERM
+  groups.search();
+  if (groups.empty()) ::_exit(0);
+  groups.signal(SIGTERM);
+  groups.signal(SIGCONT);  // stopped processes could not act on SIGTERM
+  warn(warnings.in_time);
+  // A search takes time, so none begins just before the deadline.
+  constexpr Millis interval(100);
+  while (deadline_in(2 * interval) < deadline) {
+    sleep_signal_safe(deadline_in(interval));
+    groups.search();
+    if (groups.empty()) ::_exit(0);
   }
-  pollfd err{STDERR_FILENO, POLLOUT, 0};  // a blocked reader of stderr must not delay the SIGKILL
-  if (::poll(&err, 1, 0) == 1 && (err.revents & POLLOUT) != 0) {
-    const std::string& text = in_time ? warnings.in_time : warnings.late;
-    (void)!::write(STDERR_FILENO, text.data(), text.size());
-  }
-  for (Deadline now = LeaseClock::now(); now < deadline; now = LeaseClock::now()) {
-    sleep_signal_safe(std::min(deadline, now + std::chrono::milliseconds(100)));
-    if (!try_join_group(group)) ::_exit(0);
-  }
-  ::kill(-group, SIGKILL);  // kills this process too
+  sleep_signal_safe(deadline);
+  kill_all(groups);
   ::_exit(0);
 }
 
 }  // namespace
 
-Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease) : last_sent_(deadline) {
+Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease, std::string_view token)
+    : last_sent_(deadline) {
   const WatchdogWarnings warnings{
       fmt::format("redlease: process {} has died, so {} is no longer renewed: the command was "
                   "sent SIGTERM, and will be killed before the lease expires\n",
@@ -150,7 +156,7 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
   if (process_ == 0) {
     ::close(ends[1]);
     inherited.rename("lease-watchdog");
-    keep_watch(ends[0], deadline, warnings);
+    keep_watch(ends[0], deadline, token, warnings);
   }
   const int error = errno;
   ::close(ends[0]);
@@ -162,24 +168,30 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
 }
 
 Watchdog::~Watchdog() {
-  ::close(pipe_);
   siginfo_t info{};
   // If somebody killed the watchdog, Command::reap() may have reaped it. Another process may then have the same ID, so
   // send no signal in that case.
-  if (::waitid(P_PID, static_cast<id_t>(process_), &info, WEXITED | WNOHANG | WNOWAIT) != 0) return;
-  ::kill(process_, SIGKILL);
-  while (::waitpid(process_, nullptr, 0) < 0 && errno == EINTR) {
+  if (::waitid(P_PID, static_cast<id_t>(process_), &info, WEXITED | WNOHANG | WNOWAIT) == 0) {
+    ::kill(process_, SIGKILL);
+    while (::waitpid(process_, nullptr, 0) < 0 && errno == EINTR) {
+    }
   }
+  ::close(pipe_);  // comes last, or the watchdog would think that we have died
+}
+
+void Watchdog::watch_over(pid_t group) const noexcept {
+  const WatchdogMessage message{0, group, 0};
+  (void)!::write(pipe_, &message, sizeof message);
 }
 
 void Watchdog::watch_over_my_group() const noexcept {
-  const WatchdogMessage message{::getpid(), 0};
+  const WatchdogMessage message{::getpid(), 0, 0};
   (void)!::write(pipe_, &message, sizeof message);
 }
 
 void Watchdog::set_deadline(Deadline deadline) noexcept {
   if (deadline == last_sent_) return;
-  const WatchdogMessage message{0, deadline.time_since_epoch().count()};
+  const WatchdogMessage message{0, 0, deadline.time_since_epoch().count()};
   if (::write(pipe_, &message, sizeof message) == sizeof message) last_sent_ = deadline;
 }
 

@@ -11,17 +11,18 @@
 
 namespace redlease::cli {
 
-/// A small process that ends the command if this process dies for any reason. It sends SIGTERM to the command's process
-/// group at once, and SIGKILL at the last deadline it was told. If this process is stopped at that deadline, as after
-/// Ctrl-Z, the watchdog continues it, so that the Supervisor kills all processes of the command. A debugger can keep
-/// this process stopped, so the watchdog also kills the command's group itself, unless the first process is stopped.
+/// A small process that ends the command if this process dies for any reason. It sends SIGTERM at once, and SIGKILL at
+/// the last deadline it was told, to all processes of the command that it can find (see ProcessGroups). If this process
+/// is stopped at that deadline, as after Ctrl-Z, the watchdog continues it, so that the Supervisor kills the command. A
+/// debugger can keep this process stopped, so the watchdog also kills the command itself, unless its first process is
+/// stopped.
 ///
 /// `ps` shows the watchdog as lease-watchdog. The destructor ends it.
 class Watchdog {
  public:
   /// Forks the watchdog, or throws std::system_error. `lease` is the lease's printable name, for the message that the
-  /// watchdog writes to stderr if it ends the command.
-  Watchdog(const Inherited&, Deadline, std::string_view lease);
+  /// watchdog writes to stderr if it ends the command. `token` is the owner token in the command's environment.
+  Watchdog(const Inherited&, Deadline, std::string_view lease, std::string_view token);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
   Watchdog& operator=(const Watchdog&) = delete;
@@ -29,6 +30,8 @@ class Watchdog {
   /// Tells the watchdog to watch the group that the calling process leads. Called in a child between fork and exec, so
   /// it uses only async-signal-safe functions.
   void watch_over_my_group() const noexcept;
+  /// Tells the watchdog of a further group of the command, which it might not find by itself.
+  void watch_over(pid_t group) const noexcept;
   void set_deadline(Deadline) noexcept;
 
  private:

@@ -17,13 +17,6 @@ namespace {
 
 using namespace testing_support;
 
-// Returns true if the process is gone or is a zombie. Zombies count because the process that adopts the killed tool's
-// children may take a while to reap them.
-bool dead(pid_t process) {
-  const std::string status = read_proc_file(process, "status");
-  return status.empty() || status.find("\nState:\tZ") != status.npos;
-}
-
 std::vector<pid_t> processes() {
   std::vector<pid_t> out;
   for (const auto& entry : std::filesystem::directory_iterator("/proc")) {
@@ -135,6 +128,46 @@ TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   EXPECT_TRUE(eventually([&] { return !tool_is_connected(raw_); }, 10s))
       << "nobody keeps a copy of the tool's connections";
   ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+}
+
+// The work notes its SIGTERM and goes on, so the watchdog must find it again when its parents have ended.
+class KilledTool : public ToolRun, public ::testing::WithParamInterface<std::pair<const char*, const char*>> {};
+
+TEST_P(KilledTool, WatchdogEndsWorkOutsideTheCommandsGroup) {
+  std::ofstream(path_of("work")) << "trap 'echo > $D/told' TERM; echo $$ > $D/pid\n"
+                                    "while test -e $D/work; do sleep 0.02; done\n";
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "4s"}), GetParam().second);
+  tool.signal(SIGKILL);
+  EXPECT_TRUE(eventually([&] { return dead(child); }, 15s));
+  EXPECT_TRUE(file_exists("told"));
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Shape, KilledTool,
+    ::testing::Values(std::pair{"timeout", "env -u REDLEASE_TOKEN timeout 60 sh $D/work; true"},
+                      std::pair{"nested_run", "'" REDLEASE_TOOL "' run inner --ttl 10m --op-timeout 3s -- sh $D/work"},
+                      std::pair{"other_session", "setsid sh $D/work & wait"},
+                      std::pair{"orphan", "(timeout 60 sh $D/work &); exec sleep 60"}),
+    [](const auto& shape) { return shape.param.first; });
+
+// A supervisor sends SIGTERM, and SIGKILL if that takes too long. By then the work's parent has ended.
+TEST_F(ToolRun, WatchdogEndsTheSessionThatAKilledToolWasWaitingFor) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "4s"}),
+                   "setsid sh -c 'trap \"\" TERM; echo $$ > $D/pid; exec sleep 60' & wait");
+  tool.signal(SIGTERM);
+  ASSERT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 10s));
+  tool.signal(SIGKILL);
+  EXPECT_TRUE(eventually([&] { return dead(child); }, 15s));
+}
+
+TEST_F(ToolRun, WatchdogLeavesADetachedDaemonAlone) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), "(setsid sh -c 'echo $$ > $D/pid; exec sleep 60' &); exec sleep 60");
+  const pid_t watchdog = watchdog_of(tool.pid());
+  ASSERT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 10s));
+  tool.signal(SIGKILL);
+  EXPECT_TRUE(eventually([&] { return dead(watchdog); }, 15s));
+  ASSERT_FALSE(dead(child));
+  ::kill(child, SIGKILL);
 }
 
 TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {

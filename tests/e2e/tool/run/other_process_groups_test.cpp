@@ -1,12 +1,13 @@
 // Tests how `redlease run` treats processes in the command's session but outside its process group, such as those that
-// timeout(1) starts. It must leave alone processes that the command did not start. Those in another session
-// are not stopped either, but the tool tells of them.
+// timeout(1) starts, and processes in other sessions, as under `su -c`. It must leave alone daemons, and processes that
+// the command did not start.
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
 #include "framework/contains.hpp"
+#include "framework/tool/job_shell.hpp"
 #include "run_fixture.hpp"
 
 namespace redlease {
@@ -104,50 +105,93 @@ TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
 // Like `su -c`, this command waits for a child that has a session of its own.
 constexpr auto sleep_in_own_session = "setsid sh -c 'echo $$ > $D/pid; exec sleep 60' & wait";
 
-TEST_F(ToolRun, StoppedCommandsProcessInAnotherSessionIsNamed) {
+TEST_F(ToolRun, ProcessInAnotherSessionEndsWithAStoppedCommand) {
+  struct Stop {
+    Words options;
+    std::function<void(Tool&)> cause;
+    int exit;
+  };
+  const auto terminate = [](Tool& tool) { tool.signal(SIGTERM); };
+  for (const Stop& stop : std::vector<Stop>{{{"--ttl", "3s"}, [&](Tool&) { raw_.del("nightly"); }, 79},
+                                            {{"--max-hold", "2s"}, [](Tool&) {}, 79},
+                                            {{}, terminate, -SIGTERM},
+                                            {{"--signal-command-only"}, terminate, -SIGTERM}}) {
+    SCOPED_TRACE(::testing::PrintToString(stop.options));
+    ::unlink(path_of("pid").c_str());
+    REDLEASE_RUNNING(tool, stop.options, sleep_in_own_session);
+    stop.cause(tool);
+    const ToolResult result = tool.wait();
+    EXPECT_EQ(result.exit, stop.exit);
+    EXPECT_TRUE(is_gone(child));
+    EXPECT_FALSE(contains(result.err, "pkill")) << result.err;
+    EXPECT_FALSE(raw_.exists("nightly"));
+  }
+}
+
+// The work here is an orphan in the other session, and outlives both the command and that session's leader.
+TEST_F(ToolRun, LeaseIsHeldUntilWorkInAnotherSessionHasEnded) {
+  std::ofstream(path_of("work")) << "trap 'echo > $D/told' TERM; echo $$ > $D/pid\n"
+                                    "while ! test -e $D/end; do sleep 0.02; done\n";
+  REDLEASE_RUNNING(tool, {}, "echo $$ > $D/first; setsid sh -c '(sh $D/work &); exec sleep 60' & wait");
+  tool.signal(SIGTERM);
+  EXPECT_TRUE(eventually([&] { return file_exists("told") && is_gone(pid_in("first")); }, 10s));
+  EXPECT_TRUE(eventually([&] { return contains(tool.err(), "stays held until"); }, 10s)) << tool.err();
+  EXPECT_TRUE(raw_.exists("nightly"));
+  std::ofstream(path_of("end")) << "";
+  EXPECT_EQ(tool.wait().exit, -SIGTERM);
+  EXPECT_TRUE(is_gone(child));
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolRun, DetachedDaemonOutlivesAStoppedCommand) {
   for (const bool is_lost : {true, false}) {
     ::unlink(path_of("pid").c_str());
-    REDLEASE_RUNNING(tool, (Words{"--ttl", is_lost ? "3s" : "10m", "--quiet"}), sleep_in_own_session);
-    EXPECT_TRUE(eventually([&] { return read_proc_file(child, "comm") == "sleep\n"; }, 10s));
+    REDLEASE_RUNNING(tool, (Words{"--ttl", is_lost ? "3s" : "10m"}),
+                     "(setsid sh -c 'echo $$ > $D/pid; exec sleep 60' &); exec sleep 60");
+    ASSERT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 10s));
     if (is_lost) {
       raw_.del("nightly");
     } else {
       tool.signal(SIGTERM);
     }
-    const ToolResult result = tool.wait();
-    EXPECT_EQ(result.exit, is_lost ? 79 : -SIGTERM);
-    EXPECT_TRUE(contains(result.err, "another session: sleep (pid " + std::to_string(child) + ").")) << result.err;
+    EXPECT_EQ(tool.wait().exit, is_lost ? 79 : -SIGTERM);
     EXPECT_FALSE(raw_.exists("nightly"));
-    ASSERT_FALSE(is_gone(child));
+    ASSERT_FALSE(dead(child));
     ::kill(child, SIGKILL);
   }
 }
 
-TEST_F(ToolRun, OtherSessionIsNamedIfTheWatchdogHasKilledTheCommand) {
+TEST_F(ToolRun, OtherSessionEndsIfTheToolIsStoppedUntilTheDeadline) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), sleep_in_own_session);
   tool.signal(SIGSTOP);
-  EXPECT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 20s));
-  tool.signal(SIGCONT);
-  const ToolResult result = tool.wait();
-  EXPECT_TRUE(contains(result.err, "`pkill -s " + std::to_string(child) + "`")) << result.err;
-  ASSERT_FALSE(is_gone(child));
-  ::kill(child, SIGKILL);
+  EXPECT_EQ(tool.wait().exit, 79);
+  EXPECT_TRUE(eventually([&] { return dead(child); }, 10s));
 }
 
 // As after `su -c ./backup &`, the command's first process has ended, and the tool kills the one that it left behind.
-TEST_F(ToolRun, OtherSessionIsNamedIfLeftoversWereKilled) {
+TEST_F(ToolRun, OtherSessionEndsWithTheLeftovers) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), std::string("echo $$ > $D/first; (") + sleep_in_own_session + ") &");
   EXPECT_TRUE(eventually([&] { return is_gone(pid_in("first")); }, 10s));
   raw_.del("nightly");
-  const ToolResult result = tool.wait();
-  EXPECT_EQ(result.exit, 79);
-  EXPECT_TRUE(contains(result.err, "`pkill -s " + std::to_string(child) + "`")) << result.err;
-  ASSERT_FALSE(is_gone(child));
+  EXPECT_EQ(tool.wait().exit, 79);
+  EXPECT_TRUE(is_gone(child));
+}
+
+// The tool learns of Ctrl-C only when the command has died of it, and can then no longer tell its work from a daemon.
+TEST_F(ToolRun, OtherSessionThatOutlivesCtrlCIsNamed) {
+  JobShell shell({{"/usr/bin/env", "D=" + server_.dir(), REDLEASE_TOOL, "--url", server_.unix_url(), "run", "nightly",
+                   "--op-timeout=3s", "--", "sh", "-c", sleep_in_own_session}},
+                 JobShell::Start::foreground);
+  const pid_t child = pid_in("pid");
+  ASSERT_GT(child, 0) << shell.output();
+  shell.type("\x03");
+  const std::string advice = "`pkill -s " + std::to_string(child) + "`";
+  EXPECT_TRUE(eventually([&] { return contains(shell.output(), advice); }, 10s)) << shell.output();
   ::kill(child, SIGKILL);
 }
 
-// When the first process of a container ends, the kernel kills all others.
-TEST_F(ToolRun, OtherSessionIsNotNamedByPid1) {
+// The first process of a container adopts all orphans, and the kernel kills all others when it ends.
+TEST_F(ToolRun, Pid1StopsAnotherSessionToo) {
   constexpr int no_namespace = 98;
   const auto become_pid_1 = [] {
     if (::unshare(CLONE_NEWPID | CLONE_NEWNS | (::geteuid() == 0 ? 0 : CLONE_NEWUSER)) != 0) ::_exit(no_namespace);
@@ -168,7 +212,7 @@ TEST_F(ToolRun, OtherSessionIsNotNamedByPid1) {
   EXPECT_EQ(result.err, "");
 }
 
-TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
+TEST_F(ToolRun, EarlierChildInAnotherSessionIsLeftAlone) {
   // As in `setsid sleep 60 & exec redlease run …`.
   const std::string note = path_of("earlier");
   const auto start_daemon = [&note] {
@@ -188,6 +232,7 @@ TEST_F(ToolRun, EarlierChildInAnotherSessionIsNotNamed) {
   EXPECT_GT(pid_in("pid"), 0);
   tool.signal(SIGTERM);
   EXPECT_EQ(tool.wait().err, "");
+  EXPECT_FALSE(dead(daemon));
   ::kill(daemon, SIGKILL);
 }
 

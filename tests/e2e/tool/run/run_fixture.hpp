@@ -31,6 +31,13 @@ inline std::string read_proc_file(pid_t process, const std::string& what) {
   return out.str();
 }
 
+// Returns true if the process is gone or is a zombie. Zombies count because the process that adopts the killed tool's
+// children may take a while to reap them.
+inline bool dead(pid_t process) {
+  const std::string status = read_proc_file(process, "status");
+  return status.empty() || status.find("\nState:\tZ") != status.npos;
+}
+
 inline pid_t parent_of(pid_t process) {
   const std::string status = read_proc_file(process, "status");
   const auto at = status.find("\nPPid:\t");
