@@ -49,7 +49,7 @@ foreach(source ${sources})
     message(SEND_ERROR "Neither README nor a page in docs shows ${source}.")
   endif()
 endforeach()
-# Cron does not pass on a shell's REDLEASE_URL. Without this line, each machine would ask its own server, and run the job.
+# Cron does not pass on a shell's REDLEASE_URL. Without this line, the tool would refuse to run the job.
 foreach(page ${pages})
   file(READ ${page} text)
   string(REGEX REPLACE "\nREDLEASE_URL=redis://[^\n]+\n(PATH=[^\n]+\n)?[0-9]+ [0-9]+ \\* " "" others "${text}")

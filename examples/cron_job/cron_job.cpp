@@ -41,7 +41,9 @@ int send_invoices(const redlease::LeaseGuard& lease, const redlease::RunRecord& 
 int main(int argc, char** argv) {
   const char* url = std::getenv("REDLEASE_URL");
   try {
-    redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+    // With localhost as a default, each machine would run the job, since cron does not pass on a shell's variables.
+    if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+    redlease::Client redis{url};
     const redlease::OnceOptions nightly = options_from(argc, argv);
     // Wait for longer than the job takes, so that the other machines learn its result.
     const auto result = redlease::run_once(redis, "cron:invoices", nightly, {.wait = 10s}, send_invoices);

@@ -8,6 +8,7 @@
 
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/printable.hpp"
+#include "redlease/detail/base/stray_characters.hpp"
 
 namespace redlease::cli {
 
@@ -15,6 +16,8 @@ namespace redlease::cli {
 using detail::printable;
 /// Appends a sentence to an error message.
 using detail::with_sentence;
+/// These recognize what editors and env files add to a text.
+using detail::looks_like_utf16, detail::stray_characters_in, detail::utf8_bom;
 
 /// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not
 /// change. The document must be valid UTF-8.

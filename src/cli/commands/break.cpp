@@ -16,7 +16,7 @@
 #include "cli/base/output.hpp"
 #include "cli/base/quantity.hpp"
 #include "cli/commands/commands.hpp"
-#include "cli/input/duration_option.hpp"
+#include "cli/input/number_option.hpp"
 #include "cli/input/suggestions.hpp"
 #include "cli/leases/holders.hpp"
 #include "cli/view/lease_json.hpp"
@@ -152,12 +152,9 @@ void add_break(CLI::App& app, Context& context) {
   command->footer("redlease break deploy --fence 1885733141449310 --yes");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
   const auto set_fence = [given](std::uint64_t fence) { given->fence = FencingToken{fence}; };
-  command
-      ->add_option_function<std::uint64_t>(
-          "--fence", set_fence,
-          "Only from the holder with this fence, as show prints it, so that a successor is spared; default all holders")
-      ->check(whole_number)
-      ->type_name("N");
+  add_number<std::uint64_t>(
+      *command, "--fence", set_fence,
+      "Only from the holder with this fence, as show prints it, so that a successor is spared; default all holders");
   command->add_flag("--yes", given->yes, "Confirm that the holder and its command have ended");
   command->add_flag("--force", given->force, "Also delete a value that is not a redlease token")->excludes("--fence");
   command->callback([&context, given] { context.action = [&context, given] { return break_one(context, *given); }; });

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -13,6 +12,8 @@
 #include "cli/commands/commands.hpp"
 #include "cli/commands/help.hpp"
 #include "cli/doctor/doctor.hpp"
+#include "cli/input/names.hpp"
+#include "cli/input/server_url.hpp"
 #include "cli/input/usage_error.hpp"
 #include "redlease/version.hpp"
 
@@ -43,19 +44,10 @@ bool takes_value(const CLI::App& app, const std::string& name) {
 
 // Returns whether the word is one of the tool's options, such as "--ttl=1m", or several short ones, such as "-qy".
 bool is_our_option(const CLI::App& app, const std::string& word) {
-  if (word == "--") return true;
   if (word.size() < 2 || !word.starts_with('-')) return false;
   if (word.starts_with("--")) return !options_called(app, word.substr(0, word.find('='))).empty();
   const auto is_short_option = [&](char letter) { return !options_called(app, {'-', letter}).empty(); };
   return std::all_of(word.begin() + 1, word.end(), is_short_option);
-}
-
-// If $DAY is empty, `--period-id $DAY -q` would name the period "-q", and the job would be skipped ever after. So the
-// options that say which lease or period is meant do not take another option as their value.
-bool lacks_value(const CLI::App& app, const std::string& option, const std::string& next) {
-  constexpr std::array identifying{"--also", "--pattern", "--period-id", "--prefix", "--scratch-key", "--token"};
-  const bool identifies = std::find(identifying.begin(), identifying.end(), option) != identifying.end();
-  return identifies && is_our_option(app, next);
 }
 
 // Separates the tool's own words from the user's command that `run` is to start. CLI11 must not see that command,
@@ -69,7 +61,8 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   bool runs = false, is_value = false;
   auto word = given.begin();
   for (; word != mark; ++word) {
-    if (is_value && lacks_value(app, words.ours.back(), *word)) {
+    // If $NOTE is empty, `--label $NOTE --once-per=1d` must not take the second option for the label.
+    if (is_value && is_our_option(app, *word)) {
       words.missing_value = option_as_value(words.ours.back(), *word);
       words.ours.emplace_back("missing");  // The rest is still parsed, so that --json applies to the error.
       is_value = false;
@@ -96,8 +89,7 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   if (runs) {
     words.command.assign(words.has_separator ? word + 1 : word, given.end());
   } else {
-    if (is_value && mark != given.end() && lacks_value(app, words.ours.back(), *mark))
-      words.missing_value = option_as_value(words.ours.back(), *mark);
+    if (is_value && mark != given.end()) words.missing_value = option_as_value(words.ours.back(), *mark);
     words.ours.insert(words.ours.end(), mark, given.end());
   }
   return words;
@@ -153,6 +145,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
     return;
   }
   const GivenWords words = separated(app, {argv + 1, argv + argc});
+  std::for_each(argv + 1, argv + argc, overwrite_passwords);
   context.command = words.command;
   try {
     // CLI11 expects the words in reverse order.
@@ -175,6 +168,8 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   }
   reject_missing_value(words);
   reject_misplaced_url(app);
+  check_names(app, context);
+  context.complete(app);
   if (!words.has_separator && !context.command.empty()) {
     throw Failure(Exit::usage, "usage", unmarked_command(app, context));
   }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cli/base/exit_code.hpp"
-#include "cli/input/duration_option.hpp"
+#include "cli/input/number_option.hpp"
 #include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 
@@ -46,10 +46,10 @@ Request request_of(const KindInput& given, const std::vector<std::string>& also)
 std::function<Request()> add_kind_options(CLI::App& app, KeyCount key_count) {
   const auto given = std::make_shared<KindInput>();
   app.add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
-  app.add_option("--limit", given->limit, "Use a semaphore with N permits")->check(whole_number)->type_name("N");
-  app.add_option("--permits", given->permits, "With --limit: take N permits; default 1")
-      ->check(whole_number)
-      ->type_name("N");
+  const auto set_limit = [given](std::uint32_t n) { given->limit = n; };
+  const auto set_permits = [given](std::uint32_t n) { given->permits = n; };
+  add_number<std::uint32_t>(app, "--limit", set_limit, "Use a semaphore with N permits");
+  add_number<std::uint32_t>(app, "--permits", set_permits, "With --limit: take N permits; default 1");
   app.add_flag("--shared", given->shared, "Hold the lease as a reader, shared with other readers");
   if (key_count == KeyCount::one) return [given] { return request_of(*given, {}); };
   // --also is not bound to a std::vector, because CLI11 would then read a name such as "[a,b]" as a list of two.

@@ -14,6 +14,7 @@
 #include "cli/base/participant.hpp"
 #include "cli/base/quantity.hpp"
 #include "cli/input/duration_option.hpp"
+#include "cli/input/number_option.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -91,21 +92,19 @@ void add_lease_options(CLI::App& app, LeaseOptions& options) {
   add_duration(app, "--ttl", options.ttl, "How long the lease lasts without a renewal; default 30s");
   add_duration(app, "--wait", options.wait, "How long to wait if the lease is busy; default 0", "forever");
   app.add_option("--label", options.label, "A note that show and ls display; up to 256 bytes")->type_name("TEXT");
-  app.add_option_function<std::uint64_t>(
-         "--fence-floor", [&options](std::uint64_t n) { options.fence_floor = FencingToken{n}; },
-         "Make the fencing token higher than N")
-      ->check(whole_number)
-      ->type_name("N");
+  const auto set_floor = [&options](std::uint64_t n) { options.fence_floor = FencingToken{n}; };
+  add_number<std::uint64_t>(app, "--fence-floor", set_floor, "Make the fencing token higher than N");
   app.add_flag_callback(
       "--no-fence", [&options] { options.fenced = false; },
       "Acquire with plain SET NX PX: cheaper, but without a fencing token or the holder's name");
 }
 
 void add_busy_exit(CLI::App& app, int& into) {
-  app.add_option("--busy-exit", into, "The exit code if the lease is busy; default 75")
-      ->check(whole_number)
-      ->check(CLI::Range(0, 255))
-      ->type_name("CODE");
+  const auto set_code = [&into](int code) {
+    if (code > 255) throw CLI::ValidationError("--busy-exit", "an exit code is from 0 to 255");
+    into = code;
+  };
+  add_number<int>(app, "--busy-exit", set_code, "The exit code if the lease is busy; default 75")->type_name("CODE");
 }
 
 Lease lease_or_throw(BasicAcquireResult<Lease> result, const LeaseKey& key) {

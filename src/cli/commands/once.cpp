@@ -18,6 +18,7 @@
 #include "cli/base/output.hpp"
 #include "cli/base/text.hpp"
 #include "cli/input/duration_option.hpp"
+#include "cli/input/number_option.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/input/suggestions.hpp"
 #include "cli/view/progress.hpp"
@@ -49,37 +50,8 @@ std::string advice_for(Exit exit, const Context& context, const std::string& key
   return "";
 }
 
-}  // namespace
-
-std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
-  const auto given = std::make_shared<OnceOptions>();
-  const auto set_id = [given](const std::string& id) { given->period_id = id; };
-  const std::vector<CLI::Option*> options{
-      add_duration(app, "--once-per", given->period,
-                   "Run at most once in each period of this length, by the server's clock"),
-      add_duration(
-          app, "--period-offset", given->offset,
-          "Periods begin this long after 00:00 UTC; default 0. Keep it hours away from the time in the crontab"),
-      add_duration(app, "--period-tolerance", given->tolerance,
-                   "Wait for a period that begins within this time; default a quarter of the period, at most 270s"),
-      app.add_option_function<std::string>(
-             "--period-id", set_id,
-             "Run at most once for this id, such as the date; later ids must sort higher as text")
-          ->type_name("TEXT"),
-      add_duration(app, "--period-retention", given->retention,
-                   "How long a result is kept; default ten periods and at least 1d, or 400d for ids"),
-      add_duration(app, "--retry-delay", given->retry_delay,
-                   "The time between two attempts; default 10s, at most a tenth of the period"),
-      app.add_option("--attempts", given->attempts, "Start at most N runs in a period, until one succeeds; default 1")
-          ->check(whole_number)
-          ->type_name("N")};
-  for (CLI::Option* option : options) option->group("Once per period");
-  return [given, options]() -> std::optional<OnceOptions> {
-    if (std::ranges::all_of(options, &CLI::Option::empty)) return std::nullopt;
-    return *given;
-  };
-}
-
+// Throws for an id such as $TODAY, %F or {{ds}}. If no shell or scheduler has expanded it, such an id is the same in
+// every period, so the job would run once, and be skipped with the status 0 ever after.
 void reject_unexpanded_id(const std::string& period_id) {
   constexpr std::string_view advice_for_shell =
       "Let a shell expand it, in double quotes: --period-id \"$(date +%F)\". "
@@ -99,6 +71,56 @@ void reject_unexpanded_id(const std::string& period_id) {
       fmt::format("--period-id: '{}' contains {}, so it seems not to have been expanded; nothing was done. "
                   "With an id that never changes, the job would run only once.\n{}",
                   printable(without_secret(period_id)), found, is_template ? advice_for_template : advice_for_shell));
+}
+
+// The same goes for "today", "YYYY-MM-DD", and what an empty variable leaves of "invoices-$DAY". An id that is empty
+// altogether is left to the library, which refuses it even for a one-time job.
+void reject_constant_id(const std::string& period_id) {
+  if (period_id.empty() || period_id.find_first_of("0123456789") != period_id.npos) return;
+  throw Failure(Exit::usage, "usage",
+                fmt::format("--period-id: '{}' has no digit, so it seems never to change; nothing was done. With such "
+                            "an id, the job would run only once.\n"
+                            "If that is intended, keep the id and add --one-time. Otherwise name the period, as in "
+                            "--period-id \"$(date +%F)\", or use --once-per.",
+                            printable(without_secret(period_id))));
+}
+
+}  // namespace
+
+std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
+  const auto given = std::make_shared<OnceOptions>();
+  const auto set_id = [given](const std::string& id) { given->period_id = id; };
+  const auto set_attempts = [given](std::uint32_t n) { given->attempts = n; };
+  const std::vector<CLI::Option*> options{
+      add_duration(app, "--once-per", given->period,
+                   "Run at most once in each period of this length, by the server's clock"),
+      add_duration(
+          app, "--period-offset", given->offset,
+          "Periods begin this long after 00:00 UTC; default 0. Keep it hours away from the time in the crontab"),
+      add_duration(app, "--period-tolerance", given->tolerance,
+                   "Wait for a period that begins within this time; default a quarter of the period, at most 270s"),
+      app.add_option_function<std::string>(
+             "--period-id", set_id,
+             "Run at most once for this id, such as the date; later ids must sort higher as text")
+          ->type_name("TEXT"),
+      add_duration(app, "--period-retention", given->retention,
+                   "How long a result is kept; default ten periods and at least 1d, or 400d for ids"),
+      add_duration(app, "--retry-delay", given->retry_delay,
+                   "The time between two attempts; default 10s, at most a tenth of the period"),
+      add_number<std::uint32_t>(app, "--attempts", set_attempts,
+                                "Start at most N runs in a period, until one succeeds; default 1")};
+  for (CLI::Option* option : options) option->group("Once per period");
+  const auto is_one_time = std::make_shared<bool>();
+  app.add_flag("--one-time", *is_one_time,
+               "Accept a --period-id without a digit, for a job that is meant to run only once")
+      ->needs("--period-id")
+      ->group("Once per period");
+  return [given, options, is_one_time]() -> std::optional<OnceOptions> {
+    if (given->period_id) reject_unexpanded_id(*given->period_id);
+    if (given->period_id && !*is_one_time) reject_constant_id(*given->period_id);
+    if (std::ranges::all_of(options, &CLI::Option::empty)) return std::nullopt;
+    return *given;
+  };
 }
 
 OnceSteps::OnceSteps(const Context& context, const Client& client, const LeaseKey& key,

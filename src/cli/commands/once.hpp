@@ -16,12 +16,9 @@ namespace redlease::cli {
 using detail::OnceRun;
 
 /// Adds --once-per, --period-id and their related options to a command. Call the returned function after parsing to get
-/// their values. It returns nothing if the user gave none of them.
+/// their values. It returns nothing if the user gave none of them, and throws Failure for an id that seems never to
+/// change.
 std::function<std::optional<OnceOptions>()> add_once_options(CLI::App&);
-
-/// Throws Failure with Exit::usage for an id such as $TODAY, %F or {{ds}}. If no shell or scheduler has expanded it,
-/// such an id is the same in every period, so the job would run once, and be skipped with the status 0 ever after.
-void reject_unexpanded_id(const std::string& period_id);
 
 /// Wraps the library's OnceRun, and adds the tool's messages and exit codes. `run` calls prepare(), acquire() and
 /// begin(), runs the user's command, and calls finish().

@@ -25,13 +25,14 @@ int reset_one(const Context& context, const ResetArguments& given) {
   context.require_server();
   Client client = context.client();
   if (!given.yes) {
+    const Login login = client.inspect(key).has_value() ? Login::confirmed : Login::unconfirmed;
     throw Failure(
         Exit::usage, "usage",
         fmt::format(
             "reset lets {} run again in a period in which it has already run, and forgets its last success. To repeat "
             "a failed run, follow \"Repeating a failed run\" in redlease's docs/incidents.md instead. Check the record "
             "with `{}`, and add --yes only if the job can do without it",
-            printable(key.str()), command_line(context, {"show"}, key.str(), Login::unconfirmed)));
+            printable(key.str()), command_line(context, {"show"}, key.str(), login)));
   }
   const auto reset = reset_last_run(client, key);
   if (!reset.has_value()) throw failure(reset.error());

@@ -193,7 +193,6 @@ int run(const Context& context, const Request& request, const RunInput& given) {
                   "a job that runs once per period needs an exclusive lease, so that its runs cannot overlap: remove "
                   "--shared and --limit");
   }
-  if (given.once && given.once->period_id) reject_unexpanded_id(*given.once->period_id);
   const auto renewals = std::make_shared<LastRenewal>();
   const auto report = std::make_shared<AcquireReport>(context, given.busy_exit);
   const auto retries = std::make_shared<ReleaseRetries>(context);
@@ -246,9 +245,11 @@ void add_run(CLI::App& app, Context& context) {
   add_busy_exit(*command, given->busy_exit);
   const auto once_options = add_once_options(*command);
   command->callback([&context, given, kind_options, once_options] {
-    given->once = once_options();
     given->options.op_timeout = context.op_timeout();
-    context.action = [&context, given, kind_options] { return run(context, kind_options(), *given); };
+    context.action = [&context, given, kind_options, once_options] {
+      given->once = once_options();
+      return run(context, kind_options(), *given);
+    };
   });
 }
 

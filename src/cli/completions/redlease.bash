@@ -6,7 +6,7 @@ _redlease_options() { # command
     run)
       echo --ttl --wait --renew-interval --stop-before --grace --max-hold --signal-command-only --min-hold --label --fence-floor --no-fence --busy-exit
       echo --limit --permits --shared --also
-      echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts --retry-delay
+      echo --once-per --period-offset --period-tolerance --period-id --one-time --period-retention --attempts --retry-delay
       ;;
     acquire) echo --ttl --wait --limit --permits --shared --label --fence-floor --no-fence --busy-exit ;;
     renew) echo --token --ttl ;;

@@ -17,11 +17,16 @@
 namespace redlease::cli {
 namespace {
 
-// Returns the value of an environment variable, or an empty text if it is not set. The two cases are treated alike,
-// because a service's configuration may set a password variable to nothing when there is no password.
-std::string_view from_environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? std::string_view() : value;
+// If `run` has got a password file for its server, it tells its command both, as "URL FILE". So a nested call of the
+// tool knows for which server REDLEASE_PASSWORD_FILE is meant.
+constexpr const char* password_scope_variable = "REDLEASE_PASSWORD_SCOPE";
+
+// Returns the URL to which an outer `run` has bound this password file, if it has.
+std::optional<std::string> inherited_scope_of(std::string_view file) {
+  const std::string_view scope = from_environment(password_scope_variable);
+  const std::size_t space = scope.find(' ');
+  if (space == scope.npos || scope.substr(space + 1) != file) return std::nullopt;
+  return std::string(scope.substr(0, space));
 }
 
 std::string read_password(const std::string& file) {
@@ -31,6 +36,9 @@ std::string read_password(const std::string& file) {
                   "it may be the password itself, which belongs in REDLEASE_PASSWORD");
   }
   std::string line = InputFile(file).first_line();
+  if (looks_like_utf16(line))
+    throw Failure(Exit::usage, "usage", fmt::format("{} is saved as UTF-16. Save it as UTF-8", file));
+  if (line.starts_with(utf8_bom)) line.erase(0, utf8_bom.size());
   if (line.empty())
     throw Failure(Exit::usage, "usage", fmt::format("{} contains no password: its first line is empty", file));
   return line;
@@ -47,6 +55,21 @@ auto password_provider(const std::string& file) {
 }  // namespace
 
 Context::Context(CLI::App& app, const Inherited& given) : inherited(given) { add_settings(app, settings_); }
+
+void Context::complete(const CLI::App& app) {
+  const bool is_file_given = is_on_command_line(app, "--password-file");
+  const std::optional<std::string> scope = inherited_scope_of(settings_.password_file);
+  is_password_file_bound_ = is_file_given || scope;
+  if (!is_file_given && scope && !names_only_servers_of(settings_.url, *scope)) settings_.password_file.clear();
+
+  // For a server without TLS, an empty value is the way to override the variable.
+  const bool only_overrides = !from_environment("REDLEASE_TLS_CA").empty() && !uses_tls(settings_.url);
+  if (is_on_command_line(app, "--tls-ca") && settings_.tls.ca_file.empty() && !only_overrides) {
+    throw Failure(Exit::usage, "usage",
+                  "--tls-ca is empty; nothing was done. Is a variable not set? To trust the system's authorities, "
+                  "leave the option out, and unset REDLEASE_TLS_CA");
+  }
+}
 
 Context::Context(const Context& whole, std::string url, Access access)
     : inherited(whole.inherited), settings_(whole.settings_), access_(std::move(access)) {
@@ -131,8 +154,14 @@ const Context::Access& Context::access() const {
 // Validates the URL, and returns it without users and passwords. If it is invalid, the Failure says whether it came
 // from --url or REDLEASE_URL, but does not quote it, because it may contain a password.
 std::string Context::checked_server(const std::string& url) const {
+  const char* variable = std::getenv("REDLEASE_URL");
+  if (url.empty() && variable == nullptr) {
+    throw Failure(Exit::usage, "usage",
+                  "no server is named; nothing was done. Give --url, or set REDLEASE_URL, which sudo and cron do not "
+                  "pass on from your shell.\nAll machines that share a lease must name the same server. For one on "
+                  "this machine:\n  export REDLEASE_URL=redis://127.0.0.1:6379");
+  }
   if (const auto mistake = validate_url(url)) {
-    const char* variable = std::getenv("REDLEASE_URL");
     throw Failure(Exit::usage, "usage",
                   fmt::format("{}: {}", variable != nullptr && settings_.url == variable ? "REDLEASE_URL" : "--url",
                               without_tool_prefix(*mistake)));
@@ -180,6 +209,9 @@ std::map<std::string, std::string> Context::environment() const {
                                    {"REDLEASE_TLS_KEY", &settings_.tls.key_file}}) {
     out[name] = !file->empty() && can_be_read_again(*file) ? std::filesystem::absolute(*file).string() : "";
   }
+  const std::string& path = out["REDLEASE_PASSWORD_FILE"];
+  out[password_scope_variable] =
+      is_password_file_bound_ && !path.empty() ? fmt::format("{} {}", without_password(settings_.url), path) : "";
   return out;
 }
 

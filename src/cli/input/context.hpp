@@ -28,6 +28,9 @@ class Context {
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
 
+  /// Applies the rules that depend on where an option's value has come from. Call it after parsing. Throws Failure.
+  void complete(const CLI::App&);
+
   /// Runs the chosen command and returns its exit code. It is set during parsing, and main() calls it.
   std::function<int()> action;
   /// The program that `run` is to start, and its arguments: the words after "--", unchanged.
@@ -95,6 +98,7 @@ class Context {
   std::string checked_server(const std::string& url) const;
 
   Settings settings_;
+  bool is_password_file_bound_{false};  // whether the file was given for this server, and not for all by a variable
   mutable std::optional<Access> access_;
 };
 

@@ -43,10 +43,4 @@ CLI::Option* add_duration(CLI::App& app, const std::string& names, std::optional
   return add(app, names, into, help, {});
 }
 
-std::string whole_number(const std::string& text) {
-  if (text.empty()) return "a number is missing";
-  const bool only_digits = text.find_first_not_of("0123456789") == text.npos;
-  return only_digits ? "" : fmt::format("'{}' is not a whole number", text);
-}
-
 }  // namespace redlease::cli

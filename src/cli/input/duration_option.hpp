@@ -1,5 +1,5 @@
 #pragma once
-// Helpers with which the commands declare CLI11 options that take a duration or a number. They run on the main thread.
+// Helpers with which the commands declare CLI11 options that take a duration. They run on the main thread.
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <optional>
@@ -19,9 +19,5 @@ CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::dura
                           const std::string& help, std::string_view word = {});
 
 CLI::Option* add_duration(CLI::App&, const std::string& names, std::optional<Millis>& into, const std::string& help);
-
-/// A validator for CLI::Option::check(). Returns an error message, or an empty text if the value consists of digits.
-/// Without this validator, CLI11 would read an empty value as 0.
-std::string whole_number(const std::string& text);
 
 }  // namespace redlease::cli

@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstring>
+#include <set>
 
 #include "cli/base/exit_code.hpp"
 #include "redlease/client.hpp"
@@ -60,6 +62,29 @@ void refuse_partial_tls(const std::string& url) {
                               "rediss://, or give that server its own password in the URL",
                               server.display));
   }
+}
+
+// Parses the servers of a URL. There are none if it is invalid, or `memory:`.
+std::vector<detail::ServerConfig> servers_in(const std::string& url) {
+  if (validate_url(url) || url.starts_with("memory:")) return {};
+  return names_quorum(url) ? detail::parse_quorum(url) : std::vector{detail::parse_server(url)};
+}
+
+// Returns a text for each place to which a URL leads, whatever its login and its database are.
+std::set<std::string> places_of(const std::string& url) {
+  std::set<std::string> places;
+  for (detail::ServerConfig& server : servers_in(url)) {
+    server.db = 0;
+    for (const detail::ServerConfig& node : server.cluster) places.insert(detail::display_of(node));
+    if (server.cluster.empty()) places.insert(detail::display_of(server));
+  }
+  return places;
+}
+
+// Returns where the URL begins in a word such as "--url=redis://…".
+std::size_t start_of_url(std::string_view word) {
+  const std::size_t equals = word.rfind('=', word.find("://"));
+  return equals == word.npos ? 0 : equals + 1;
 }
 
 }  // namespace
@@ -122,6 +147,32 @@ bool has_one_user(const std::string& url) {
   return std::ranges::all_of(servers, [&](const std::string& one) { return user_in(one) == user_in(servers.front()); });
 }
 
+bool uses_tls(const std::string& url) {
+  const auto is_tls = [](const Endpoint& one) { return one.kind == Endpoint::Kind::tls; };
+  return std::ranges::any_of(servers_in(url), [&](const detail::ServerConfig& server) {
+    return is_tls(server) || std::ranges::any_of(server.sentinels, is_tls);
+  });
+}
+
+bool names_only_servers_of(const std::string& url, const std::string& other) {
+  return std::ranges::includes(places_of(other), places_of(url));
+}
+
+void overwrite_passwords(char* word) {
+  char* const url = word + start_of_url(word);
+  if (!has_server_scheme(url)) return;
+  const auto overwrite = [](std::optional<std::string>& password) {
+    if (password) std::ranges::fill(*password, 'x');
+  };
+  const std::string hidden = each_changed(url, [&](Url& one) {
+    overwrite(one.password);
+    for (Url::Parameter& parameter : one.query) {
+      if (is_sentinel_password(parameter)) overwrite(parameter.value);
+    }
+  });
+  std::strncpy(url, hidden.c_str(), std::strlen(url));  // fills up with null bytes if the URL has become shorter
+}
+
 std::string without_password(const std::string& url) {
   return each_changed(url, [](Url& one) {
     one.password.reset();
@@ -137,8 +188,7 @@ std::string without_possible_password(const std::string& url) {
 
 bool is_url_with_password(const std::string& text) {
   // The URL may follow a name, as in "REDLEASE_URL=redis://…", and ends where a label's other words begin.
-  const std::size_t equals = text.rfind('=', text.find("://"));
-  const std::size_t begin = equals == text.npos ? 0 : equals + 1;
+  const std::size_t begin = start_of_url(text);
   const std::string url = text.substr(begin, text.find(' ', begin) - begin);
   if (!has_server_scheme(url)) return false;
   // The colon of the scheme must not be taken for the one between a user and a password.

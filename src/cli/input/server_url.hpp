@@ -35,6 +35,16 @@ bool lacks_password(const std::string& url);
 /// Whether all servers in the URL have the same user.
 bool has_one_user(const std::string& url);
 
+/// Whether the URL is valid, and reaches any server or sentinel over TLS.
+bool uses_tls(const std::string& url);
+
+/// Whether `other` names each server of `url` too. Logins and databases do not matter.
+bool names_only_servers_of(const std::string& url, const std::string& other);
+
+/// If this argument of main() is a server's URL, perhaps after "NAME=", overwrites its passwords, so that ps(1) no
+/// longer shows them.
+void overwrite_passwords(char* word);
+
 /// Returns the URL of one node of a cluster. The user and the password are copied from the cluster's URL.
 std::string node_url(const std::string& cluster_url, const Endpoint& node);
 

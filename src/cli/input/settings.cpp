@@ -1,18 +1,18 @@
 #include "cli/input/settings.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "cli/input/duration_option.hpp"
+#include "cli/input/number_option.hpp"
 
 namespace redlease::cli {
 
 void add_settings(CLI::App& app, Settings& settings) {
-  // CLI11 would ignore an empty REDLEASE_URL and use localhost, so that each machine would lock on its own server. An
-  // empty value is probably a mistake, so remove the default and let the URL be reported as invalid.
-  if (const char* url = std::getenv("REDLEASE_URL"); url != nullptr && *url == '\0') settings.url.clear();
+  // There is no default server. sudo and cron drop REDLEASE_URL, and each machine would then lock at its own localhost.
   app.add_option(
          "--url", settings.url,
-         "The server; default redis://127.0.0.1:6379. Other forms: redis://user@host/db, rediss://host (TLS), "
+         "The server; required. Its forms: redis://host:port, redis://user@host/db, rediss://host (TLS), "
          "redis+sentinel://host,host/name, redis+cluster://host,host, unix:///path, quorum:URL,URL,URL, memory:")
       ->envname("REDLEASE_URL")
       ->type_name("URL");
@@ -26,10 +26,9 @@ void add_settings(CLI::App& app, Settings& settings) {
   add_duration(app, "--fence-retention", settings.fence_retention,
                "How long a free name's last fence is kept; default 10m")
       ->envname("REDLEASE_FENCE_RETENTION");
-  app.add_option("--acks", settings.acks, "How many replicas must confirm each grant and renewal; default 0")
-      ->check(whole_number)
-      ->envname("REDLEASE_ACKS")
-      ->type_name("N");
+  const auto set_acks = [&settings](unsigned n) { settings.acks = n; };
+  add_number<unsigned>(app, "--acks", set_acks, "How many replicas must confirm each grant and renewal; default 0")
+      ->envname("REDLEASE_ACKS");
   app.add_option("--prefix", settings.prefix, "A prefix for every key; must be the same for all clients")
       ->envname("REDLEASE_PREFIX")
       ->type_name("TEXT");
@@ -54,6 +53,15 @@ void add_settings(CLI::App& app, Settings& settings) {
   // --json takes effect as soon as it is parsed, so that an error in another option is reported as JSON too.
   app.add_flag("--json", settings.printer.json, "Print JSON")->trigger_on_parse();
   app.add_flag("-q,--quiet", settings.printer.quiet, "Print only results and errors");
+}
+
+bool is_on_command_line(const CLI::App& app, const std::string& option) {
+  return std::ranges::count(app.parse_order(), app.get_option_no_throw(option)) > 0;
+}
+
+std::string_view from_environment(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? std::string_view() : value;
 }
 
 }  // namespace redlease::cli

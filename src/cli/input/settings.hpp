@@ -2,6 +2,7 @@
 // The options that all commands share, as the command line and the environment give them.
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cli/base/printer.hpp"
 #include "redlease/options.hpp"
@@ -13,7 +14,7 @@ class App;
 namespace redlease::cli {
 
 struct Settings {
-  std::string url{"redis://127.0.0.1:6379"};  ///< may contain passwords, so never print it
+  std::string url;  ///< may contain passwords, so never print it
   std::string password_file;
   std::string prefix;
   std::optional<Millis> op_timeout;
@@ -27,5 +28,12 @@ struct Settings {
 
 /// Registers the options with CLI11, which stores their values in `settings` while it parses.
 void add_settings(CLI::App&, Settings& settings);
+
+/// Whether the parsed command line has this option itself, so that its value does not come from the environment.
+bool is_on_command_line(const CLI::App&, const std::string& option);
+
+/// Returns the value of an environment variable, or an empty text if it is not set. The two cases are treated alike,
+/// because a service's configuration may set a variable to nothing when it has no value for it.
+std::string_view from_environment(const char* name);
 
 }  // namespace redlease::cli

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
-#include <cstdlib>
 #include <filesystem>
 
 #include "cli/base/shell_word.hpp"
@@ -21,10 +20,7 @@ std::string command_line(const Context& context, const std::vector<std::string>&
   };
   // An option with an empty or default value is normally left out. But if its environment variable is set, the option
   // must be spelled out, or the variable would take effect instead.
-  const auto is_exported = [](const char* variable) {
-    const char* value = std::getenv(variable);
-    return value != nullptr && *value != '\0';
-  };
+  const auto is_exported = [](const char* variable) { return !from_environment(variable).empty(); };
   const auto append_file = [&](std::string_view option, const std::string& file, const char* variable) {
     if (!file.empty()) {
       append_option(option, std::filesystem::absolute(file).string());
@@ -35,9 +31,8 @@ std::string command_line(const Context& context, const std::vector<std::string>&
   // server() throws if the URL is invalid. Such a URL must not be printed, as its password cannot be reliably removed.
   (void)context.server();
   const std::string url = context.url_from_environment().value_or(given.url);
-  const bool has_separate_password = !given.password_file.empty() || is_exported("REDLEASE_PASSWORD");
   // A quorum works although some of its servers refuse the login. So that confirms only a user whom all servers share.
-  const bool trusts_user = has_separate_password || (login == Login::confirmed && has_one_user(url));
+  const bool trusts_user = login == Login::confirmed && has_one_user(url);
   append_option("--url", trusts_user ? without_password(url) : without_possible_password(url));
   const bool typed_password = has_password(given.url) && !context.url_from_environment();
   const bool can_name_file =

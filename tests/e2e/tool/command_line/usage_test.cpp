@@ -72,14 +72,24 @@ TEST(ToolUsage, OptionsOfRedisCliPointToOurs) {
 }
 
 // This is what the tool gets from `--period-id $DAY -q` if the variable is empty.
-TEST(ToolUsage, OptionIsNotTakenForWhatIdentifiesALeaseOrPeriod) {
-  for (const std::string option : {"--period-id", "--prefix", "--also"}) {
+TEST(ToolUsage, OptionIsNotTakenForAValue) {
+  for (const std::string option : {"--period-id", "--prefix", "--also", "--label"}) {
     for (const std::string next : {"-q", "-qq", "--help", "--ttl=1m", "--wait 1h", "--url=redis://:hunter2@db"})
       expect_usage_error("run job " + option + " " + next + " -- true", option + " needs a value, but");
-    EXPECT_EQ(run_tool({"run", "job", option + "=-q", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
-    for (const std::string value : {"-1", "-quarter", "-", "key"})
-      EXPECT_EQ(run_tool({"run", "job", option, value, "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
+    const auto output_with = [&](std::vector<std::string> words) {
+      if (option == "--period-id") words.emplace_back("--one-time");
+      words.insert(words.begin(), {"run", "job"});
+      words.insert(words.end(), {"--", "echo", "ran"});
+      return run_tool(words, {.url = "memory:"}).out;
+    };
+    EXPECT_EQ(output_with({option + "=-q"}), "ran\n");
+    for (const std::string value : {"-1", "-quarter", "-", "key"}) EXPECT_EQ(output_with({option, value}), "ran\n");
   }
+  expect_usage_error("run job --label --once-per=1d -- true", "--label needs a value, but");
+  for (const std::string start : {"ls --url", "ls --password-file", "ls --tls-ca", "ls --tls-cert", "ls --tls-key",
+                                  "ls --tls-name", "ls --sort", "trace a --output", "trace --pattern",
+                                  "doctor --accept", "doctor --node", "doctor --scratch-key", "acquire a --ttl"})
+    expect_usage_error(start + " -q", start.substr(start.find("--")) + " needs a value, but");
   expect_usage_error("--prefix -q show job", "--prefix needs a value, but");
   expect_usage_error("show --prefix -- job", "--prefix needs a value, but");
   expect_usage_error("acquire job --token -q", "unknown option --token");
@@ -109,8 +119,39 @@ TEST(ToolUsage, HelpNeverTakesThePlaceOfACommand) {
   expect_usage_error("help run -- true", "Try ");
   expect_usage_error("acquire job --help -- true", "Try ");
   EXPECT_EQ(run_tool({"run", "help", "--", "echo", "-h", "--help"}, {.url = "memory:"}).out, "-h --help\n");
-  EXPECT_EQ(run_tool({"run", "job", "--label", "-h", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
+  EXPECT_EQ(run_tool({"run", "job", "--label=-h", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
   EXPECT_EQ(run_tool({"run", "job", "--help"}).exit, 0);
+}
+
+TEST(ToolUsage, NoCommandHasADefaultServer) {
+  for (const std::string line : {"run a -- true", "run a true", "acquire a", "renew a --token t", "release a --token t",
+                                 "show a", "ls", "wait a", "break a", "break a --yes", "reset a --yes",
+                                 "watch --for 1s", "trace a --for 1s", "doctor", "bench"}) {
+    std::istringstream text(line);
+    const ToolResult result = run_tool({std::istream_iterator<std::string>(text), {}}, {.exact_arguments = true});
+    EXPECT_EQ(result.exit, 64) << line;
+    EXPECT_EQ(result.out, "") << line;
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "\n  export REDLEASE_URL=redis://127.0.0.1:6379\n", result.err) << line;
+  }
+}
+
+TEST(ToolUsage, NumbersAreDecimalOrRefused) {
+  const ToolSetup in_memory{.url = "memory:"};
+  EXPECT_EQ(run_tool({"run", "a", "--limit", "010", "--permits", "9", "--", "true"}, in_memory).exit, 0);
+  EXPECT_EQ(run_tool({"run", "a", "--limit", "9", "--permits", "010", "--", "true"}, in_memory).exit, 64);
+  EXPECT_EQ(run_tool({"run", "a", "--period-id", "1", "--attempts", "09", "--", "true"}, in_memory).exit, 0);
+  EXPECT_EQ(
+      run_tool({"run", "a", "--fence-floor", "09000000000000000", "--", "printenv", "REDLEASE_FENCE"}, in_memory).out,
+      "9000000000000001\n");
+  expect_usage_error("run a --busy-exit 0377 -- true", "from 0 to 255");
+  for (const std::string number : {"0x10", "1e1", "+1", "-1", "1.0"})
+    expect_usage_error("break a --fence " + number, "not a whole number");
+  for (const std::string acks : {"\"1\"", "1\r", " 1"}) {
+    const ToolResult result =
+        run_tool({"run", "a", "--", "true"}, {.url = "memory:", .env = {{"REDLEASE_ACKS", acks}}});
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "is not a whole number", result.err);
+  }
 }
 
 TEST(ToolUsage, AnEmptyUrlVariableDoesNotMeanLocalhost) {

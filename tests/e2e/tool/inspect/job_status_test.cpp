@@ -137,15 +137,16 @@ TEST_F(ToolJobs, TheScriptInTheCookbookExportsEachOutcome) {
   const TempDir folder;
   std::ofstream(folder.path() + "/check-job") << page.substr(begin, page.find("```", begin) - begin);
   const std::string tool_folder = std::filesystem::path(REDLEASE_TOOL).parent_path();
-  const std::string command =
-      fmt::format("cd '{}' && PATH='{}':$PATH REDLEASE_URL='{}' sh check-job invoices 26h out.prom", folder.path(),
-                  tool_folder, server_.unix_url());
-  const auto exports = [&](int status) {
+  const auto exports = [&](int status, const std::string& name = "invoices", const std::string& label = "invoices") {
+    const std::string command =
+        fmt::format("cd '{}' && PATH='{}':$PATH REDLEASE_URL='{}' sh check-job '{}' 26h out.prom", folder.path(),
+                    tool_folder, server_.unix_url(), name);
     EXPECT_EQ(std::system(command.c_str()), 0);
-    const std::string sample = fmt::format("\nredlease_job_check_status{{name=\"invoices\"}} {}\n", status);
+    const std::string sample = fmt::format("\nredlease_job_check_status{{name=\"{}\"}} {}\n", label, status);
     return file_text(folder.path() + "/out.prom").find(sample) != std::string::npos;
   };
   EXPECT_TRUE(exports(84));
+  EXPECT_TRUE(exports(84, "a\"b\\c\nd", R"(a\"b\\c\nd)"));
   ASSERT_EQ(run_job("2027-03-25", "true"), 0);
   EXPECT_TRUE(exports(0));
   server_.kill();

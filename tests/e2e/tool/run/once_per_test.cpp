@@ -238,11 +238,30 @@ TEST_F(ToolRunOnce, PeriodIdThatWasNotExpandedIsAUsageError) {
   EXPECT_TRUE(raw_.keys().empty());
 }
 
-TEST_F(ToolRunOnce, PeriodIdWithoutADigitRunsTheJobOnlyOnce) {
-  EXPECT_EQ(script("echo ran", {"--period-id", "today"}).out, "ran\n");
-  const ToolResult again = script("echo ran", {"--period-id", "today"});
+TEST_F(ToolRunOnce, PeriodIdWithoutADigitIsAUsageError) {
+  for (const std::string id : {"today", "YYYY-MM-DD", "invoices-"}) {
+    const ToolResult result = script("echo ran", {"-q", "--period-id", id});
+    EXPECT_EQ(result.exit, 64);
+    EXPECT_PRED_FORMAT2(IsSubstring, "'" + id + "' has no digit", result.err);
+    EXPECT_PRED_FORMAT2(IsSubstring, "--one-time", result.err);
+  }
+  EXPECT_EQ(script("echo ran", {"--one-time"}).exit, 64);
+  EXPECT_EQ(script("echo ran", {"--one-time", "--period-id", "$DAY"}).exit, 64);
+  EXPECT_TRUE(raw_.keys().empty());
+}
+
+TEST_F(ToolRunOnce, OneTimeJobRunsOnlyOnce) {
+  EXPECT_EQ(script("echo ran", {"--period-id", "migrate", "--one-time"}).out, "ran\n");
+  const ToolResult again = script("echo ran", {"--period-id", "migrate", "--one-time"});
   EXPECT_EQ(again.exit, 0);
   EXPECT_EQ(again.out, "");
+}
+
+TEST_F(ToolRunOnce, OneTimeJobKeepsTheRecordThatWasStoredWithoutThatOption) {
+  ASSERT_TRUE(run_once(Client(server_.unix_url()), "nightly", {.period_id = "migrate"}, [] {}).done());
+  const ToolResult result = script("echo ran", {"--period-id", "migrate", "--one-time"});
+  EXPECT_EQ(result.exit, 0);
+  EXPECT_EQ(result.out, "");
 }
 
 TEST_F(ToolRunOnce, PeriodIdMayHaveOtherPunctuation) {
