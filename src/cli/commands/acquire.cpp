@@ -129,10 +129,10 @@ int release(const Context& context, HeldLeaseArguments held) {
   const Deadline give_up = deadline_in(std::min(held.ttl, ReleaseRetries::max_time));
   const ReleaseRetries::Report report = retries->release([&] { return lease.release(); }, give_up);
   if (report.first_try == ReleaseOutcome::unknown && !report.may_be_held) {
-    throw failure({Errc::unknown_outcome,
-                   fmt::format("{} is no longer held with this token at {}. It is unknown whether it was still held "
-                               "before the release, because the first try was not confirmed",
-                               printable(held.key), client.server())});
+    throw Failure(Exit::unknown, code_name(Errc::unknown_outcome),
+                  fmt::format("{} is no longer held with this token at {}. It is unknown whether it was still held "
+                              "before the release, because the first try was not confirmed",
+                              printable(held.key), client.server()));
   }
   const bool released_by_retry = report.first_try == ReleaseOutcome::unavailable && !report.may_be_held;
   if (!released_by_retry) throw_unless_released(report.first_try, lease);

@@ -182,7 +182,7 @@ std::string without_password(const std::string& url) {
 
 std::string without_possible_password(const std::string& url) {
   return without_password(each_changed(url, [](Url& one) {
-    if (!one.user.empty() && !one.password) one.user = "USER";
+    if (!one.user.empty() && one.user != "default" && !one.password) one.user = "USER";
   }));
 }
 

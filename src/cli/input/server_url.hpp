@@ -51,8 +51,8 @@ std::string node_url(const std::string& cluster_url, const Endpoint& node);
 /// Removes all passwords from the URL, including that of the sentinels. User names are kept.
 std::string without_password(const std::string& url);
 
-/// Like without_password(), but also replaces each user that has no password by "USER". For redis-cli, the word in
-/// redis://word@host is the password, so it may be one here too.
+/// Like without_password(), but also replaces each user without a password, except "default", by "USER". For redis-cli,
+/// the word in redis://word@host is the password, so it may be one here too.
 std::string without_possible_password(const std::string& url);
 
 /// Whether a word of the command line begins with the URL of a server that seems to contain a password. "NAME=" may

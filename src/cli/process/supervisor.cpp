@@ -215,6 +215,7 @@ void Supervisor::begin_stopping() {
 void Supervisor::kill() {
   command_.kill();
   killed_at_ = LeaseClock::now();
+  leftover_backoff_ = 1ms;  // look again at once, since no signal tells us of a child that was forked just now
 }
 
 void Supervisor::terminate() {

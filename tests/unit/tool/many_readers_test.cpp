@@ -14,7 +14,7 @@ namespace redlease::cli {
 namespace {
 
 // Half of the readers are in one process, and each of the others has its own.
-LeaseInfo held_by_readers(std::uint64_t count) {
+LeaseInfo with_readers(std::uint64_t count) {
   LeaseInfo info{.held = true, .fence = FencingToken{count}};
   for (std::uint64_t i = 1; i <= count; ++i) {
     info.holders.push_back({.holder = "host:" + std::to_string(i % 2 * i),
@@ -29,7 +29,7 @@ LeaseInfo held_by_readers(std::uint64_t count) {
 template <class Work>
 void expect_linear(Work work) {
   const auto cpu_time_for = [&](std::uint64_t count) {
-    const LeaseInfo info = held_by_readers(count);
+    const LeaseInfo info = with_readers(count);
     std::clock_t shortest = std::numeric_limits<std::clock_t>::max();
     for (int i = 0; i < 2; ++i) {
       const std::clock_t begun = std::clock();

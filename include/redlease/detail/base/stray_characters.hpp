@@ -18,8 +18,7 @@ constexpr bool looks_like_utf16(std::string_view bytes) noexcept {
 constexpr std::optional<std::string_view> stray_characters_in(std::string_view value) noexcept {
   if (value.empty()) return std::nullopt;
   if (value.find('\r') != value.npos) return "contains a carriage return (CR), as from a file with CRLF line ends";
-  if (value.find(utf8_bom) != value.npos)
-    return "contains a byte order mark (BOM), which an editor has put into a file";
+  if (value.starts_with(utf8_bom)) return "begins with a byte order mark (BOM), which an editor has put into a file";
   constexpr std::string_view white_space = " \t\n";
   if (white_space.find(value.back()) != white_space.npos) return "ends with white space";
   if (white_space.find(value.front()) != white_space.npos) return "begins with white space";

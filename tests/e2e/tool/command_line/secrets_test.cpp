@@ -16,7 +16,9 @@ class ToolSecrets : public ::testing::Test {
   using Words = std::vector<std::string>;
 
   ToolSecrets() {
-    RawClient(server_.unix_url()).config_set("requirepass", "hunter2");
+    RawClient raw(server_.unix_url());
+    raw.command({"ACL", "SETUSER", "app", "on", ">hunter2", "~*", "+@all"});
+    raw.config_set("requirepass", "hunter2");
     std::ofstream(file_) << "hunter2\n";
   }
   // Runs a shell script under an outer `run` that has the password file. In the script, $0 is the tool.
@@ -80,8 +82,8 @@ TEST_F(ToolSecrets, UserThatMayBeAPasswordIsHiddenBesideASeparatePassword) {
     EXPECT_TRUE(contains(result.err, "unix://USER@")) << result.err;
     EXPECT_FALSE(contains(result.err, "s3cret")) << result.err;
   }
-  const ToolSetup accepted{.url = "unix://default@" + server_.socket_path(), .env = {{"REDLEASE_PASSWORD", "hunter2"}}};
-  EXPECT_TRUE(contains(run_tool({"reset", "job"}, accepted).err, "unix://default@"));
+  const ToolSetup accepted{.url = "unix://app@" + server_.socket_path(), .env = {{"REDLEASE_PASSWORD", "hunter2"}}};
+  EXPECT_TRUE(contains(run_tool({"reset", "job"}, accepted).err, "unix://app@"));
 }
 
 TEST(ToolTrust, EmptyCaFileIsRefused) {

@@ -141,8 +141,8 @@ TEST(ToolUsage, NumbersAreDecimalOrRefused) {
   EXPECT_EQ(run_tool({"run", "a", "--limit", "9", "--permits", "010", "--", "true"}, in_memory).exit, 64);
   EXPECT_EQ(run_tool({"run", "a", "--period-id", "1", "--attempts", "09", "--", "true"}, in_memory).exit, 0);
   EXPECT_EQ(
-      run_tool({"run", "a", "--fence-floor", "09000000000000000", "--", "printenv", "REDLEASE_FENCE"}, in_memory).out,
-      "9000000000000001\n");
+      run_tool({"run", "a", "--fence-floor", "04000000000000000", "--", "printenv", "REDLEASE_FENCE"}, in_memory).out,
+      "4000000000000001\n");
   expect_usage_error("run a --busy-exit 0377 -- true", "from 0 to 255");
   for (const std::string number : {"0x10", "1e1", "+1", "-1", "1.0"})
     expect_usage_error("break a --fence " + number, "not a whole number");
