@@ -109,16 +109,17 @@ std::set<pid_t> Descendants::claim_sessions() {
     std::multimap<pid_t, Process> by_parent;
     for (const Process& process : find_processes([this](pid_t id) { return is_in_sessions(id) || ::getsid(id) == id; }))
       by_parent.emplace(process.parent, process);
-    for (std::vector<pid_t> parents{::getpid()}; !parents.empty();) {
-      const pid_t parent = parents.back();
+    for (std::vector<Process> parents{{.id = ::getpid()}}; !parents.empty();) {
+      const Process parent = parents.back();
+      const bool adopts_daemons = parent.id == ::getpid() || parent.is_tool();
       parents.pop_back();
-      while (const auto child = by_parent.extract(parent)) {
+      while (const auto child = by_parent.extract(parent.id)) {
         const Process& process = child.mapped();
         if (!counts(process)) continue;
-        if (process.leads_session() && parent != ::getpid()) sessions_.insert(process.session);
+        if (process.leads_session() && !adopts_daemons) sessions_.insert(process.session);
         if (!sessions_.contains(process.session)) continue;
         if (process.session != ::getsid(0)) groups.insert(process.group);
-        parents.push_back(process.id);
+        parents.push_back(process);
       }
     }
   }

@@ -15,6 +15,8 @@ struct Process {
   bool is_stopped() const noexcept { return state == 'T' || state == 't'; }
   /// Whether it has called setsid() and has not ended. If it ends, what remains of its session has detached itself.
   bool leads_session() const noexcept { return id == session && state != 'Z'; }
+  /// Whether it seems to be a nested `run`, which adopts the daemons that its own command starts.
+  bool is_tool() const noexcept { return std::string_view(name.data()) == "redlease"; }
 
   pid_t id{}, parent{}, group{}, session{};
   char state{};

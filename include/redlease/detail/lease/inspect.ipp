@@ -15,7 +15,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // How many requests are in flight at once. An inspection can take the server much longer than the read of a record.
-constexpr std::size_t inspections_at_once = 128, records_at_once = 512;
+constexpr std::size_t inspections_at_once = 256, records_at_once = 512;
 
 // Makes a request for each of many names. Each of its tasks sends the next request when its last one has ended.
 class ReadBatch {

@@ -46,7 +46,8 @@ class ToolSizes : public ::testing::Test {
       redis.call('HSET', 'doc', 'redlease:shares:1', 'reader holders=' .. count .. ' permits=' .. count ..
         ' limit=1000000 at_limit=' .. count .. ' sweep_ms=' .. expiry .. ' fence=' .. count .. ' full_blocks=')
       return redis.call('PEXPIRE', 'doc', 600000))";
-    ASSERT_EQ(raw_.command({"EVAL", script, "0", std::to_string(count), std::string(label_size, 'x')}).integer, 1);
+    raw_.send({"EVAL", script, "0", std::to_string(count), std::string(label_size, 'x')});
+    ASSERT_EQ(raw_.receive(1min).integer, 1);
   }
 
   RedisServer server_;

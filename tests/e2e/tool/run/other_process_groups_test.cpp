@@ -161,6 +161,26 @@ TEST_F(ToolRun, DetachedDaemonOutlivesAStoppedCommand) {
   }
 }
 
+// The inner tool adopts the daemon, which therefore still descends from the outer command.
+TEST_F(ToolRun, DaemonOfANestedRunOutlivesTheOuterCommand) {
+  for (const int signal : {SIGTERM, SIGKILL}) {
+    ::unlink(path_of("pid").c_str());
+    raw_.flushall();
+    const std::string inner =
+        "echo $PPID > $D/inner; (setsid sh -c 'echo $$ > $D/pid; exec sleep 60' &); exec sleep 60";
+    Tool tool(run_arguments({}, {REDLEASE_TOOL, "run", "inner", "--op-timeout=3s", "--", "sh", "-c", inner}),
+              with_server({}));
+    const pid_t daemon = pid_in("pid");
+    ASSERT_GT(daemon, 0) << tool.err();
+    ASSERT_TRUE(eventually([&] { return parent_of(daemon) == pid_in("inner"); }, 10s));
+    tool.signal(signal);
+    EXPECT_EQ(tool.wait().exit, -signal);
+    EXPECT_TRUE(eventually([&] { return dead(pid_in("inner")); }, 10s));
+    ASSERT_FALSE(dead(daemon));
+    ::kill(daemon, SIGKILL);
+  }
+}
+
 TEST_F(ToolRun, OtherSessionEndsIfTheToolIsStoppedUntilTheDeadline) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), sleep_in_own_session);
   tool.signal(SIGSTOP);
