@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-# Checks that the first entry of CHANGELOG.md is for the current version.
-file(STRINGS ${SOURCE}/CHANGELOG.md headings REGEX "^## ")
+# Checks that the latest release in CHANGELOG.md is for the current version.
+file(STRINGS ${SOURCE}/CHANGELOG.md headings REGEX "^## \\[")
 list(GET headings 0 top)
 string(REPLACE "." "\\." pattern "${VERSION}")
 if(NOT top MATCHES "^## \\[${pattern}\\]")
