@@ -62,7 +62,7 @@ class RedisBackend final : public Backend {
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
   Task<void> send_acquire(Attempt&, const AcquireRequest&, InDoubtRequests&, const Cancellation&);
-  void on_early_renewal(const Execution&, Deadline begun, Renewal&);
+  void on_early_renewal(std::string_view key, const Execution&, Deadline begun, Renewal&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&);
   // Tells the observer, only once, that waiters have to poll because the server cannot notify them.
@@ -70,7 +70,8 @@ class RedisBackend final : public Backend {
 
   const std::unique_ptr<Router> router_;
   const NodeConfig& config_;
-  Deadline next_probe_{Deadline::min()};  // when a waiter should next test whether scripts may call PUBLISH
+  Deadline acquired_at_{Deadline::min()};  // when the program has last asked this backend for a lease
+  Deadline next_probe_{Deadline::min()};   // when a waiter should next test whether scripts may call PUBLISH
   // Whether waiters subscribe with SSUBSCRIBE. They do so in a cluster, until a node refuses that command.
   bool shard_channels_{router_->has_slots()};
 };

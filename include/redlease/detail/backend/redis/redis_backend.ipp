@@ -21,6 +21,7 @@ constexpr Millis max_hand_over_delay{500};
 // Early renewals look for a failover only if their node has been silent or refusing for this long. A cluster needs
 // longer to replace a node, and a short stall should cost no new connection.
 constexpr Millis min_failure_to_search{3'000};
+constexpr Millis busy_after_acquire{3'000};
 
 // Returns whether a SET that got this reply may have stored its value. Even an error may not rule that out, since a
 // proxy can send one for a command that has run.
@@ -48,6 +49,7 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 // the confirmation of replicas.
 Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
                                       InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
+  acquired_at_ = loop().cached_now();
   bool plain = attempt.is_plain;
   // After a redirection, execute() sends SET NX again and reads the key back. The token found there may have been
   // stored by an earlier SET, so the lease's ttl counts from the time of the first SET.
@@ -151,7 +153,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   recycle_reply(execution);
 
   if (request.is_early) {
-    on_early_renewal(execution, begun, renewal);
+    on_early_renewal(request.key, execution, begun, renewal);
   } else if (config_.acks > 0 && renewal.outcome == RenewOutcome::renewed) {
     // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
@@ -169,13 +171,20 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
 }
 
 // Completes the result of an early renewal, and keeps track of how long its node has been failing.
-void RedisBackend::on_early_renewal(const Execution& execution, Deadline begun, Renewal& renewal) {
+void RedisBackend::on_early_renewal(std::string_view key, const Execution& execution, Deadline begun,
+                                    Renewal& renewal) {
   renewal.lacks_connection = execution.lacks_connection;
   renewal.is_unconfirmed = config_.acks > 0;
   if (execution.node == nullptr) return;
   Node& node = *execution.node;
   renewal.is_connecting = node.commands.is_connecting();
-  if (renewal.lacks_connection && !renewal.is_connecting) return;
+  if (renewal.lacks_connection && !renewal.is_connecting) {
+    // A busy program will soon need this connection for its calls. If the renewals opened their own at the same time, a
+    // new primary would get twice as many handshakes at once.
+    renewal.is_connecting = acquired_at_ > loop().cached_now() - busy_after_acquire;
+    if (renewal.is_connecting) connect_early(key);
+    return;
+  }
   renewal.used_regular_connection = node.commands.has_regular_connection();
   node.failing_since = renewal.error.code ? std::min(node.failing_since, begun) : Deadline::max();
   if (node.failing_since <= loop().cached_now() - min_failure_to_search) router_->on_early_failure();
