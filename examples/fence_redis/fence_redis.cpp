@@ -12,28 +12,28 @@ using redlease::FencingToken;
 int main() {
   redlease::Client redis{server_url()};
   const auto write = [&redis](const char* value, FencingToken fence) {
-    return redlease::fenced_set(redis, "example:config", value, fence).value();
+    return redlease::fenced_set(redis, "example:config", value, fence);
   };
 
   // This guard is not renewed, so it loses its lease after a second, as that of a paused process would.
   auto slow = redis.acquire("example:config-writer", {.ttl = 1s, .wait = 5s, .renew = false});
   const FencingToken old_fence = slow.fencing_token();
-  expect(write("one", old_fence).accepted, "the holder writes");
-  expect(write("two", old_fence).accepted, "and writes again: an equal fence is accepted");
+  expect(write("one", old_fence).has_value(), "the holder writes");
+  expect(write("two", old_fence).has_value(), "and writes again: an equal fence is accepted");
 
   auto quick = redis.acquire("example:config-writer", {.wait = 30s});
   const FencingToken new_fence = quick.fencing_token();
-  expect(write("three", new_fence).accepted, "the next holder writes");
+  expect(write("three", new_fence).has_value(), "the next holder writes");
 
-  const redlease::Fenced reply = write("four", old_fence);
-  expect(!reply.accepted, "the stale writer is refused");
-  expect(reply.highest_seen == new_fence, "and learns why");
+  const redlease::Error refusal = write("four", old_fence).error();
+  expect(refusal.code == redlease::Errc::lost, "the stale writer is refused");
+  expect(refusal.highest_fence == new_fence, "and learns why");
   std::printf("fence %llu is refused, %llu has been seen\n", static_cast<unsigned long long>(old_fence),
               static_cast<unsigned long long>(new_fence));
 
   // After the server has lost its data, a resource may have seen a higher fence than the server would issue next.
   // Passing that fence as fence_floor makes the server issue a higher one.
   expect(quick.release() == redlease::ReleaseOutcome::released, "it is released");
-  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen});
-  expect(next.fencing_token() > reply.highest_seen, "the next fence is above the floor");
+  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = refusal.highest_fence});
+  expect(next.fencing_token() > refusal.highest_fence, "the next fence is above the floor");
 }

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 #include <redlease/redlease.hpp>
-#include <stdexcept>
 #include <string>
 
 // Returns false if another process is publishing this item's price. Throws if the server cannot be asked, or if this
@@ -21,7 +20,7 @@ inline bool publish_price(const redlease::Client& redis, const std::string& item
   lease.ensure_held();  // Throws LeaseLost if the guard knows that its lease has ended.
 
   // The lease can still end before the write arrives, so the write carries the fencing token.
-  const redlease::Fenced write = redlease::fenced_set(redis, "price:" + item, price, lease.fencing_token()).value();
-  if (!write.accepted) throw std::runtime_error("a later holder has already published the price of " + item);
+  // value() throws std::system_error if a later holder has published a price, or if the write has failed otherwise.
+  redlease::fenced_set(redis, "price:" + item, price, lease.fencing_token()).value();
   return true;
 }

@@ -39,7 +39,9 @@ void do_next_job(DataConnection& data, const std::string& customer, const redlea
     return;
   }
   const auto move_to = [&](const std::string& list, const std::string& value) {
-    data.send(redlease::if_held(lease, {{"RPUSH", list, value}, {"LREM", queue, "1", *job}, {"HDEL", attempts, *job}}));
+    const auto move =
+        redlease::if_held(lease, {{"RPUSH", list, value}, {"LREM", queue, "1", *job}, {"HDEL", attempts, *job}});
+    data.write(move, 10s);
   };
   if (data.send({"HGET", attempts, *job}) == "3") {
     move_to("dead-letters:" + customer, *job);
@@ -47,7 +49,7 @@ void do_next_job(DataConnection& data, const std::string& customer, const redlea
     return;
   }
   // The attempt is counted first, since the job may hang or crash the process.
-  data.send(redlease::if_held(lease, {{"HINCRBY", attempts, *job, "1"}}));
+  data.write(redlease::if_held(lease, {{"HINCRBY", attempts, *job, "1"}}), 10s);
   std::cout << "begins " << customer << ' ' << *job << std::endl;
   try {
     move_to("results:" + customer, work(*job));

@@ -1,6 +1,7 @@
 // Moves money between two accounts, which are hashes in Redis. No account is overdrawn, even by a process that is
 // paused between its read and its write.
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 #include <redlease/redlease.hpp>
@@ -12,6 +13,7 @@
 using namespace std::chrono_literals;
 
 int main(int argc, char** argv) try {
+  std::signal(SIGPIPE, SIG_IGN);  // hiredis raises it on a closed connection
   if (argc != 3) throw std::invalid_argument("usage: transfer FROM TO");
   const std::string from = argv[1], to = argv[2];
   if (from == to) throw std::invalid_argument("the two accounts must differ");
@@ -29,11 +31,11 @@ int main(int argc, char** argv) try {
   std::cin >> amount;  // Your decision goes here.
   if (amount < 1 || amount > from_balance) throw std::invalid_argument("the amount must be from 1 up to the balance");
 
-  data.send(redlease::if_held(both, {{"HSET", from, "balance", std::to_string(from_balance - amount)},
-                                     {"HSET", to, "balance", std::to_string(to_balance + amount)}}));
+  data.write(redlease::if_held(both, {{"HSET", from, "balance", std::to_string(from_balance - amount)},
+                                      {"HSET", to, "balance", std::to_string(to_balance + amount)}}));
   std::cout << "transferred " << amount << '\n';
 } catch (const redlease::LeaseLost& loss) {
-  std::cerr << "nothing was transferred, so try again: " << loss.what() << '\n';
+  std::cerr << "a lease was lost, so check the balances before you try again: " << loss.what() << '\n';
   return EXIT_FAILURE;
 } catch (const std::exception& error) {  // The input is wrong, or a Redis command or the acquire has failed.
   std::cerr << error.what() << '\n';

@@ -137,6 +137,9 @@ class REDLEASE_EXPORT Client {
   /// released. If the lease was acquired with a min_hold, pass that option here again. It still counts from the
   /// original grant. Throws std::invalid_argument as try_acquire() does, and for a LeaseOptions::fence_floor.
   ///
+  /// Adopting takes the lease away from nobody. All who have the token hold the lease together: each can renew it and
+  /// write under it, and a release by one ends it for all. So pass the token to only one process.
+  ///
   /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
   /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.
   ///
@@ -159,8 +162,11 @@ class REDLEASE_EXPORT Client {
   /// users have all stopped, pass BreakMode::force. Even that never deletes an empty string, a string of more than 256
   /// bytes, or a foreign key of another type, such as a hash or a list.
   ///
-  /// A break that got no reply may still arrive later, and remove the next holder, so prefer the overload with a fence.
-  /// At a quorum, even a successful break can do that at a server that was unreachable.
+  /// If a newer version of redlease has used the name, the call fails with Errc::not_a_lease too. BreakMode::force then
+  /// deletes that version's record of the last grant, with its fence.
+  ///
+  /// A server refuses the break once ClientOptions::call_timeout has passed. After Errc::unknown_outcome, the break may
+  /// have run and the lease may have its next holder, so inspect it before you break it again.
   Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
   /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was such a
   /// holder. Other readers, or other holders of a semaphore, keep their leases. A quorum fails with Errc::unsupported.

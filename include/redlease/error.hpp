@@ -76,6 +76,9 @@ struct REDLEASE_EXPORT Error {
   /// A message for people. It says what happened, to which key and at which server, what is known about the request's
   /// effect, and what to do. It never contains a password.
   std::string detail;
+  /// If fenced_set() or fenced_get() has failed with Errc::lost, the highest fence that the value has seen, as for
+  /// LeaseOptions::fence_floor. It is 0 in all other errors.
+  FencingToken highest_fence{};
 };
 
 namespace detail {

@@ -7,14 +7,15 @@
 #include "redlease/client.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
-#include "redlease/lease_info.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0 {
 
 /// Writes `value` under `resource_key` (prefixed like any name) only if no newer fence was used there, in one atomic
-/// step on the server. An equal fence is accepted: one holder may write many times. A stale fence is no error, so
-/// check Fenced::accepted. The key must not be the name of a lease.
+/// step on the server. An equal fence is accepted: one holder may write many times. The key must not be the
+/// name of a lease.
+///
+/// Fails with Errc::lost if the value has seen a newer fence, which is in Error::highest_fence.
 ///
 /// If a sent request gets no reply, the error is Errc::unknown_outcome, and you may repeat the call or go on. The
 /// unanswered write may still happen, but it never replaces one that this process has begun afterwards with the same
@@ -30,14 +31,14 @@ namespace redlease::inline v0 {
 ///
 /// Throws std::invalid_argument for a name that is no LeaseKey, a value above 15 MiB and a fence above 2^53 - 2, and
 /// std::system_error if the kernel gives no randomness. Takes at most ClientOptions::call_timeout. Thread-safe.
-REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
-                                          FencingToken);
+REDLEASE_EXPORT Result<Unit> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
+                                        FencingToken);
 
 /// Reads a value in order to change it. In one atomic step, the server stores the fence and returns the value, so no
 /// former holder can write between this read and your fenced_set(). The fence is stored even if there is no value yet.
 ///
-/// Fails with Errc::lost if the value has seen a newer fence. If a sent request gets no reply, the error is
-/// Errc::unknown_outcome, and the call may be repeated. ClientOptions::acks does not apply, so a failover can lose
+/// Fails with Errc::lost as fenced_set() does. If a sent request gets no reply, the error is Errc::unknown_outcome,
+/// and the call may be repeated. ClientOptions::acks does not apply, so a failover can lose
 /// the stored fence. Throws std::invalid_argument as fenced_set() does, and is otherwise like the overload without a
 /// fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key,

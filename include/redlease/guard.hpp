@@ -115,7 +115,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   const LeaseKey& key() const noexcept;
   /// The Redis key of key(), which begins with ClientOptions::key_prefix. While an exclusive lease is held, that key
   /// contains token(), which a script of your own can check. If such a script gets no reply, end the guard and acquire
-  /// again, as with if_held(). The key is empty after a move.
+  /// again. The key is empty after a move.
   const std::string& full_key() const noexcept;
   /// The owner token of key(), or an empty one if this guard was moved from. Do not hand it on, since this guard
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.

@@ -29,11 +29,10 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
   std::size_t size() const noexcept { return words_.size(); }       ///< the number of words
 
   /// The script's text, for a client that takes script, keys and arguments separately, as cluster clients do. It is the
-  /// same for every command, so you may load it once and use `EVALSHA`. Your client must not repeat the call after a
-  /// timeout or a broken connection, as some do by default; see if_held().
+  /// same for every command, so you may load it once and use `EVALSHA`.
   const std::string& script() const noexcept { return words_[1]; }
-  /// The script's keys: those of the leases, unless they are in `memory:`, and then those of the commands. The span
-  /// lives as long as this object.
+  /// The script's keys: those of the leases, unless they are in `memory:`, those of the commands, and two helper
+  /// keys. The span lives as long as this object.
   std::span<const std::string> keys() const noexcept { return std::span(words_).subspan(first_key, key_count_); }
   /// The script's arguments. The span lives as long as this object.
   std::span<const std::string> arguments() const noexcept { return std::span(words_).subspan(first_key + key_count_); }
@@ -62,27 +61,27 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 /// with `LEASELOST`, and that attempt has written nothing. If the commands do run, nobody else has held the names since
 /// their grant; "Guarded writes" in docs/guarantees.md gives the exceptions.
 ///
-/// Your client must send the command only once. If it repeats the command after a lost reply, the commands may run
-/// twice, or `LEASELOST` may hide that the first attempt has run them.
+/// The commands run at most once, however often the result is sent. So if it gets no reply, send it again until it gets
+/// one. If an earlier attempt has run them, the reply is an error that begins with `ALREADYDONE`, even after the lease
+/// has ended, unless a later holder has written since. To run the commands again, call this function again. "Guarded
+/// writes" in docs/usage.md lists all replies, and the permissions that your client's user needs.
 ///
-/// If the command gets no reply, end the guard, acquire again, and read again. As long as you keep the lease, the
-/// unanswered command may still run, even after your next ones, and overwrite them. It may also have run already, even
-/// if the lease was lost, so see "Applying an update only once" in docs/errors.md before you redo it.
-///
-/// A command that fails does not undo those before it, and its error is the whole reply. `MULTI` differs in two ways:
-/// it runs the commands after a failed one, and it runs none at all if one is unknown, forbidden or has the wrong
-/// number of words. The replies pass through Lua, which rounds integers above 2^53.
+/// If a command is unknown or has the wrong number of words, none runs. From Redis 7 on, that holds for a forbidden
+/// command too. If a command fails while it runs, the reply is its error, with its position. Those before it have run,
+/// and the rest have not. An integer from 2^53 on, or down from -2^53, is returned as text if it is the reply of
+/// `INCR`, `HINCRBY` or the like. Any other such integer is replaced by an error that begins with `INEXACT`.
 ///
 /// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. A command's key is taken to be its
 /// second word, unless Redis or Valkey has it elsewhere, as in `DEL`, `MSET`, `RENAME` and `ZUNIONSTORE`.
 ///
 /// With the URL `memory:`, this function itself checks that the leases are still held, and the result runs its commands
-/// at any server without a further check. That is meant for unit tests.
+/// at any server without checking the leases again. That is meant for unit tests.
 ///
 /// Throws LeaseLost unless the guard is held(), and if `memory:` no longer has one of its leases. Throws
 /// std::invalid_argument for a quorum, a semaphore or a reader, for a command with no words or more than 7,990, for a
-/// common write command with too few words or half a pair, for a command at one of the lease's own keys, and for keys
-/// in different slots of a cluster. It may be called whenever the guard's const members may.
+/// common command with too few words or half a pair, for a command at one of the lease's own keys, and for keys
+/// in different slots of a cluster. Throws std::system_error if the kernel gives no randomness. It may be called
+/// whenever the guard's const members may.
 REDLEASE_EXPORT GuardedCommand if_held(const Guard&, const std::vector<std::vector<std::string>>& commands);
 /// Builds one command that runs `commands` at the server only if this Lease is still held there. Its reply and its
 /// exceptions are those of the overload for a guard.

@@ -1,5 +1,5 @@
 #pragma once
-// What the server reports about a lease: who holds it, who waits for it, and whether a fenced write was accepted.
+// What the server reports about a lease: who holds it, and who waits for it.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -104,15 +104,6 @@ struct LeaseInfo {
   /// If the name is free, the client that got the last grant, whose fence is `fence`. The server forgets that client
   /// together with the fence: see ClientOptions::fence_retention. A lease without a fence may leave no such trace.
   std::optional<LastHolder> last_holder{};
-};
-
-/// What a fenced resource replied.
-struct [[nodiscard]] Fenced {
-  /// Whether this request has written the value; false if a newer fence was used before. It says nothing about an
-  /// earlier attempt that got no reply, which may have been stored: see "Applying an update only once" in
-  /// docs/errors.md.
-  bool accepted{};
-  FencingToken highest_seen{};  ///< the highest fence that the value has seen, including this one
 };
 
 }  // namespace redlease::inline v0

@@ -102,7 +102,7 @@ script 'a floor equal to the next fence is exceeded' lib/meta 's/fence_floor + 1
   scripts_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
   scripts_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
-script 'a release shortens the life of meta' lib/ending "/'PEXPIRE', meta_key/d" \
+script 'a release shortens the life of meta' lib/ending "/'PEXPIRE', meta_key, digits(needed_ms/d" \
   fencing_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
 script 'meta outlasts a fence that is ahead of the clock' lib/ending 's/ms_until_fence(meta.fence, now_us)/0/' \
   fencing_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackBeforeABreak/1
@@ -114,7 +114,7 @@ script 'release.lua leaves a lease with waiters alone' release "/return {'waiter
   scripts_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
 script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_ttl_ms then/d' \
   leases_virtual_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
-mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/ && !granted.handed_over//' \
+mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/if (!granted.handed_over) lease.meta/lease.meta/' \
   leases_virtual_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
 mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
   waiting_virtual_test PausedWaiter.LongTtlDoesNotBlockTheName/server
@@ -122,12 +122,66 @@ mutant 'a waiter holds no name behind the one that it waits for' lease/guard_bui
   guards_virtual_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
   leases_virtual_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
-script 'if_held compares the token' if_held '/~= owner_token then/d' \
+script 'if_held compares the token' if_held 's/not (has_token and has_fence)/not has_fence/' \
   fencing_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
-script 'if_held compares the fence' if_held 's/return not meta or/return true or/' \
+script 'if_held compares the fence' if_held 's/not (has_token and has_fence)/not has_token/' \
   fencing_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
 script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 1/' \
   fencing_test IfHeld.EachOfSeveralNamesMustBeHeld
+script 'a repeat of if_held is told that it is done' if_held '/ALREADYDONE/d' \
+  fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
+script 'the window belongs to one owner token' if_held 's/ or stored_token ~= owner_token//' \
+  fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
+script 'an overtaken command still runs' if_held 's/gaps .. gap(highest + 1, sequence - 1)/gaps/' \
+  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
+script 'a command that has run leaves its gap' if_held '/gaps = gaps:sub(1, from - 1)/d' \
+  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
+script 'the window remembers each writer' if_held 's/^  if from then/  if nil then/' \
+  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
+script 'the window outlasts the lease' if_held 's/remaining_ms + retention_ms/retention_ms/' \
+  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
+script 'the gaps are bounded' if_held 's/#gaps <= 32768 and //' \
+  fencing_test AtMostOnceWithGaps.CommandIsTooOldOnlyAfterThousandsOfThem
+script 'a dropped gap does not count as done' if_held 's/^elseif sequence > forgotten then/else/' \
+  fencing_test AtMostOnceWithGaps.CommandIsTooOldOnlyAfterThousandsOfThem
+script 'many old gaps are dropped' if_held 's/ and last > highest - 100000//' \
+  fencing_test AtMostOnceWithGaps.OldOnesAreDroppedOnlyIfThereAreMany
+script 'the writers are bounded' if_held 's/writers > 200 or //' \
+  fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
+script 'a dropped writer repeats nothing' if_held 's/ or built_ms <= horizon_ms//' \
+  fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
+script 'a full server stores the window after the commands' if_held '/^if refused then store_window/d' \
+  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
+script 'a full server publishes nothing that it cannot record' if_held "s/'PUBLISH '/'NOTHING '/" \
+  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
+script 'nothing runs if the window cannot be stored' if_held 's/^if refused and/if nil and/' \
+  fencing_test IfHeld.MissingPermissionIsNotTakenForALoss
+script 'a failed write is not reported as done' if_held '/^    store_window()/d' \
+  fencing_test IfHeld.FailedCommandEndsTheScriptAndUndoesNothing
+script 'if_held checks the number of words first' if_held 's/ or arity > 0 and count ~= arity//' \
+  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+script 'if_held finds an unknown command first' if_held '/if not is_known/d' \
+  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+script 'if_held finds a forbidden command first' if_held '/if not is_allowed/d' \
+  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+script 'if_held returns no rounded integer' if_held '/INEXACT this/d' \
+  fencing_test IfHeld.NoIntegerIsRounded
+script 'a late break does nothing' common/break "/return {'late'/d" \
+  scripts_test ScriptRules.LateBreakDoesNothing
+script 'a late break does nothing at a quorum' quorum/break "/return {'late'/d" \
+  scripts_test ScriptRules.LateBreakDoesNothing
+script 'a full server records a break' lib/ending '/if remaining_ms then redis.pcall/d' \
+  scripts_test ScriptRules.QuorumBreakIsRecordedOrFails
+script 'a break that cannot be recorded fails' quorum/break '/^if unwritten/d' \
+  scripts_test ScriptRules.QuorumBreakIsRecordedOrFails
+script 'only a forced break deletes a newer meta' common/break "/return {'newer_format'/d" \
+  leases_test BreakFaults.NewerFormatIsShownAndOnlyAForcedBreakClearsIt/0
+script 'only a forced break deletes a newer meta at a quorum' quorum/break "/return {'newer_format'/d" \
+  leases_test BreakFaults.NewerFormatIsShownAndOnlyAForcedBreakClearsIt/1
+script 'a name with a newer meta is not shown as free' common/inspect "/state, remaining_ms = 'held'/d" \
+  leases_test BreakFaults.NewerFormatIsShownAndOnlyAForcedBreakClearsIt/0
+script 'the last share is released without DEL' lib/vacate "s/redis.pcall('DEL'/redis.call('DEL'/" \
+  scripts_test ScriptRules.LastShareIsReportedAsReleasedWithoutDel
 script 'a fenced read stores its fence' fenced/get "/'HSET'/d" \
   fencing_virtual_test FencedRead.FormerHolderCannotWriteAfterTheRead/server
 script 'a fenced read refuses a stale fence' fenced/get "/'stale'/d" \
@@ -278,7 +332,7 @@ script 'shares: meta outlives the longest share' lib/grant_share 's/issue_fence(
   semaphores_test ShareRules.LostMetaIsWrittenAgainForTheLongestShare
 script 'shares: the last release shortens the life of meta' lib/vacate 's/expire_meta(expected_in_meta/expire_meta(token/' \
   semaphores_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: the last release deletes the key' shares/release_uncontended "/redis.call('DEL'/d" \
+script 'shares: the last release deletes the key' shares/release_uncontended "/redis.pcall('DEL'/d" \
   semaphores_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
 script 'shares: each expires on its own' lib/totals 's/if remaining_ms < 0 then/if false then/' \
   semaphores_test ShareRules.EachShareExpiresOnItsOwn
@@ -414,7 +468,7 @@ script 'quorum: a lease is not restored after a newer grant' quorum/renew "/retu
   scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a lease is not restored too late' quorum/renew "/return {'late'/d" \
   scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a break revokes the token' quorum/break '/^revoke_token/d' \
+script 'quorum: a break revokes the token' quorum/break 's/= revoke_token(.*/= nil/' \
   scripts_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 
 # --- The loop ---
@@ -502,7 +556,7 @@ mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.
   connections_virtual_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
-mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (late_replies < max_late_acquires /d' \
+mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (late_replies < max_late_replies /d' \
   leases_virtual_test NodeAcquireRules.LateAcquireIsResentOnce
 mutant 'the cutoff of a request allows for the error of the server clock' resp/server_clock.hpp 's/sample_->round_trip + //' \
   leases_virtual_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
@@ -1255,7 +1309,7 @@ script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.c
 
 # --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
-simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not is_held(.*) then/if false then/'
+simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not (has_token and has_fence) then/if false then/'
 simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
 simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'
 simulated 'fenced_set: an accepted write is stored' lua/fenced/set.lua 's/if last_sequence > /if last_sequence ~= /'
@@ -1364,8 +1418,8 @@ simulated 'leftover: a call that gets only some names releases them' lease/guard
   's/^  if (!loss) return Access::refused/if (!loss \&\& last_ != nullptr) last_->lease.abandon(); &/'
 simulated 'meta: keep_meta.lua extends it' lua/common/keep_meta.lua '/^if remaining_ms/d'
 simulated "meta: a quorum's renewal extends it" lua/quorum/renew.lua '/^  extend_meta(/d'
-simulated 'meta: it is extended after SCRIPT FLUSH' resp/encoder.ipp 's/missing |= ~connection/missing = ~connection/'
-simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/ && !granted.handed_over//'
+simulated 'meta: it is extended after SCRIPT FLUSH' resp/encoder.ipp 's/missing |= ~connection.cached/missing = ~connection.cached/'
+simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/if (!granted.handed_over) lease.meta/lease.meta/'
 simulated 'meta: a renewal by hand extends it' lease/lease_state.ipp '/request.beyond_meta = /d'
 simulated 'meta: a waiter that claims its reservation extends it' lua/lib/extend.lua '/^  extend_meta(request.ttl_ms/d'
 simulated 'meta: a new share does not shorten it' lua/lib/meta.lua '/if min_meta_ttl_ms then/d'

@@ -26,7 +26,7 @@ for program in sys.argv[3:]:
         for name, before in old.items():
             if new[name] == before:
                 continue
-            after = re.sub(rb"(?m)^ *--.*$", b"", new[name]).ljust(len(before))  # spaces at the end mean nothing
+            after = re.sub(rb"(?m)^ *--.*$", b"", new[name]).rstrip().ljust(len(before))  # spaces at the end mean nothing
             if len(after) > len(before):
                 sys.exit(f"error: {name} is longer than before")
             content = content.replace(before, after).replace(digest(before), digest(after))

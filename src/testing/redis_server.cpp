@@ -1,6 +1,7 @@
 #include "redlease/testing/redis_server.hpp"
 
 #include <signal.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -12,6 +13,8 @@
 #include <filesystem>
 #include <fstream>
 #include <iomanip>
+#include <optional>
+#include <sstream>
 #include <stdexcept>
 
 #include "eventually.hpp"
@@ -45,6 +48,25 @@ std::string ping(const ServerAddress& server) {
   if (size == 0) throw std::runtime_error("it closed the connection");
   reply.resize(static_cast<std::size_t>(size));
   return reply;
+}
+
+// Returns the port that the options set, if they do. As in the server, the last setting counts.
+std::optional<std::uint16_t> chosen_port(const RedisServerOptions& options) {
+  std::string settings;
+  for (const std::string& line : options.config) settings += line + '\n';
+  for (const std::string& word : options.arguments)
+    settings += word.starts_with("--") ? '\n' + word.substr(2) : ' ' + word;
+
+  std::optional<std::uint16_t> chosen;
+  std::istringstream lines(settings);
+  for (std::string line; std::getline(lines, line);) {
+    std::string name;
+    std::string value;
+    std::istringstream(line) >> name >> std::quoted(value);
+    if (std::uint16_t port = 0; ::strcasecmp(name.c_str(), "port") == 0 && std::istringstream(value) >> port)
+      chosen = port;
+  }
+  return chosen;
 }
 
 }  // namespace
@@ -93,15 +115,16 @@ class RedisServer::Process {
 
 RedisServer::Process::Process(RedisServerOptions options) : options_(std::move(options)) {
   try {
+    const std::optional<std::uint16_t> chosen = chosen_port(options_);
     for (int attempt = 1;; ++attempt) {
-      port_ = free_port();
+      port_ = chosen ? *chosen : free_port();
       write_config();
       try {
         launch(Await::loaded);
         return;
       } catch (const std::runtime_error&) {
         const std::string why = log();
-        const bool collision = why.find("Address already in use") != std::string::npos;
+        const bool collision = !chosen && why.find("Address already in use") != std::string::npos;
         const bool old = why.find("'shutdown-on-sigterm") != std::string::npos;
         if ((!collision && !old) || attempt == 5) throw;
         if (old) on_sigterm = old_on_sigterm;

@@ -54,7 +54,7 @@ class RedisServer {
 
   std::string url() const;                  ///< redis://127.0.0.1:port. It stays the same when the server is restarted
   std::string unix_url() const;             ///< the URL of the server's Unix socket
-  std::uint16_t port() const noexcept;      ///< the server's TCP port, from 20000 to 32000
+  std::uint16_t port() const noexcept;      ///< its TCP port: from 20000 to 32000, unless the options set one
   std::string socket_path() const;          ///< the path of the server's Unix socket
   const std::string& dir() const noexcept;  ///< its folder, also for a test's own files: removed at the end
   int pid() const noexcept;                 ///< the server's process ID, or -1 while it is down for any reason

@@ -49,7 +49,8 @@ Aim aim_of(const Context& context, const BreakArguments& given, const LeaseInfo&
 }
 
 std::string grant_text(const LeaseInfo::Holder& holder) {
-  if (!holder.held_for) return "a holder without a fence";
+  // If a newer version of redlease has made the grant, that is all that is known about it.
+  if (!holder.held_for) return holder.holder.empty() ? "a holder without a fence" : holder_name(holder);
   return fmt::format("{}, who got it {} ago", holder_name(holder), show(*holder.held_for));
 }
 

@@ -6,6 +6,8 @@
 --   not_held                there was no such holder
 --   wrong_size, bytes       the value is too long or too short for a lock, so it may be data
 --   foreign, remaining_ms   the value is not one of our tokens
+--   newer_format            a later version has written meta, which only a forced break deletes
+--   late, now_us            the client has given up, so nothing was done
 
 -- include lib/lease.lua
 -- include lib/meta.lua
@@ -21,13 +23,24 @@
 -- include lib/admit.lua
 -- include lib/vacate.lua
 
-local target, retention_ms, request_id = unpack(ARGV)
+local target, retention_ms, not_after_us, request_id = unpack(ARGV)
 local target_fence = tonumber(target)
 retention_ms = tonumber(retention_ms)
 
-local lease = read_lease('')
-if lease.type == 'none' then return {'not_held', request_id} end
+-- A break that comes after its caller has given up could remove a holder that the caller has never seen.
 local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local lease = read_lease('')
+if not target_fence and parse_meta(redis.pcall('GET', meta_key)).is_newer then
+  if target ~= 'force' then return {'newer_format', request_id} end
+  redis.call('DEL', meta_key)
+  if lease.type == 'none' then
+    wake_first_waiters()
+    return {'broken', request_id}
+  end
+end
+if lease.type == 'none' then return {'not_held', request_id} end
 
 if lease.type == 'shares' then
   local shares = list_shares(now_us)

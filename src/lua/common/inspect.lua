@@ -66,6 +66,10 @@ end
 
 local meta = redis.call('GET', meta_key) or ''
 local remaining_ms = redis.call('PTTL', key)
+if state == 'free' and string.find(meta, '^v[2-9]') then
+  -- A later version has written meta, and this version grants nothing until that expires.
+  state, remaining_ms = 'held', redis.call('PTTL', meta_key)
+end
 local waiters, entries = list_waiters(scope, now_us)
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}

@@ -14,17 +14,20 @@ local function expire_meta(token, ends_in_ms, retention_ms)
 end
 
 -- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+-- If the server refuses that, this returns the text that meta should have got.
 local function revoke_token(token, retention_ms)
   local text = redis.pcall('GET', meta_key)
   local meta = parse_meta(text, token)
   if meta.is_revoked then return end
   local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
   revoked = revoked .. (meta.holder_name or '')
-  if type(text) == 'string' then
-    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
-  else
-    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
-  end
+  local expiry = type(text) == 'string' and {'KEEPTTL'} or {'PX', digits(retention_ms)}
+  if not is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return end
+
+  -- A full server refuses SET only as a script's first write. PEXPIRE counts as one, even if meta is missing.
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms then redis.pcall('PEXPIRE', meta_key, digits(math.max(remaining_ms, retention_ms))) end
+  if is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return revoked end
 end
 
 -- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it

@@ -7,7 +7,9 @@ local function pass_on(lease, token, retention_ms, now_us)
   local expected_in_meta = lease.owner
   local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)
   if lease.totals.holders == 0 then
-    if lease.type ~= 'none' then redis.call('DEL', key) end
+    if lease.type == 'string' then redis.call('DEL', key) end
+    -- The share has been released already, so a refusal to delete the empty hash must not become an error.
+    if lease.type == 'shares' then redis.pcall('DEL', key) end
     expire_meta(expected_in_meta, 0, retention_ms)
   elseif lease.totals.at_limit == 0 then
     -- The lowest limit ends with the next sweep, which a waiter's request must start.

@@ -10,5 +10,6 @@ local token, request_id = unpack(ARGV)
 local lease = read_lease(token)
 if not lease.own_share then return {loss_of(lease, token), request_id} end
 local was_held = open_totals(lease, token, server_time_us())
-if lease.totals.holders == 0 then redis.call('DEL', key) end
+-- The share has been released already, so a refusal to delete the empty hash must not become an error.
+if lease.totals.holders == 0 then redis.pcall('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}

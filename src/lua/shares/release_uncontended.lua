@@ -17,7 +17,8 @@ local lease = read_lease(token)
 if not lease.own_share then return {loss_of(lease, token), request_id} end
 local was_held = open_totals(lease, token, server_time_us())
 if lease.totals.holders == 0 then
-  redis.call('DEL', key)
+  -- The share has been released already, so a refusal to delete the empty hash must not become an error.
+  redis.pcall('DEL', key)
   expire_meta(nil, 0, tonumber(retention_ms))
 end
 return {was_held and 'released' or 'gone', request_id}

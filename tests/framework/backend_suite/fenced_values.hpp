@@ -7,8 +7,9 @@ namespace redlease {
 TYPED_TEST_P(BackendSuite, AFencedValueRefusesOlderFences) {
   const auto set = [&](std::uint64_t fence) {
     const auto reply = this->backend.fenced_set(this->key, "value", FencingToken{fence}, {});
-    EXPECT_TRUE(reply.has_value()) << reply.error().detail;
-    return std::pair(reply.value().accepted, static_cast<std::uint64_t>(reply.value().highest_seen));
+    if (reply.has_value()) return std::pair(true, fence);
+    EXPECT_EQ(reply.error().code, Errc::lost) << reply.error().detail;
+    return std::pair(false, to_integer(reply.error().highest_fence));
   };
   constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
   EXPECT_EQ(set(17), std::pair(true, std::uint64_t{17}));
@@ -27,7 +28,7 @@ TYPED_TEST_P(BackendSuite, FencedValuesAndLeasesDoNotMix) {
   EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
 
   this->key = this->env.key();
-  ASSERT_TRUE(this->backend.fenced_set(this->key, "v", FencingToken{9}, {}).value().accepted);
+  ASSERT_TRUE(this->backend.fenced_set(this->key, "v", FencingToken{9}, {}).has_value());
   EXPECT_EQ(this->refused(this->acquire("a")), Errc::not_a_lease);
   for (const auto& renewal : {this->renew("a"), this->backend.adopt(this->key, "a", this->hour, {})}) {
     EXPECT_EQ(to_string(renewal.outcome), "lost");
@@ -38,9 +39,9 @@ TYPED_TEST_P(BackendSuite, FencedValuesAndLeasesDoNotMix) {
   EXPECT_EQ(released.cause, LossCause::taken);
   EXPECT_EQ(this->refused(this->backend.inspect(this->key, {})), Errc::not_a_lease);
   EXPECT_EQ(this->refused(this->backend.break_lease(this->key, {})), Errc::not_a_lease);
-  const Fenced still = this->backend.fenced_set(this->key, "v", FencingToken{8}, {}).value();
-  EXPECT_FALSE(still.accepted) << "the fenced value was left alone";
-  EXPECT_EQ(still.highest_seen, FencingToken{9});
+  const Error still = this->backend.fenced_set(this->key, "v", FencingToken{8}, {}).error();
+  EXPECT_EQ(still.code, Errc::lost) << "the fenced value was left alone";
+  EXPECT_EQ(still.highest_fence, FencingToken{9});
 }
 
 TYPED_TEST_P(BackendSuite, FencedGetFindsNothingUnderAFreeName) {

@@ -111,7 +111,9 @@ class BackendSuite : public ::testing::Test {
   }
 
   bool writes(std::string_view value, std::uint64_t fence) {
-    return backend.fenced_set(key, value, FencingToken{fence}, {}).value().accepted;
+    const Result<Unit> written = backend.fenced_set(key, value, FencingToken{fence}, {});
+    EXPECT_TRUE(written.has_value() || written.error().code == Errc::lost) << written.error().detail;
+    return written.has_value();
   }
   void expect_value(const std::optional<std::string>& value) {
     const auto read = backend.fenced_get(key, {});

@@ -47,8 +47,8 @@ Result<bool> BlockingBackend::break_lease(std::string_view key, const Cancellati
   return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, BreakMode::force, cancellation); });
 }
 
-Result<Fenced> BlockingBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                           const Cancellation& cancellation) const {
+Result<Unit> BlockingBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                         const Cancellation& cancellation) const {
   return backend().loop().run([&] { return backend().fenced_set(key, value, fence, cancellation); });
 }
 

@@ -44,7 +44,7 @@ class BlockingBackend {
   Result<LeaseInfo> inspect(std::string_view key, const Cancellation&) const;
   // Breaks the lease with BreakMode::force, because the tests' owner tokens do not have the library's format.
   Result<bool> break_lease(std::string_view key, const Cancellation&) const;
-  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Cancellation&) const;
+  Result<Unit> fenced_set(std::string_view key, std::string_view value, FencingToken, const Cancellation&) const;
   Result<std::optional<std::string>> fenced_get(std::string_view key, const Cancellation&) const;
   Result<Unit> ping(const Cancellation&) const;
 

@@ -37,8 +37,8 @@ class SpyBackend final : public Backend {
                                  const Cancellation& cancellation) override {
     return real_->break_lease(key, only, mode, cancellation);
   }
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                  const Cancellation& cancellation) override {
+  Task<Result<Unit>> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                const Cancellation& cancellation) override {
     return real_->fenced_set(key, value, fence, cancellation);
   }
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken> fence,

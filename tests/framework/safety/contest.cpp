@@ -91,7 +91,7 @@ class Contender {
     if (config_.resource.empty()) return;
     const Deadline until = lease.deadline();
     const auto reply = fenced_set(resource_client_, config_.resource, lease.token().str(), *lease.fencing_token());
-    if (!reply.has_value() || reply.value().accepted) return;
+    if (reply.has_value() || reply.error().code != Errc::lost) return;
     state_.add(lease.held() && LeaseClock::now() < until ? ContestState::refused_in_time : ContestState::refused_late);
   }
 

@@ -177,5 +177,15 @@ TEST(RedisServer, ServerAndProxySurviveDestructionInForkedChild) {
   EXPECT_EQ(RawClient(proxy->url()).command({"PING"}).text, "PONG");
 }
 
+TEST(RedisServerPort, UrlHasThePortThatTheOptionsSet) {
+  const std::string port = std::to_string(free_port());
+  for (const RedisServerOptions& options :
+       {RedisServerOptions{.config = {"port " + port}}, RedisServerOptions{.arguments = {"--port", port}}}) {
+    const RedisServer server(options);
+    EXPECT_EQ(server.url(), "redis://127.0.0.1:" + port);
+    EXPECT_EQ(RawClient(server.url()).info("tcp_port"), port);
+  }
+}
+
 }  // namespace
 }  // namespace redlease::inline v0

@@ -79,6 +79,11 @@ class OldClient {
   bool fenced_set(const std::string& fence, const std::string& value) {
     return word_of(run("fenced/set.lua", {"stock"}, {fence, value, "an-older-writer", "1"})) == "written";
   }
+  bool increments_if_held() {
+    const Words command{"EVAL", old_script("if_held.lua"), "3", "job", meta_, "count", "1", token_, "none", "2", "INCR",
+                        "count"};
+    return raw_.command(command).kind == RawReply::Kind::array;
+  }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
     run("common/record.lua", {"job", "job:{job}lease:once"},
@@ -120,6 +125,22 @@ class OlderRelease : public ::testing::Test {
   OldClient old{server};
   const Client client{server.url(), {.call_timeout = 20s}};
 };
+
+TEST_F(OlderRelease, GuardedWritesOfBothVersionsTakeTurns) {
+  RawClient data(server.url());
+  for (int round = 0; round < 2; ++round) {
+    Lease lease = client.acquire<Lease>("job", one_try);
+    const auto write = if_held(lease, {{"INCR", "count"}});
+    EXPECT_EQ(data.command({write.begin(), write.end()}).kind, RawReply::Kind::array);
+    EXPECT_FALSE(old.increments_if_held());
+    lease.release();
+    ASSERT_TRUE(old.try_acquire());
+    EXPECT_TRUE(old.increments_if_held());
+    EXPECT_TRUE(data.command({write.begin(), write.end()}).text.starts_with("ALREADYDONE "));
+    ASSERT_TRUE(old.release());
+  }
+  EXPECT_EQ(data.get("count"), "4");
+}
 
 TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {
   // Start with a fence that is far ahead of the server's clock. Later fences can then be higher only if each version
@@ -235,8 +256,8 @@ TEST_F(OlderRelease, PeriodThatItHasRunIsNotRunAgain) {
 TEST_F(OlderRelease, FencedValueRefusesTheStaleWriterOfEither) {
   ASSERT_TRUE(old.fenced_set("5", "old"));
   EXPECT_EQ(fenced_get(client, "stock").value(), "old");
-  EXPECT_FALSE(fenced_set(client, "stock", "stale", FencingToken{4}).value().accepted);
-  EXPECT_TRUE(fenced_set(client, "stock", "new", FencingToken{6}).value().accepted);
+  EXPECT_EQ(fenced_set(client, "stock", "stale", FencingToken{4}).error().code, Errc::lost);
+  EXPECT_TRUE(fenced_set(client, "stock", "new", FencingToken{6}).has_value());
   EXPECT_FALSE(old.fenced_set("5", "stale"));
 }
 

@@ -282,7 +282,7 @@ TEST_F(Acl, DeniedClientCommandOnlyLeavesNameUnset) {
 
 TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
   make_user({"+eval", "+evalsha", "+hget", "+hset", "+exists", "+ping"});
-  EXPECT_TRUE(fenced_set(client, key, "v", FencingToken{1}).value().accepted);
+  EXPECT_TRUE(fenced_set(client, key, "v", FencingToken{1}).has_value());
   EXPECT_EQ(fenced_get(client, key).value(), "v");
   EXPECT_EQ(fenced_get(client, key + "missing").value(), std::nullopt);
   EXPECT_TRUE(client.ping().has_value());

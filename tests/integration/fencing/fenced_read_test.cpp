@@ -11,27 +11,27 @@ INSTANTIATE_TEST_SUITE_P(, FencedRead, backends_with_queue, backend_name);
 constexpr FencingToken former{7}, present{8};
 
 TEST_P(FencedRead, FormerHolderCannotWriteAfterTheRead) {
-  ASSERT_TRUE(fenced_set(other, "balance", "100", former).value().accepted);
+  ASSERT_TRUE(fenced_set(other, "balance", "100", former).has_value());
   EXPECT_EQ(fenced_get(client, "balance", present).value(), "100");
-  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+  EXPECT_EQ(fenced_set(other, "balance", "90", former).error().code, Errc::lost);
   EXPECT_EQ(fenced_get(client, "balance", present).value(), "100");
-  EXPECT_TRUE(fenced_set(client, "balance", "95", present).value().accepted);
+  EXPECT_TRUE(fenced_set(client, "balance", "95", present).has_value());
   EXPECT_EQ(fenced_get(other, "balance").value(), "95");
 }
 
 TEST_P(FencedRead, FenceIsStoredEvenIfThereIsNoValueYet) {
   EXPECT_EQ(fenced_get(client, "balance", present).value(), std::nullopt);
-  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+  EXPECT_EQ(fenced_set(other, "balance", "90", former).error().code, Errc::lost);
   EXPECT_EQ(fenced_get(other, "balance").value(), std::nullopt);
 }
 
 TEST_P(FencedRead, StaleFenceIsAnErrorAndLowersNothing) {
-  ASSERT_TRUE(fenced_set(client, "balance", "100", present).value().accepted);
+  ASSERT_TRUE(fenced_set(client, "balance", "100", present).has_value());
   const Error error = fenced_get(other, "balance", former).error();
   EXPECT_EQ(error.code, Errc::lost);
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "\"balance\"", error.detail);
   EXPECT_PRED_FORMAT2(::testing::IsSubstring, "fence 8", error.detail);
-  EXPECT_FALSE(fenced_set(other, "balance", "90", former).value().accepted);
+  EXPECT_EQ(fenced_set(other, "balance", "90", former).error().code, Errc::lost);
 }
 
 TEST_P(FencedRead, ValueThatCouldNotBeReadIsNotWritten) {

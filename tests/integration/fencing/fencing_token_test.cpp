@@ -122,13 +122,15 @@ TEST_P(FencingTokens, FenceRejectsStaleWriter) {
   std::this_thread::sleep_for(310ms);
   const Lease current = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   const std::string resource = key + "-resource";
-  EXPECT_TRUE(fenced_set(client, resource, "new", *current.fencing_token()).value().accepted);
-  const Fenced refused = fenced_set(client, resource, "old", *stale.fencing_token()).value();
-  EXPECT_FALSE(refused.accepted);
-  EXPECT_EQ(refused.highest_seen, *current.fencing_token());
+  EXPECT_TRUE(fenced_set(client, resource, "new", *current.fencing_token()).has_value());
+  const Result<Unit> refused = fenced_set(client, resource, "old", *stale.fencing_token());
+  EXPECT_THROW((void)refused.value(), std::system_error);
+  EXPECT_EQ(refused.error().code, Errc::lost);
+  EXPECT_EQ(refused.error().highest_fence, *current.fencing_token());
+  EXPECT_EQ(fenced_get(client, resource, *stale.fencing_token()).error().highest_fence, *current.fencing_token());
   EXPECT_EQ(raw.command({"HGET", resource, "value"}).text, "new");
   EXPECT_EQ(raw.pttl(resource), -1) << "it is the user's data";
-  EXPECT_TRUE(fenced_set(client, resource, "newer", *current.fencing_token()).value().accepted);
+  EXPECT_TRUE(fenced_set(client, resource, "newer", *current.fencing_token()).has_value());
 }
 
 }  // namespace

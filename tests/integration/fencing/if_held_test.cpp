@@ -77,21 +77,33 @@ TEST_F(IfHeld, ReplyHasTheReplyOfEachCommand) {
   EXPECT_EQ(to_string(send(data, if_held(lease, {}))), "[]");
 }
 
-// This is the advice of "Guarded writes" in docs/usage.md for integers that Lua would round.
-TEST_F(IfHeld, LargeCounterIsExactIfItIsReadInTheSameCall) {
+TEST_F(IfHeld, NoIntegerIsRounded) {
   const auto lease = client.acquire("lock", patient);
-  const std::string first = "100000000000000000";
-  const std::string next = "100000000000000001";
-  (void)send(data, if_held(lease, {{"SET", "count", first}, {"HSET", "counts", "a", first}}));
-  EXPECT_EQ(send(data, if_held(lease, {{"INCR", "count"}, {"GET", "count"}})).elements.at(1).text, next);
-  const auto in_hash = if_held(lease, {{"HINCRBY", "counts", "a", "1"}, {"HGET", "counts", "a"}});
-  EXPECT_EQ(send(data, in_hash).elements.at(1).text, next);
+  const auto reply_to = [&](const std::vector<Words>& commands) { return send(data, if_held(lease, commands)); };
+  reply_to({{"SET", "count", "100000000000000002"}, {"HSET", "counts", "a", "-9007199254740992"}});
+  const RawReply counters = reply_to({{"INCR", "count"},
+                                      {"incrby", "count", "2"},
+                                      {"DECR", "count"},
+                                      {"DECRBY", "count", "3"},
+                                      {"HINCRBY", "counts", "a", "-1"},
+                                      {"INCRBY", "small", "9007199254740991"}});
+  const Words texts{"100000000000000003", "100000000000000005", "100000000000000004", "100000000000000001",
+                    "-9007199254740993"};
+  for (std::size_t i = 0; i < texts.size(); ++i) EXPECT_EQ(counters.elements.at(i).text, texts[i]);
+  EXPECT_EQ(counters.elements.at(5).integer, 9'007'199'254'740'991);
+
+  const RawReply fields =
+      reply_to({words_of("BITFIELD bits INCRBY i64 0 100000000000000003 GET u8 0"), {"INCR", "next"}});
+  EXPECT_TRUE(fields.elements.at(0).elements.at(0).text.starts_with("INEXACT ")) << to_string(fields);
+  EXPECT_EQ(fields.elements.at(0).elements.at(1).integer, 1);
+  EXPECT_EQ(fields.elements.at(1).integer, 1);
 }
 
 TEST_F(IfHeld, PartsMakeUpTheCommand) {
   const auto lease = client.acquire("lock", patient);
   const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});
-  Words words{"EVAL", write.script(), "6", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
+  Words words{"EVAL", write.script(), "8", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
+  words.insert(words.end(), {"app:lock:{app:lock}writes.lease:seen", "app:lock:{app:lock}absent.lease:seen"});
   EXPECT_EQ(Words(write.keys().begin(), write.keys().end()), Words(words.begin() + 3, words.end()));
   words.insert(words.end(), write.arguments().begin(), write.arguments().end());
   EXPECT_EQ(Words(write.begin(), write.end()), words);
@@ -122,7 +134,7 @@ TEST_F(IfHeld, EachOfSeveralNamesMustBeHeld) {
   for (const char* const lost : {"app:a", "app:b", "app:c"}) {
     const auto all = client.acquire(multi_lease("a", "b", "c"), patient);
     const auto write = increment(all);
-    EXPECT_EQ(send(data, write).kind, RawReply::Kind::array);
+    EXPECT_EQ(send(data, increment(all)).kind, RawReply::Kind::array);
     data.del(lost);
     expect_lost(write);
   }
@@ -150,7 +162,7 @@ TEST_F(IfHeld, WriteThatArrivesAfterTheReleaseIsRefusedDespiteMinHold) {
 }
 
 // The network holds a write back until its holder has given up on it and has written again. Only a new lease protects
-// the second write, which is why the documentation demands one.
+// the second write, which is why the documentation says to repeat a write until it has a reply.
 TEST_F(IfHeld, LateWriteIsRefusedOnlyIfItsHolderHasAcquiredAgain) {
   for (const bool acquires_again : {true, false}) {
     auto lease = client.acquire("lock", patient);
@@ -206,6 +218,10 @@ TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
   EXPECT_EQ(reply.kind, RawReply::Kind::error);
   EXPECT_FALSE(contains(reply.text, "LEASELOST")) << reply.text;
   data.command({"ACL", "SETUSER", "app", "+get"});
+  EXPECT_TRUE(contains(send(restricted, increment(lease)).text, "+pttl"));
+  data.command({"ACL", "SETUSER", "app", "+pttl"});
+  EXPECT_TRUE(contains(send(restricted, increment(lease)).text, "+set"));
+  data.command({"ACL", "SETUSER", "app", "+set"});
   EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
 
   // The server assumes that EVAL may write each of its keys, so read access to the lease's key is not enough. Redis 6
@@ -216,10 +232,40 @@ TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
 
 TEST_F(IfHeld, FailedCommandEndsTheScriptAndUndoesNothing) {
   const auto lease = client.acquire("lock", patient);
-  const RawReply reply = send(data, if_held(lease, {{"SET", "a", "1"}, {"RPUSH", "a", "x"}, {"SET", "b", "2"}}));
-  EXPECT_TRUE(contains(reply.text, "WRONGTYPE")) << to_string(reply);
-  EXPECT_TRUE(data.exists("a"));
+  const auto write = if_held(lease, {{"INCR", "a"}, {"RPUSH", "a", "x"}, {"SET", "b", "2"}});
+  const RawReply reply = send(data, write);
+  EXPECT_TRUE(reply.text.starts_with("WRONGTYPE ")) << to_string(reply);
+  EXPECT_TRUE(contains(reply.text, "command 2, RPUSH, has failed, and those before it have run")) << reply.text;
+  send(data, increment(lease));
+  EXPECT_TRUE(contains(send(data, write).text, "command 2 has failed")) << "a repeat must not be told that it is done";
+  EXPECT_EQ(data.get("a"), "1");
   EXPECT_FALSE(data.exists("b"));
+}
+
+TEST_F(IfHeld, WhatMultiRefusesLeavesNothingBehind) {
+  const auto lease = client.acquire("lock", patient);
+  const auto refusal_of = [&](RawClient& to, const char* text) {
+    const RawReply reply = send(to, if_held(lease, {{"SET", "first", "1"}, words_of(text)}));
+    EXPECT_FALSE(data.del("first")) << text;
+    return reply.text;
+  };
+  EXPECT_TRUE(refusal_of(data, "HSTE k f 1").starts_with("ERR unknown command HSTE"));
+  for (const char* const text : {"INCR k 5", "hincrby k f 1 2", "GET a b", "PUBLISH a b c", "LASTSAVE now"})
+    EXPECT_TRUE(refusal_of(data, text).starts_with("ERR wrong number of words")) << text;
+  EXPECT_EQ(to_string(send(data, if_held(lease, {{"TIME"}, {"PING"}})).elements.at(1)), "PONG");
+
+  data.command(words_of("ACL SETUSER app on >secret ~app:* ~first ~k +eval +get +set +pttl +incr"));
+  RawClient restricted(server.unix_url());
+  restricted.auth("app", "secret");
+  EXPECT_TRUE(refusal_of(restricted, "INCR k 5").starts_with("ERR wrong number of words"));
+  if (data.info("redis_version").starts_with("6.")) return;
+  EXPECT_TRUE(refusal_of(restricted, "HSTE k f 1").starts_with("ERR unknown command"));
+  EXPECT_TRUE(refusal_of(restricted, "RPUSH k x").starts_with("NOPERM "));
+  EXPECT_TRUE(refusal_of(data, "XGROUP DESTROY k group more").starts_with("ERR wrong number of words"));
+  // Later servers have given this command an option, so the server must decide.
+  const bool has_option = data.command(words_of("ZRANK k a WITHSCORE")).kind != RawReply::Kind::error;
+  const RawReply ranked = send(data, if_held(lease, {{"TIME"}, words_of("ZRANK k a WITHSCORE")}));
+  EXPECT_EQ(ranked.kind == RawReply::Kind::array, has_option);
 }
 
 TEST_F(IfHeld, LongestCommandRuns) {
@@ -256,7 +302,7 @@ TEST_F(IfHeld, WriteThatLacksWordsIsRefusedBeforeAnythingIsSent) {
        {"SADD k", "rpush k", "DEL", "SET k", "HSET k", "HSET k f 1 g", "MSET a 1 b", "MSETEX 2 a 1 b", "ZADD k NX CH",
         "ZADD k inf a 1", "HEXPIRE k 5 FIELDS 0", "ZADD k 1 a 2", "ZADD k nx 1 a -2", "XADD k * f 1 g",
         "XADD k MAXLEN ~ 100 *", "XADD k MINID 5 LIMIT 9 7-1 f"}) {
-    EXPECT_TRUE(is_refused(lease, between_writes(words_of(text)), "would run only the commands before it")) << text;
+    EXPECT_TRUE(is_refused(lease, between_writes(words_of(text)), "leave it out")) << text;
   }
   for (const char* const text :
        {"SADD s a", "HSET h f 1 g 2", "MSET a 1 b 2", "ZADD z NX CH 1 a -inf b", "ZADD z inf c", "XADD x 1-1 f *",
@@ -266,17 +312,8 @@ TEST_F(IfHeld, WriteThatLacksWordsIsRefusedBeforeAnythingIsSent) {
   EXPECT_NO_THROW((void)if_held(lease, {words_of("XADD x NEWOPTION * f 1"), words_of("MSETEX 1 a 1 EX 5")}));
 }
 
-TEST_F(IfHeld, RepeatedWriteIsRefusedForThisAttemptOnly) {
-  auto lease = client.acquire("lock", patient);
-  const auto write = increment(lease);
-  send(data, write);
-  lease.release();
-  EXPECT_TRUE(send(data, write).text.ends_with("this attempt has written nothing"));
-  EXPECT_EQ(data.get("count"), "1");
-}
-
 TEST_F(IfHeld, CommandsAreGivenBack) {
-  const std::vector<Words> commands{{"SET", "2", ""}, {"TIME"}, {"RPUSH", "log", "1", std::string("a\0b", 3)}};
+  const std::vector<Words> commands{{"SET", "2", ""}, {"PING"}, {"RPUSH", "log", "1", std::string("a\0b", 3)}};
   for (const Client& each : {client, Client("memory:")}) {
     const auto lease = each.acquire(multi_lease("a", "b"), patient);
     EXPECT_EQ(if_held(lease, commands).commands(), commands);
@@ -345,12 +382,15 @@ class CommandTable : public IfHeld {
 TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
   int known = 0;
   for (const Entry& entry : table_entries()) {
-    const std::size_t ours = detail::min_words(detail::Keyword(entry.name));
-    if (ours == 1) continue;
-    EXPECT_EQ(ours, entry.min_words) << entry.name;
+    const detail::Arity* const ours = detail::arity_of(detail::Keyword(entry.name));
+    if (ours == nullptr) continue;
+    EXPECT_EQ(ours->min_words(), entry.min_words) << entry.name;
+    // The script asks Redis 6 about every command, so it does not matter that some have fewer options there.
+    const bool may_differ = !entry.has_fixed_size || data.info("redis_version").starts_with("6.");
+    EXPECT_TRUE(may_differ || ours->words > 0) << entry.name;
     ++known;
   }
-  EXPECT_GT(known, 60);
+  EXPECT_GT(known, 140);
 }
 
 TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
@@ -414,6 +454,47 @@ TEST(IfHeldInCluster, KeysMustShareTheSlotOfTheLease) {
   EXPECT_TRUE(is_refused(lease, {{"INCR", "account:43"}}, "hash tag"));
   EXPECT_TRUE(is_refused(lease, {{"DEL", "account:42", "account:43"}}, "hash tag"));
   EXPECT_TRUE(is_refused(client.acquire(multi_lease("a", "b"), patient), {{"INCR", "{a}"}}, "hash tag"));
+}
+
+TEST(IfHeldInCluster, MigratingSlotRunsAllCommandsOrNone) {
+  TestCluster cluster;
+  const Client client(cluster.url());
+  const auto lease = client.acquire("lock:{u}", patient);
+  const std::size_t from = cluster.owner("u"), to = (from + 1) % 3;
+  RawClient source(cluster.node(from).unix_url()), target(cluster.node(to).unix_url());
+  const auto replace = [&](const char* item) {
+    return if_held(lease, {{"DEL", "{u}cart"}, {"RPUSH", "{u}cart", item}});
+  };
+  const auto first = replace("old"), second = replace("new");
+  ASSERT_EQ(to_string(send(source, first)), "[0, 1]");
+
+  cluster.begin_move("u", to);
+  EXPECT_EQ(send(source, second).kind, RawReply::Kind::error);
+  EXPECT_EQ(source.command({"LINDEX", "{u}cart", "0"}).text, "old");
+  cluster.move_keys("u", to);
+  cluster.end_move("u", to);
+  EXPECT_TRUE(send(target, first).text.starts_with("ALREADYDONE "));
+  EXPECT_EQ(to_string(send(target, second)), "[1, 1]");
+}
+
+// The hand-over from an exclusive lease to a reader deletes the key, and then writes it as a hash.
+TEST(IfHeldInCluster, OurOwnScriptsAreRefusedWholeToo) {
+  TestCluster cluster;
+  const Client client(cluster.url(), {.call_timeout = 1s});
+  const auto lease = client.acquire<Lease>("{u}", patient);
+  auto reader = std::async(std::launch::async, [&] { return client.acquire(shared_lease("{u}"), patient); });
+  RawClient source(cluster.node(cluster.owner("u")).unix_url());
+  ASSERT_TRUE(eventually([&] { return source.exists("{u}:lease:queue"); }, 20s));
+  source.command({"HSET", "{u}:lease:seen", "another waiter", "1"});  // so that all four keys exist
+
+  const std::size_t to = (cluster.owner("u") + 1) % 3;
+  cluster.begin_move("u", to);
+  EXPECT_FALSE(client.break_lease("{u}").has_value());
+  EXPECT_EQ(source.command({"GET", "{u}"}).text, lease.token().str());
+  cluster.move_keys("u", to);
+  cluster.end_move("u", to);
+  EXPECT_TRUE(eventually([&] { return client.break_lease("{u}", *lease.fencing_token()).has_value(); }, 20s));
+  EXPECT_NO_THROW((void)reader.get());
 }
 
 }  // namespace

@@ -18,7 +18,9 @@ class WriteOrder : public ::testing::Test {
   static constexpr FencingToken former{7}, present{8};
 
   bool write(const std::string& value, FencingToken fence = present) const {
-    return fenced_set(client, "count", value, fence).value().accepted;
+    const Result<Unit> written = fenced_set(client, "count", value, fence);
+    EXPECT_TRUE(written.has_value() || written.error().code == Errc::lost) << written.error().detail;
+    return written.has_value();
   }
   std::optional<std::string> stored() const { return fenced_get(client, "count").value(); }
 
@@ -28,7 +30,7 @@ class WriteOrder : public ::testing::Test {
     const Client distant{proxy.url(), {.call_timeout = 1min}};
     EXPECT_TRUE(reachable(distant));
     proxy.withhold_requests();
-    std::jthread writer([=] { EXPECT_TRUE(fenced_set(distant, "count", value, present).value().accepted); });
+    std::jthread writer([=] { EXPECT_TRUE(fenced_set(distant, "count", value, present).has_value()); });
     EXPECT_TRUE(eventually([&] { return proxy.newest().up_received > proxy.newest().up; }));
     return writer;
   }

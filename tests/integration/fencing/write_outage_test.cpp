@@ -11,7 +11,7 @@ INSTANTIATE_TEST_SUITE_P(, WriteOutage, ::testing::Values("server", "sentinel", 
 
 TEST_P(WriteOutage, RetransmittedWriteDoesNotReplaceLaterOnes) {
   const auto write = [&](const char* value) { return fenced_set(client, "count", value, FencingToken{7}); };
-  ASSERT_TRUE(write("1").value().accepted);
+  ASSERT_TRUE(write("1").has_value());
   for (const auto& socket : sim::connections(sim::Host::current())) socket->stall(10s);
   ASSERT_EQ(write("2").error().code, Errc::unknown_outcome);
   for (const char* const value : {"2", "3", "4", "5"})

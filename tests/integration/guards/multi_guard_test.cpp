@@ -363,5 +363,25 @@ TEST(SeveralNamesFaults, EarliestDeadlineStopsTheWork) {
   EXPECT_TRUE(guard.stop_token().stop_requested());
 }
 
+// Each name that a guard looks at costs one reading of the clock.
+TEST(SeveralNamesCost, HeldGuardAnswersWithoutLookingAtEachName) {
+  DelayingClock clock;
+  const Client client("memory:", {.clock = &clock});
+  std::vector<std::string> names;
+  names.reserve(200);
+  for (int i = 0; i < 200; ++i) names.push_back("name:" + std::to_string(i));
+  const auto all = client.acquire(multi_lease(names), {.ttl = 3s});
+  constexpr int plenty = 1'000'000;
+  clock.readings_left = plenty;
+  for (std::size_t i = 0; i < names.size(); ++i) all.ensure_held();
+  EXPECT_LT(plenty - std::exchange(clock.readings_left, 0), 1'000);
+  for (const Guard::Grant& grant : all.grants()) EXPECT_EQ(to_integer(all.fencing_token(grant.key)), grant.fence);
+
+  ASSERT_TRUE(client.break_lease("name:99").value());
+  sleep_for(1500ms);
+  EXPECT_FALSE(all.held()) << "a renewal has found the loss, long before the deadline";
+  EXPECT_EQ(all.loss(), LossCause::gone);
+}
+
 }  // namespace
 }  // namespace redlease::each_backend

@@ -223,7 +223,10 @@ TEST_P(OnceAtBackend, StaleHolderNeitherStartsNorOverwritesALaterRun) {
     EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2, .retry_delay = 0ms}, 7).outcome, failed);
     return 0;
   };
-  EXPECT_EQ(run_once(client, "job", today, patient, work).outcome, lost);
+  const OnceResult result = run_once(client, "job", today, patient, work);
+  EXPECT_EQ(result.outcome, lost);
+  EXPECT_TRUE(result.message.starts_with("job \"job\": the work for period 2027-03-28 succeeded")) << result.message;
+  EXPECT_NE(result.message.find("another run may have overlapped it"), std::string::npos) << result.message;
   EXPECT_EQ(last_run(client, "job").value()->exit_code, 7);
 }
 

@@ -113,7 +113,7 @@ TEST_P(TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
     flush();
     EXPECT_FALSE(client.break_lease(key).value());
     flush();
-    EXPECT_TRUE(fenced_set(client, key + "-resource", "v", FencingToken{1}).value().accepted);
+    EXPECT_TRUE(fenced_set(client, key + "-resource", "v", FencingToken{1}).has_value());
   }
 }
 

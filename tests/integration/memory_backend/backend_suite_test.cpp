@@ -120,7 +120,7 @@ TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
   const std::uint64_t raised = highest - 100;
   take(backend, "held", "a", 24h);
   take(backend, "raised", "a", 1s, FencingToken{raised});
-  ASSERT_TRUE(backend.fenced_set("resource", "v", FencingToken{7}, {}).value().accepted);
+  ASSERT_TRUE(backend.fenced_set("resource", "v", FencingToken{7}, {}).has_value());
   const auto first = granted_fence(take(backend, "free", "a", 1s));
   clock.advance(2s);
   for (int i = 0; i < 3'000; ++i) {
@@ -134,12 +134,12 @@ TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
   EXPECT_LT(again, raised) << "a floor of one name must not raise the others";
   EXPECT_GT(granted_fence(take(backend, "raised", "b")), raised);
   EXPECT_TRUE(backend.inspect("held", {}).value().held);
-  EXPECT_FALSE(backend.fenced_set("resource", "v", FencingToken{6}, {}).value().accepted);
+  EXPECT_EQ(backend.fenced_set("resource", "v", FencingToken{6}, {}).error().code, Errc::lost);
 }
 
 TEST(MemoryBackend, ErrorsNameTheKeyTheBackendAndWhatToDo) {
   BlockingBackend backend("memory:");
-  ASSERT_TRUE(backend.fenced_set("k\n", "v", FencingToken{1}, {}).value().accepted);
+  ASSERT_TRUE(backend.fenced_set("k\n", "v", FencingToken{1}, {}).has_value());
   EXPECT_EQ(
       std::get<Error>(take(backend, "k\n", "a")).detail,
       "the key \"k\\x0a\" in memory: holds a fenced value, not a lease; nothing was changed. Choose another name");

@@ -252,15 +252,15 @@ class MemoryModel {
     return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
   }
   ComparedStep break_lease(FrozenClockServer& server, std::string_view name) {
-    encode_break(server.script(), default_retention, name, BreakMode::force);
+    encode_break(server.script(), default_retention, name, BreakMode::force, std::nullopt, Deadline::max());
     return {"somebody breaks " + std::string(name), text_of(backend_.break_lease(name, generous_timeout())),
             [](FrozenClockServer& at) { return text_of(decode_break(at.response())); }};
   }
 
-  static std::string text_of(const Result<Fenced>& reply) {
-    if (!reply.has_value()) return "refused";
-    return (reply.value().accepted ? "written, " : "not written, ") +
-           std::to_string(static_cast<std::uint64_t>(reply.value().highest_seen));
+  static std::string text_of(const Result<Unit>& reply) {
+    if (reply.has_value()) return "written";
+    if (reply.error().code != Errc::lost) return "refused";
+    return "not written, " + std::to_string(to_integer(reply.error().highest_fence));
   }
   ComparedStep write(FrozenClockServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};

@@ -70,7 +70,7 @@ TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
 
 TEST_F(MemoryQueue, AKeyThatIsNoLeaseCannotBeWaitedFor) {
   release();
-  ASSERT_TRUE(backend.fenced_set(key, "v", FencingToken{1}, {}).value().accepted);
+  ASSERT_TRUE(backend.fenced_set(key, "v", FencingToken{1}, {}).has_value());
   EXPECT_EQ(std::get<Error>(ask(*make_waiter())).code, Errc::not_a_lease);
 }
 

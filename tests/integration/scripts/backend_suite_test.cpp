@@ -30,7 +30,7 @@ namespace {
 
 TEST(FencedGet, ValueIsReadUnderTheClientsPrefix) {
   const Client plain(shared_server().url()), prefixed(shared_server().url(), {.key_prefix = "app:"});
-  ASSERT_TRUE(fenced_set(prefixed, "stock", "7", FencingToken{1}).value().accepted);
+  ASSERT_TRUE(fenced_set(prefixed, "stock", "7", FencingToken{1}).has_value());
   EXPECT_EQ(fenced_get(prefixed, "stock").value(), "7");
   EXPECT_EQ(fenced_get(plain, "app:stock").value(), "7");
   EXPECT_EQ(fenced_get(plain, "stock").value(), std::nullopt);
@@ -56,7 +56,7 @@ TEST(FencedGet, ForeignDataIsNoFencedValue) {
 TEST(FencedGet, LargestDocumentedValueIsRead) {
   const Client client(shared_server().url(), {.call_timeout = Millis(60'000)});
   const std::string value(15U << 20, 'x');
-  ASSERT_TRUE(fenced_set(client, "large", value, FencingToken{1}).value().accepted);
+  ASSERT_TRUE(fenced_set(client, "large", value, FencingToken{1}).has_value());
   EXPECT_TRUE(fenced_get(client, "large").value() == value);
 }
 

@@ -35,7 +35,7 @@ class GrantRules : public QueueTest {
                           {"shares/acquire, repeated", Scripts::shares_acquire, one_try("t", above), "t"},
                           {"shares/acquire by another", Scripts::shares_acquire, one_try("other", "0"), "", true},
                           {"shares/release", Scripts::shares_release, {"old", retention, ""}, "old", true},
-                          {"break", Scripts::break_lease, {"force", retention}, "old", true},
+                          {"break", Scripts::break_lease, {"force", retention, no_time_limit}, "old", true},
                           {"quorum/acquire", Scripts::quorum_acquire, quorum},
                           {"quorum/acquire, repeated", Scripts::quorum_acquire, quorum, "t"}};
     if (floor == 0) all.push_back({"adopt", Scripts::exclusive_adopt, {"t", "60000", retention}, "t"});

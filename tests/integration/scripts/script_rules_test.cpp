@@ -351,14 +351,45 @@ TEST_F(ScriptRules, OnlyTheHolderFrees) {
 
 TEST_F(ScriptRules, BreakLeavesNonLeaseKey) {
   raw.set(key, std::string(300, 'x'));
-  EXPECT_EQ(reply_of(Scripts::break_lease, {"force", retention}), "[wrong_size, 300]");
+  EXPECT_EQ(reply_of(Scripts::break_lease, {"force", retention, no_time_limit}), "[wrong_size, 300]");
   EXPECT_TRUE(raw.exists(key));
+}
+
+TEST_F(ScriptRules, LateBreakDoesNothing) {
+  hold();
+  for (const Script& each : {Scripts::break_lease, Scripts::quorum_break})
+    EXPECT_EQ(outcome_in(script(each, {"force", retention, seconds_ago(1)})), "late");
+  EXPECT_EQ(holder(), "holder");
+}
+
+TEST_F(ScriptRules, QuorumBreakIsRecordedOrFails) {
+  hold();
+  EXPECT_TRUE(
+      contains(reply_without("set", Scripts::quorum_break, {"force", retention, no_time_limit}), "refused SET"));
+  EXPECT_EQ(holder(), "holder");
+  raw.del(meta);
+  raw.config_set("maxmemory", "1");
+  EXPECT_EQ(reply_of(Scripts::quorum_break, {"force", retention, no_time_limit}), "[broken]");
+  EXPECT_EQ(raw.get(meta), "v1 0 holder 0-");
+}
+
+TEST_F(ScriptRules, LastShareIsReportedAsReleasedWithoutDel) {
+  const std::string reader = "0123456789abcdef.0123456789abcdef0123456789abcdef+r";
+  const auto release_with = [&](const Script& release, const Tokens& arguments) {
+    const RawReply grant =
+        script(Scripts::shares_acquire_uncontended, {reader, "60000", "host:1 ", "0", no_time_limit, retention});
+    EXPECT_EQ(outcome_in(grant), "granted");
+    return reply_without("del", release, arguments);
+  };
+  EXPECT_EQ(release_with(Scripts::shares_release_uncontended, {reader, retention}), "[released]");
+  EXPECT_EQ(release_with(Scripts::shares_release, {reader, retention, ""}), "[released]");
+  EXPECT_EQ(release_with(Scripts::shares_free, {reader}), "[released]");
 }
 
 TEST_F(ScriptRules, BreakSucceedsIfTheNextWaiterCannotBeNotified) {
   hold();
   insert_queue_entry(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
-  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {"force", retention}), "[broken]");
+  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {"force", retention, no_time_limit}), "[broken]");
   EXPECT_EQ(holder(), "w");
 }
 
@@ -460,7 +491,7 @@ TEST_F(QuorumScripts, RenewalDoesNotRestorePossiblyEndedLease) {
   EXPECT_TRUE(renew("t", 7, -1).starts_with("[late, ")) << "too late";
   acquire("t");
   const std::uint64_t first = fence();
-  EXPECT_EQ(reply_of(Scripts::quorum_break, {"all", retention}), "[broken]");
+  EXPECT_EQ(reply_of(Scripts::quorum_break, {"all", retention, no_time_limit}), "[broken]");
   EXPECT_EQ(renew("t", first), "[gone]") << "broken";
   acquire("other");
   raw.del(key);

@@ -79,7 +79,7 @@ class ShareRules : public QueueTest {
     return outcome_in(run(Scripts::shares_renew, {who, ttl}));
   }
   std::string break_lease(const std::string& target) {
-    return outcome_in(run(Scripts::break_lease, {target, retention}));
+    return outcome_in(run(Scripts::break_lease, {target, retention, no_time_limit}));
   }
   // Returns how many milliseconds the token's share has left, or -2 if it holds no share.
   long long remaining(const std::string& who) {

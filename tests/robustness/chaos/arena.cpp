@@ -351,16 +351,15 @@ class Player {
 
   bool accepted(const Write& write) {
     const auto reply = fenced_set(resource_client_, config_.resource, write.token, write.fence);
-    return reply.has_value() && reply.value().accepted;
+    return reply.has_value();
   }
 
   template <class Holding>
   void write(const Holding& holding, const Write& mine) {
     const auto reply = fenced_set(resource_client_, config_.resource, mine.token, mine.fence);
-    if (!reply.has_value()) return;
-    if (reply.value().accepted) {
+    if (reply.has_value()) {
       arena_.raise(Arena::highest_written, static_cast<std::int64_t>(to_integer(mine.fence)));
-    } else {
+    } else if (reply.error().code == Errc::lost) {
       arena_.state.add(holding.held() ? ContestState::refused_in_time : ContestState::refused_late);
     }
   }

@@ -93,7 +93,12 @@ class Trial {
     state_.leave(id);
 
     if (guarded) return data.command({guarded->begin(), guarded->end()}).kind == RawReply::Kind::array;
-    if (is_fenced()) return fenced_set(client, counter, next, lease.fencing_token()).value().accepted;
+    if (is_fenced()) {
+      const Result<Unit> written = fenced_set(client, counter, next, lease.fencing_token());
+      if (!written.has_value() && written.error().code == Errc::lost) return false;
+      (void)written.value();  // throws any other error
+      return true;
+    }
     data.set(counter, next);
     return true;
   } catch (const LeaseLost&) {

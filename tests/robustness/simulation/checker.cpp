@@ -4,6 +4,7 @@
 
 #include "formats.hpp"
 #include "history.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 
 namespace redlease::sim {
 namespace {
@@ -261,6 +262,7 @@ void Checker::check_leftovers() const {
       const auto lease = keys_.find(name_of(name));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
+      if (name.ends_with(detail::writes_suffix)) continue;  // it outlasts the lease, as `meta` does
       // If a server's clock is behind the arrival time of a waiter, the waiter writes its heartbeat (the key `seen`)
       // earlier than usual. The library does not remove that key, but lets it expire.
       if (name.ends_with(":seen") && max_lag_ > 0s && scenario_.is_replicated()) continue;

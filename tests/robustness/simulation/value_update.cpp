@@ -15,10 +15,11 @@ void update_value(const Worker& worker, const Call& call, const LeaseOptions& op
     if (const auto strike = std::exchange(worker.process.before_next_write, nullptr)) strike();
     const auto written =
         worker.within(1s, call.key, "fenced_set", [&] { return fenced_set(worker.client, key, value, fence); });
-    call.record(fmt::format("write {}: {}", number, written.has_value() ? "answered" : written.error().detail));
-    if (!written.has_value()) worker.expect_fault(call, options, "fenced_set");
-    if (written.has_value() && written.value().accepted) accepted = value;
-    const bool repeats = !written.has_value() && one_in(2);
+    const bool is_answered = written.has_value() || written.error().code == Errc::lost;
+    call.record(fmt::format("write {}: {}", number, is_answered ? "answered" : written.error().detail));
+    if (!is_answered) worker.expect_fault(call, options, "fenced_set");
+    if (written.has_value()) accepted = value;
+    const bool repeats = !is_answered && one_in(2);
     if (!repeats) ++number;
   }
 

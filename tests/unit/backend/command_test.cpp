@@ -78,6 +78,23 @@ TEST(Commands, CommandsEncodeKeysAndArguments) {
                   .ends_with("$1 1 $1 k $1 7 $1 v $1 w $1 3 $1 0 "));
 }
 
+// A full cache drops scripts without telling anybody.
+TEST(Commands, WithdrawalInTheBackgroundDoesNotRelyOnTheCache) {
+  const ReleaseRequest withdrawal{
+      .key = "k", .token = "t", .kind = ReleaseKind::withdraw, .late_until = Deadline::max()};
+  ConnectionState connection{.cached_scripts = ~0U};
+  const auto carries_text = [&] {
+    std::string frame;
+    Encoder out{frame, connection};
+    encode_release(out, first_release_script(withdrawal), 9s, withdrawal);
+    return out.texts != 0;
+  };
+  EXPECT_TRUE(carries_text());
+  EXPECT_FALSE(carries_text()) << "a burst must carry the text only once";
+  while (!connection.script_ids.empty()) connection.script_ids.pop_front();  // the replies arrive
+  EXPECT_TRUE(carries_text());
+}
+
 TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {
   constexpr Millis retention = 10min;
   for (const Millis ttl : std::initializer_list<Millis>{7s, 30s, 59min, 24h}) {
@@ -198,16 +215,17 @@ TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
 }
 
 TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
-  const auto is_in_doubt = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto is_in_doubt = [](const Result<Unit>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
-      decode_fenced_set, script_result({"written", "7"}), [](const Result<Fenced>& r) { return r.value().accepted; },
+      decode_fenced_set, script_result({"written", "7"}), [](const Result<Unit>& r) { return r.has_value(); },
       is_in_doubt);
   expect_reply(
       decode_fenced_set, script_result({"stale", "9"}),
-      [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, is_in_doubt);
+      [](const Result<Unit>& r) { return r.error().code == Errc::lost && r.error().highest_fence == FencingToken{9}; },
+      is_in_doubt);
   expect_reply(
       decode_fenced_set, script_result({"not_a_fenced_value"}),
-      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, is_in_doubt);
+      [](const Result<Unit>& r) { return r.error().code == Errc::not_a_lease; }, is_in_doubt);
 }
 
 // A read changes nothing, so a missing or bad reply is a plain failure and never an unknown outcome.

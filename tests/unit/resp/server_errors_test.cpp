@@ -83,6 +83,11 @@ TEST(ServerErrors, RenamedCommandIsNotAPermissionError) {
   }
 }
 
+TEST(ServerErrors, ClusterRefusalInsideAScriptIsKnownInTheWordsOfEachServer) {
+  EXPECT_EQ(classify_refusal("ERR Script attempted to access a non local key in a cluster node"), Errc::not_ready);
+  EXPECT_EQ(classify_refusal("ERR Attempted to access a non local key in a cluster node"), Errc::not_ready);
+}
+
 TEST(ServerErrors, ServerWithoutLuaHasRunNoScript) {
   const std::string text = "ERR Could not find scripting engine 'lua'";
   EXPECT_EQ(classify(text).code, Errc::unsupported);

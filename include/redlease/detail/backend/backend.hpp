@@ -21,8 +21,8 @@ Error named(std::string_view verb, std::string_view key, Error);
 // true, because a stop was requested.
 Error not_sent(std::string_view server, bool stopped);
 
-// Returns the error of a fenced_get whose fence is below the highest that the value has seen.
-Error stale_read(std::string_view server, FencingToken highest);
+// Returns the error of a fenced_get or fenced_set whose fence is below the highest that the value has seen.
+Error stale_fence(std::string_view server, FencingToken highest);
 
 // Identifies one of a backend's servers, for as long as the backend exists.
 using ServerId = const void*;
@@ -76,8 +76,8 @@ class Backend {
   virtual Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) = 0;
   virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                          const Cancellation&) = 0;
-  virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
-                                          const Cancellation&) = 0;
+  virtual Task<Result<Unit>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                        const Cancellation&) = 0;
   virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
                                                               const Cancellation&) = 0;
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
@@ -101,6 +101,10 @@ class Backend {
 
   // Returns the server that is responsible for this key now. A whole quorum counts as one server.
   virtual ServerId server_of(std::string_view /*key*/) { return nullptr; }
+
+ protected:
+  // Waits until a break that got no reply can no longer run, so that it cannot remove the holder after the next one.
+  Task<void> wait_out_break(const Cancellation&);
 
  private:
   // Returns whether the key's server has sent any reply since the given time.

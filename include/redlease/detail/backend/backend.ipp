@@ -27,10 +27,12 @@ Error not_sent(std::string_view server, bool stopped) {
   return {Errc::timed_out, fmt::format("the timeout had passed before anything was sent to {}", server)};
 }
 
-Error stale_read(std::string_view server, FencingToken highest) {
-  return {Errc::lost, fmt::format("{} has seen the higher fence {} for this value, so the lease has passed to a later "
-                                  "holder; nothing was read. Stop the work",
-                                  server, to_integer(highest))};
+Error stale_fence(std::string_view server, FencingToken highest) {
+  return {Errc::lost,
+          fmt::format("{} has seen the higher fence {} for this value, so the lease has passed to a later holder, and "
+                      "this request was refused. Stop the work",
+                      server, to_integer(highest)),
+          highest};
 }
 
 bool Backend::is_silent(std::string_view key) {
@@ -61,6 +63,10 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
 // This coroutine must not be inline. The tool includes backend.hpp, so g++ would compile a copy of it there, and
 // without optimization that copy needs the FramePool, which the shared library does not export.
 Task<Subscribed> Backend::subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
+
+Task<void> Backend::wait_out_break(const Cancellation& cancellation) {
+  if (cancellation.deadline != Deadline::max()) co_await loop_.sleep_until(cancellation.deadline, cancellation);
+}
 
 Task<Released> Backend::leave(Waiter& waiter, const Cancellation& cancellation) {
   const ReleaseRequest withdrawal{.key = waiter.request.key,

@@ -61,7 +61,8 @@ struct Renewal {
   bool used_regular_connection{true};
 };
 
-// What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease.
+// What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease. The
+// replay window of if_held() is extended together with it, so a lease without a fence needs this too.
 struct MetaCoverage {
   // Returns how far a new expiry of the lease lies beyond the one that `meta` was given time for.
   LeaseClock::duration exceeded_by(Deadline new_expiry) const noexcept {
@@ -70,8 +71,8 @@ struct MetaCoverage {
   }
 
   // The expiry that the lease had when this Client last wrote or extended `meta`. It is Deadline::min() if only another
-  // Client has done so, whose fence_retention may be shorter, and Deadline::max() if the lease needs no `meta`.
-  Deadline expiry{Deadline::max()};
+  // Client has done so, whose fence_retention may be shorter.
+  Deadline expiry{Deadline::min()};
 };
 
 struct RenewRequest {
@@ -102,6 +103,9 @@ enum class ReleaseKind : std::uint8_t {
 };
 
 struct ReleaseRequest {
+  // Whether this is a withdrawal that no call waits for. It is the last attempt if the process ends before the reply.
+  bool is_in_background() const noexcept { return kind == ReleaseKind::withdraw && late_until != Deadline::min(); }
+
   std::string_view key, token;
   ReleaseKind kind{};
   // The key is freed no sooner than this long after the grant. Until then it remains, with its owner token revoked. A

@@ -41,13 +41,14 @@ inline char* put_helper_stem(char* to, std::string_view key) noexcept {
   return to;
 }
 
-// Returns the most bytes that the name of a helper key can have: the key twice, ":{}", and the longest suffix.
+// Returns the most bytes that the name of a helper key can have: the key twice, ":{}", and the longest suffix of
+// those in HelperNames.
 constexpr std::size_t max_helper_name_size(std::size_t key_size) noexcept {
   return 2 * key_size + 3 + queue_suffix.size();
 }
 
 inline std::string helper_name(std::string_view key, std::string_view suffix) {
-  std::string name(max_helper_name_size(key.size()), '\0');
+  std::string name(max_helper_name_size(key.size()) + suffix.size(), '\0');
   char* const stem_end = put_helper_stem(name.data(), key);
   const char* const end = put(stem_end, suffix);
   name.resize(static_cast<std::size_t>(end - name.data()));

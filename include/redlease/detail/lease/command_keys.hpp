@@ -22,6 +22,7 @@ class Keyword {
       if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
     }
   }
+  std::string_view text() const noexcept { return word_; }  // in upper case
   bool is(std::string_view name) const noexcept { return word_ == name; }
   bool is_one_of(std::initializer_list<std::string_view> names) const noexcept {
     return std::ranges::find(names, word_) != names.end();

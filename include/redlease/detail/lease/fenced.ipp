@@ -31,8 +31,8 @@ Result<std::optional<std::string>> read_fenced_value(const Client& client, std::
 
 }  // namespace
 
-Result<Fenced> fenced_set(const Client& client, std::string_view resource_key, std::string_view value,
-                          FencingToken fence) {
+Result<Unit> fenced_set(const Client& client, std::string_view resource_key, std::string_view value,
+                        FencingToken fence) {
   check_fence(fence);
   if (value.size() > max_value_size) {
     throw std::invalid_argument(

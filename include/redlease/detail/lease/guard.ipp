@@ -25,12 +25,7 @@ const GuardState& first_name_of(const Guard& guard) {
   return *first;
 }
 
-bool are_all_held(const GuardState& first) noexcept {
-  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
-    if (!name->held()) return false;
-  }
-  return true;
-}
+bool are_all_held(const GuardState& first) noexcept { return first.index ? first.index->are_all_held() : first.held(); }
 
 // Returns the name that best explains why a guard is not held. After a release, that is still the one that was lost.
 const GuardState& name_to_blame(const GuardState& first) noexcept {
@@ -138,7 +133,9 @@ Deadline Guard::deadline() const& noexcept {
 }
 
 std::optional<LossCause> Guard::loss() const& noexcept {
-  for (const GuardState* name = first_; name != nullptr; name = name->next.get()) {
+  const GuardState* const first = first_;
+  if (first != nullptr && first->index && first->index->are_all_held()) return std::nullopt;
+  for (const GuardState* name = first; name != nullptr; name = name->next.get()) {
     if (const auto cause = name->loss()) return cause;
   }
   return std::nullopt;
@@ -166,9 +163,9 @@ std::uint64_t Guard::fence_of(const LeaseKey* key) const {
         fmt::format("redlease: lease {} has no fencing token, since it was acquired with fenced = false",
                     in_quotes(first.lease.context.key.str())));
   }
-  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
-    if (key == nullptr || name->lease.context.key == *key) return to_integer(name->lease.fence);
-  }
+  if (key == nullptr || first.lease.context.key == *key) return to_integer(first.lease.fence);
+  if (const GuardState* const name = first.index ? first.index->find(*key) : nullptr)
+    return to_integer(name->lease.fence);
   throw std::invalid_argument(fmt::format("redlease: {} is none of this guard's names", in_quotes(key->str())));
 }
 

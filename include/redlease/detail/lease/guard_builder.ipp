@@ -258,6 +258,8 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_failure(AcquireFailure
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
+  GuardState& first = *GuardState::of(guard_);
+  first.index = std::make_unique<NameIndex>(first);
   std::optional<Unavailable> loss = earlier_loss();
   if (!loss) {
     // A name that is lost just before on_lost is armed would never be reported, so check once more afterwards.

@@ -2,14 +2,38 @@
 // The state behind a Guard: a linked list with one GuardState for each of its names. GuardBuilder makes the list, and
 // the members of Guard use it on the program's threads. The Renewer's thread updates only `entry`.
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "redlease/detail/lease/lease_state.hpp"
 #include "redlease/guard.hpp"
 
 namespace redlease::inline v0::detail {
+
+struct GuardState;
+
+// Lets a guard with very many names answer without walking its list, since a program may ask once for each name. Any
+// thread may use it.
+class NameIndex {
+ public:
+  // The list must be complete, and so sorted by name.
+  explicit NameIndex(const GuardState& first);
+
+  // Returns null if the guard has no such name.
+  const GuardState* find(const LeaseKey&) const noexcept;
+  bool are_all_held() const noexcept;
+
+ private:
+  std::vector<const GuardState*> names_;
+  // What a walk over all names has found. Deadlines only grow, so the earliest one remains a lower bound. If threads
+  // race, these two may come from different walks, and each is still true.
+  mutable std::atomic<Deadline> held_until_{Deadline::min()};
+  mutable std::atomic<std::uint64_t> losses_checked_{0};  // the AtomicLoss::count() before that walk
+  mutable std::atomic<bool> has_ended_{false};            // a walk has found a name that is not held
+};
 
 // One lease of a Guard. Its current deadline and loss are in `entry`, where any thread may read them. Those in `lease`
 // are out of date until the release, and a callback may be making that release while the work asks for them.
@@ -55,8 +79,9 @@ struct GuardState {
 
   LeaseState lease;
   RenewalEntry entry;
-  std::unique_ptr<GuardState> next;    // the guard's next name
-  std::atomic<bool> is_ending{false};  // a GuardEnd has ended the renewals, and the release is to follow
+  std::unique_ptr<const NameIndex> index;  // only in the first of several names, once all are acquired
+  std::unique_ptr<GuardState> next;        // the guard's next name
+  std::atomic<bool> is_ending{false};      // a GuardEnd has ended the renewals, and the release is to follow
   std::atomic<bool> released{false};
   std::atomic<bool> waives_min_hold{false};  // see waive_min_hold()
   bool queues_release{false};                // the guard's destructor does not wait for the server: see queue_release()

@@ -50,6 +50,36 @@ Task<Unit> send_concurrently(Loop& loop, std::span<PendingRelease> releases) {
 
 }  // namespace
 
+NameIndex::NameIndex(const GuardState& first) {
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) names_.push_back(name);
+}
+
+const GuardState* NameIndex::find(const LeaseKey& key) const noexcept {
+  const auto key_of = [](const GuardState* name) -> const LeaseKey& { return name->lease.context.key; };
+  const auto found = std::ranges::lower_bound(names_, key, {}, key_of);
+  return found != names_.end() && key_of(*found) == key ? *found : nullptr;
+}
+
+bool NameIndex::are_all_held() const noexcept {
+  // The end of a guard begins with its first name.
+  const GuardState& first = *names_.front();
+  if (has_ended_ || !first.held()) return false;
+  const std::uint64_t losses = AtomicLoss::count();
+  if (losses == losses_checked_ && first.lease.now() < held_until_.load()) return true;
+
+  Deadline earliest = Deadline::max();
+  for (const GuardState* const name : names_) {
+    if (!name->held()) {
+      has_ended_ = true;
+      return false;
+    }
+    earliest = std::min(earliest, name->entry.deadline.load());
+  }
+  held_until_ = earliest;
+  losses_checked_ = losses;
+  return true;
+}
+
 GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
                        std::shared_ptr<LossCallback> loss_callback) noexcept
     : lease(std::move(granted)),

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <iterator>
 #include <optional>
@@ -37,10 +38,12 @@ class GuardedCommandBuilder {
 
   GuardedCommand build(const std::vector<std::vector<std::string>>& commands) && {
     add_leases();
-    const std::size_t first_command = arguments_.size();
+    const std::size_t first_command = header_size + arguments_.size();
     for (const std::vector<std::string>& command : commands) add_command(command);
+    add_window();
     std::vector<std::string> words{"EVAL", std::string(lua::if_held_script), std::to_string(keys_.size())};
     std::ranges::move(keys_, std::back_inserter(words));
+    std::ranges::move(header(), std::back_inserter(words));
     std::ranges::move(arguments_, std::back_inserter(words));
     return {std::move(words), keys_.size(), first_command};
   }
@@ -48,6 +51,25 @@ class GuardedCommandBuilder {
  private:
   // Lua's unpack() puts a command's words on a stack of 8,000 places, of which it needs a few itself.
   static constexpr std::size_t max_words = 7'990;
+  static constexpr std::size_t header_size = 4;
+
+  // Returns the script's first arguments. This comes last, so that a command that is refused here leaves no gap in the
+  // numbers. A guard with several names uses the numbers and the replay window of the first.
+  std::array<std::string, header_size> header() const {
+    const LeaseState& first = *leases_.front();
+    const CommandNumbers::Id id = first.command_numbers.next();
+    // Renewals extend the window together with the helper key `meta`, so it gets the same time beyond the lease.
+    const Millis retention = 2 * first.core().fence_retention;
+    return {std::string(id.writer), std::to_string(id.sequence), std::to_string(id.built.count()),
+            std::to_string(retention.count())};
+  }
+
+  // The window lies beside the script's first key. With `memory:`, that is one of the commands' keys.
+  void add_window() {
+    const std::string beside = keys_.empty() ? leases_.front()->context.full_key() : keys_.front();
+    add_key(helper_name(beside, writes_suffix));
+    add_key(helper_name(beside, absent_suffix));
+  }
 
   void check_kind(const LeaseState& lease) const {
     if (share_of(lease.token.str()).kind != Share::Kind::exclusive) {
@@ -83,28 +105,28 @@ class GuardedCommandBuilder {
     arguments_.push_back(lease.fence == FencingToken{0} ? "none" : std::to_string(to_integer(lease.fence)));
   }
 
-  void check_size(const std::vector<std::string>& command) const {
-    if (command.empty() || command.front().empty())
-      refuse(R"(a command is empty. Write each as its name and its arguments, as in {{"SET", "key", "value"}})");
+  void check_size(const std::vector<std::string>& command, const Arity* arity) const {
     if (command.size() > max_words) {
       refuse(
           fmt::format("the command {} has {} words, and a script can pass on at most {}. Split it into several "
                       "commands of the same if_held",
                       in_quotes(command.front()), command.size(), max_words));
     }
-    const std::size_t needed = min_words(Keyword(command.front()));
+    const std::size_t needed = arity != nullptr ? arity->min_words() : 1;
     if (command.size() >= needed && !lacks_pair(command)) return;
     const std::string mistake = command.size() < needed
                                     ? fmt::format("needs at least {} words, and has {}", needed, command.size())
                                     : "lacks a value, or has no pair at all";
-    refuse(
-        fmt::format("the command {} {}. The server would run only the commands before it. If it was built from an "
-                    "empty container, leave it out",
-                    in_quotes(command.front()), mistake));
+    refuse(fmt::format("the command {} {}. If it was built from an empty container, leave it out",
+                       in_quotes(command.front()), mistake));
   }
 
   void add_command(const std::vector<std::string>& command) {
-    check_size(command);
+    if (command.empty() || command.front().empty())
+      refuse(R"(a command is empty. Write each as its name and its arguments, as in {{"SET", "key", "value"}})");
+    const Keyword name = full_name_of(command);
+    const Arity* const arity = arity_of(name);
+    check_size(command, arity);
     for (const std::string_view key : keys_in(command)) {
       if (belongs_to_lease(key)) {
         refuse(
@@ -114,13 +136,18 @@ class GuardedCommandBuilder {
       }
       add_key(key);
     }
-    arguments_.push_back(std::to_string(command.size()));
+    // If the number of words may be wrong, the script asks the server before it runs any command.
+    const bool is_right = arity != nullptr && arity->allows(command.size());
+    arguments_.push_back(
+        is_right ? std::to_string(command.size())
+                 : fmt::format("{} {} {}", command.size(), arity != nullptr ? arity->words : -1, name.text()));
     arguments_.insert(arguments_.end(), command.begin(), command.end());
   }
 
+  // The names of a guard are sorted.
   bool belongs_to_lease(std::string_view key) const {
-    const auto has_key = [key](const LeaseState* lease) { return lease->context.full_key() == key; };
-    return is_helper_name(key) || std::ranges::any_of(leases_, has_key);
+    const auto key_of = [](const LeaseState* lease) -> std::string_view { return lease->context.full_key(); };
+    return is_helper_name(key) || std::ranges::binary_search(leases_, key, {}, key_of);
   }
 
   void add_key(std::string_view key) {
@@ -146,12 +173,12 @@ class GuardedCommandBuilder {
 }  // namespace detail
 using namespace detail;
 
-// The arguments end with the commands, each as its number of words followed by those words.
+// The arguments end with the commands, each as a text that begins with its number of words, followed by those words.
 std::vector<std::vector<std::string>> GuardedCommand::commands() const {
   std::vector<std::vector<std::string>> all;
   std::span<const std::string> rest = arguments().subspan(first_command_);
   while (!rest.empty()) {
-    const std::span<const std::string> words = rest.subspan(1, count_in(rest, 0));
+    const std::span<const std::string> words = rest.subspan(1, std::stoul(rest.front()));
     all.emplace_back(words.begin(), words.end());
     rest = rest.subspan(1 + words.size());
   }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "redlease/detail/lease/command_numbers.hpp"
 #include "redlease/detail/lease/core.hpp"
 #include "redlease/lease.hpp"
 
@@ -139,6 +140,7 @@ struct LeaseState {
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   MetaCoverage meta{};
+  CommandNumbers command_numbers{};
   std::unique_ptr<Extras> extras{};
 
  private:

@@ -54,7 +54,6 @@ void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
 
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
     : context(std::move(of)), token(std::move(owner)), fenced(options.fenced), long_lived(options.long_lived) {
-  if (fenced) meta.expiry = Deadline::min();
   if (!options.label.empty() && core().observer) need_extras().label = options.label;
 }
 

@@ -62,7 +62,7 @@ OnceResult detail::run_job(const Client& client, const LeaseKey& key, const Once
   // passed after the work, while the result was being sent to a server that did not reply.
   if (!interrupted && guard->loss() != LossCause::gone && guard->loss() != LossCause::taken) return call.result();
   const RunRecord& run = *call.result().last_run;
-  std::string message = fmt::format("job {} lost its lease: {}", in_quotes(key.str()), run_text(run));
+  std::string message = lost_run_text(key.str(), run);
   if (guard->loss()) message += fmt::format(". The {}", state.not_held_error().detail);
   return {OnceOutcome::lost, std::move(message), run.period, run, Errc::lost};
 }

@@ -59,6 +59,8 @@ Millis retry_delay_left(const StoredRun& last, ServerTime now, const OnceOptions
 REDLEASE_EXPORT std::string utc_text(ServerTime);
 // Describes a run for messages: "period P succeeded (attempt 1, started at T by "host:pid label")"
 std::string run_text(const RunRecord&);
+// Describes a run whose lease was lost. Its work may have ended before anybody noticed that.
+std::string lost_run_text(std::string_view job, const RunRecord&);
 // Describes a run that blocks a later period: "period A is still running, for 24 h; B was not started (the run was
 // started at T by "host:pid label")"
 std::string overrun_text(const RunRecord& running, const Period&, ServerTime now);

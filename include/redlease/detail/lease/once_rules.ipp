@@ -236,6 +236,14 @@ std::string run_text(const RunRecord& run) {
   return fmt::format("period {} {} (attempt {}, {})", run.period, result, run.attempt, start_text(run));
 }
 
+std::string lost_run_text(std::string_view job, const RunRecord& run) {
+  if (run.state != RunState::succeeded && run.state != RunState::failed)
+    return fmt::format("job {} lost its lease: {}", in_quotes(job), run_text(run));
+  return fmt::format(
+      "job {}: the work for {}, but another run may have overlapped it, because its lease was lost meanwhile",
+      in_quotes(job), run_text(run));
+}
+
 std::string overrun_text(const RunRecord& running, const Period& period, ServerTime now) {
   return fmt::format("period {} is still running, for {}; {} was not started (the run was {})", running.period,
                      duration_text(now - running.started_at), period.name, start_text(running));

@@ -108,7 +108,7 @@ LeaseState Wait::take_lease() {
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
   lease.fence = granted.fence;
-  if (lease.fenced && !granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
+  if (!granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;

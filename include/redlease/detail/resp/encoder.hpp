@@ -31,6 +31,8 @@ struct ConnectionState {
   std::uint32_t missing_scripts{0};
   // The Script::bit() of each script that the server has run, or whose text was sent on this connection.
   std::uint32_t cached_scripts{0};
+  // The Script::bit() of each script whose text was sent since all scripts had last been answered.
+  std::uint32_t texts_since_idle{0};
   // Commands are numbered as they are sent, and a script's number is its request ID: see request_id.hpp.
   std::uint64_t next_command{0};
   Fifo<std::uint64_t> script_ids{};  // the request IDs of the scripts that have not been answered yet
@@ -56,6 +58,7 @@ struct REDLEASE_EXPORT Encoder {
   // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the
   // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
   void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
+  void script(const Script&, std::span<const std::string_view> keys, std::span<const std::string_view> arguments);
   // Converts the caller's deadline to the server's clock, in microseconds, so that a script can refuse a request that
   // arrives too late. Returns nothing if the server's clock is unknown. Also sets `refused_after`, the local time after
   // which the script is sure to refuse the request.
@@ -69,11 +72,17 @@ struct REDLEASE_EXPORT Encoder {
   // Set this if the request cannot afford a NOSCRIPT reply. A script is then sent with EVAL unless the connection knows
   // that the server has it.
   bool must_run{false};
+  // Set this if nobody may be there to repeat the request. Servers drop scripts from their cache when it is full, so a
+  // script is then sent with EVAL unless it is in `texts_since_idle`. So a server that stalls or is overloaded gets
+  // the text only once.
+  bool distrusts_cache{false};
   // Set this to put ASKING before each script, which a cluster node requires for a slot that is moving to it.
   bool asking{false};
   // Tells the encode function to choose a script with only one key. While a cluster slot is moving, its nodes may
   // refuse scripts with several.
   bool single_key{false};
+  // Tells the encode function that the server is a cluster's node, whose slot may be migrating.
+  bool in_cluster{false};
 
   // The remaining members describe what was encoded. The Connection reads them afterwards.
 

@@ -31,11 +31,19 @@ void Encoder::change_subscription(std::string_view name, std::string_view channe
 }
 
 void Encoder::script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
+  const std::span<const std::string_view> all(words);
+  script(which, all.first(keys), all.subspan(keys));
+}
+
+void Encoder::script(const Script& which, std::span<const std::string_view> keys,
+                     std::span<const std::string_view> arguments) {
   if (asking) command({"ASKING"});
-  const Decimal count(static_cast<std::int64_t>(keys));
+  const Decimal count(static_cast<std::int64_t>(keys.size()));
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
   std::uint32_t missing = connection.missing_scripts;
   if (must_run) missing |= ~connection.cached_scripts;
+  if (connection.script_ids.empty()) connection.texts_since_idle = 0;
+  if (distrusts_cache) missing |= ~connection.texts_since_idle;
   if (by_text || (missing & which.bit()) != 0) {
     head = {"EVAL", which.source(), count};
     texts |= which.bit();
@@ -43,7 +51,7 @@ void Encoder::script(const Script& which, std::size_t keys, std::initializer_lis
   const std::uint64_t id = connection.next_command + replies;
   const Decimal id_text(static_cast<std::int64_t>(id));
   const std::string_view last = id_text;
-  append_command_parts(output, {head, words, {&last, 1}});
+  append_command_parts(output, {head, keys, arguments, {&last, 1}});
   connection.script_ids.push_back(id);
   if (replies == 0) first_command_end = output.size();
   ++replies;
@@ -51,6 +59,7 @@ void Encoder::script(const Script& which, std::size_t keys, std::initializer_lis
   script_source = which.source();
   connection.missing_scripts &= ~texts;
   connection.cached_scripts |= texts;
+  connection.texts_since_idle |= texts;
 }
 
 std::optional<std::int64_t> Encoder::not_after(Deadline deadline) noexcept {

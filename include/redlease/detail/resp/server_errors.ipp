@@ -102,9 +102,10 @@ std::string_view unknown_command(std::string_view text) noexcept {
 bool lacks_lua(std::string_view text) noexcept { return text.starts_with("ERR Could not find scripting engine"); }
 
 // A cluster checks the key of each command in a script again. It refuses a key that the script has just deleted from a
-// migrating slot. Source: scriptVerifyClusterState() in Redis 7.0.
+// migrating slot. Source: scriptVerifyClusterState() in Redis 7.0, which says "Script attempted to access a non local
+// key". Valkey 9.1 says "Attempted to access a non local key".
 bool refused_by_cluster(std::string_view text) noexcept {
-  return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
+  return text.find("ttempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
 }
 
 // Recognizes an ACL error inside a script. The first wording is that of Redis up to 7.0, the second that of later

@@ -49,6 +49,18 @@ class ToolShow : public ::testing::Test {
   const LeaseOptions long_{.ttl = Millis(600'000), .label = "the night's run"};
 };
 
+TEST_F(ToolShow, NameThatANewerVersionHasUsedIsNotFreeUntilAForcedBreak) {
+  raw_.command({"SET", "nightly:{nightly}lease:meta", "v2 of a later release", "PX", "600000"});
+  EXPECT_PRED_FORMAT2(IsSubstring, "holder    newer-redlease-version\n", run({"show", "nightly"}).out);
+  const ToolResult refused = run({"break", "nightly", "--yes"});
+  EXPECT_EQ(refused.exit, 65);
+  EXPECT_PRED_FORMAT2(IsSubstring, "Use --force once no newer client is running", refused.err);
+  const ToolResult forced = run({"break", "nightly", "--yes", "--force"});
+  EXPECT_EQ(forced.exit, 0);
+  EXPECT_PRED_FORMAT2(IsSubstring, "newer-redlease-version", forced.out + forced.err);
+  EXPECT_EQ(json_of({"show", "nightly", "--json"}).at("held"), false);
+}
+
 TEST_F(ToolShow, ShowPrintsHolder) {
   const LeaseGuard lease(client_, "nightly", long_);
   const auto text = run({"show", "nightly"});

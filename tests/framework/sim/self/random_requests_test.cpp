@@ -170,7 +170,8 @@ class RedisModel {
         case 2:
           return encode_quorum_release(
               out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
-        case 3: return encode_quorum_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
+        case 3:
+          return encode_quorum_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only, deadline);
         default:
           return encode_quorum_acquire(out_, retention, request, deadline,
                                        simulated_.now + pick(dice, {-10'001, 0, 10'001}));
@@ -179,10 +180,10 @@ class RedisModel {
     switch (dice.one_of(20)) {
       case 0: return encode_renew(out_, retention, {key, token, ttl});
       case 1: return out_.script(Scripts::exclusive_adopt, 2, {key, names_.meta(), channel, "50", "100"});
-      case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
+      case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only, {}, deadline);
       case 3:
         // Shares are not inspected, because their order varies.
-        if (seed_ % 4 == 2) return encode_break(out_, retention, key, BreakMode::leases_only, fence);
+        if (seed_ % 4 == 2) return encode_break(out_, retention, key, BreakMode::leases_only, fence, deadline);
         return encode_inspect(out_, key, flag ? InspectScope::holders : InspectScope::all);
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";

@@ -26,6 +26,15 @@ function redis.call(...)
   end
   return reply
 end
+function redis.acl_check_cmd() return true end
+-- Only scripts read what they have packed, so a list in Lua's own syntax can stand in for MessagePack.
+cmsgpack = {}
+function cmsgpack.pack(...)
+  local values = {...}
+  for i, value in ipairs(values) do values[i] = string.format(type(value) == 'number' and '%.17g' or '%q', value) end
+  return table.concat(values, ',')
+end
+function cmsgpack.unpack(text) return loadstring('return ' .. text)() end
 KEYS, ARGV, io, os, package, require = {}, {}
 local function refuse(_, name) error('Script attempted to access global variable ' .. name, 2) end
 setmetatable(_G, {__index = refuse, __newindex = refuse})

@@ -28,8 +28,8 @@ class MemoryBackend final : public Backend {
   Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                  const Cancellation&) override;
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
-                                  const Cancellation&) override;
+  Task<Result<Unit>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                const Cancellation&) override;
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override { co_return Unit{}; }

@@ -115,13 +115,13 @@ WaitReply MemoryBackend::enqueue(Waiter& waiter, QueueMode how) {
   if (self.state == State::refused) return {no_fence_left(request.key, server())};
   if (MemoryHolder* const holder = entry.holder_of(request.token, now)) {
     self.state = State::idle;
-    holder->extend(now, request.ttl);
+    entry.holders.extend(*holder, now, request.ttl);
     return {holder->granted(sent)};
   }
 
   Busy busy = entry.busy_for(request.token, now);
   const bool may_be_rival = busy.kind == Share::Kind::exclusive && !busy.released;
-  waiter.holder_age = may_be_rival ? now - entry.holders.front().since : LeaseClock::duration::max();
+  waiter.holder_age = may_be_rival ? now - entry.holders.strictest().since : LeaseClock::duration::max();
   const QueuePosition position{.remaining = busy.remaining,
                                .ahead = MemoryTable::ahead_of(self, entry),
                                .sent = sent,
@@ -138,7 +138,7 @@ Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Cancellati
   Entry* const entry = table_.find(request.key);
   if (const auto cause = MemoryTable::loss(entry, request.token, now)) co_return Renewal{RenewOutcome::lost, cause};
   MemoryHolder& holder = *entry->holder_of(request.token, now);
-  holder.extend(now, request.ttl);
+  entry->holders.extend(holder, now, request.ttl);
   if (request.adopt && !holder.has_fence()) {
     const bool has_fence = table_.add_fence(*entry, holder, now);
     if (!has_fence) co_return Renewal{.error = no_fence_left(request.key, server())};
@@ -172,7 +172,8 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, InspectScop
     info.waiting.push_back({std::string(request.holder), std::string(request.label),
                             std::chrono::floor<Millis>(now - waiter->since), share_of(request.token)});
   }
-  for (const MemoryHolder& each : entry->holders) {
+  for (const MemoryHolder* const holder : entry->holders.oldest_first()) {
+    const MemoryHolder& each = *holder;
     if (now >= each.expires) continue;
     info.holders.push_back({each.holder, each.label, each.share, each.slot, each.fence, each.remaining(now)});
     if (each.has_fence()) info.holders.back().held_for = std::chrono::floor<Millis>(now - each.since);
@@ -196,17 +197,18 @@ Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optiona
   co_return Result<bool>(entry != nullptr && table_.free(*entry, only, table_.clock.now()));
 }
 
-Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                               const Cancellation&) {
+Task<Result<Unit>> MemoryBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                             const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   Entry& entry = table_.at(key, now);
   table_.serve(entry, now);
   if (entry.held(now)) co_return wrong_type(key, Expected::fenced_value);
-  if (entry.value_fence && fence < *entry.value_fence) co_return Fenced{/*accepted=*/false, *entry.value_fence};
+  if (entry.value_fence && fence < *entry.value_fence)
+    co_return named("fenced_set", key, stale_fence(server(), *entry.value_fence));
   entry.value = value;
   entry.value_fence = fence;
-  co_return Fenced{/*accepted=*/true, fence};
+  co_return Unit{};
 }
 
 Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key,
@@ -218,7 +220,7 @@ Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_v
   if (fence) table_.serve(entry, now);
   if (entry.held(now)) co_return wrong_type(key, Expected::fenced_value);
   if (fence) {
-    if (entry.value_fence > fence) co_return named("fenced_get", key, stale_read(server(), *entry.value_fence));
+    if (entry.value_fence > fence) co_return named("fenced_get", key, stale_fence(server(), *entry.value_fence));
     entry.value_fence = fence;
   }
   co_return entry.value;

@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "redlease/detail/backend/memory/memory_holders.hpp"
 #include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/io/signal.hpp"
 
@@ -37,35 +38,15 @@ struct MemoryWaiter {
   bool hinted{false};  // the lease may be free earlier than the waiter was told, so it should ask again
 };
 
-// One holder of a name: an exclusive lease, a reader, or the holder of a semaphore's permits.
-struct MemoryHolder {
-  Millis remaining(Deadline now) const noexcept { return std::chrono::ceil<Millis>(expires - now); }
-  void extend(Deadline now, Millis ttl) noexcept { expires = std::max(expires, deadline_after(now, ttl)); }
-  Granted granted(Deadline counted_from) const noexcept {
-    return {.fence = fence, .counted_from = counted_from, .slot = slot.value_or(0)};
-  }
-  bool has_fence() const noexcept { return fence != FencingToken{0}; }
-
-  std::string token{}, holder{}, label{};
-  Share share{};
-  std::optional<std::uint32_t> slot{};
-  FencingToken fence{};  // 0 after MemoryTable::take_without_fence()
-  Deadline since{}, expires{};
-  bool released{false};  // the holder has released the lease, which stays busy until its min_hold is over
-};
-
 // Returns the text that describes a holder to users: "host:pid label", or "host:pid" if there is no label.
 std::string holder_with_label(std::string_view holder, std::string_view label);
 
 // What is stored under one name: holders and waiters, the fence of a former lease, or a fenced value.
 struct Entry {
-  bool held(Deadline now) const noexcept;
+  bool held(Deadline now) const noexcept { return now < holders.last_expiry(); }
   // Returns the holder with this owner token, or null if the token holds nothing now.
   MemoryHolder* holder_of(std::string_view token, Deadline now) noexcept;
   bool held_by(std::string_view token, Deadline now) noexcept { return holder_of(token, now) != nullptr; }
-  // Returns whether a request for this Share (an exclusive lease, a read lock, or permits of a semaphore) could be
-  // granted at the time `at`, beside the holders that have not expired by then.
-  bool fits(const Share&, Deadline at) const noexcept;
   // Describes the holders that keep this token from getting the lease. MemoryTable::serve() must have run just before,
   // so that there is a holder and none has expired.
   Busy busy_for(std::string_view token, Deadline now) const;
@@ -73,7 +54,7 @@ struct Entry {
   // MemoryTable::sweep() frees the entry's memory.
   bool expired(Deadline now, Millis retention) const noexcept;
 
-  std::vector<MemoryHolder> holders{};        // oldest first; expired holders stay until MemoryTable::serve() runs
+  MemoryHolders holders{};                    // expired holders stay until MemoryTable::serve() runs
   Deadline freed{Deadline::min()};            // the latest time at which a former holder's lease ended
   std::uint64_t fence{0};                     // the fence of the last grant
   std::optional<FencingToken> value_fence{};  // if the name stores a fenced value, the highest fence that it has seen
@@ -101,8 +82,8 @@ class MemoryTable {
   Entry* find(std::string_view key) REDLEASE_REQUIRES(mutex);
   Entry& at(std::string_view key, Deadline now) REDLEASE_REQUIRES(mutex);
 
-  // Adds a holder. The caller must have checked with Entry::fits() that the other holders allow it. Returns false if
-  // the name has run out of fencing tokens.
+  // Adds a holder. The caller must have checked with MemoryHolders::fits() that the other holders allow it. Returns
+  // false if the name has run out of fencing tokens.
   bool grant(Entry&, const AcquireRequest&, Deadline now) REDLEASE_REQUIRES(mutex);
   // Takes a free name as a server's plain SET NX does: without a fence, and without a record of who holds it.
   static void take_without_fence(Entry&, const AcquireRequest&, Deadline now);

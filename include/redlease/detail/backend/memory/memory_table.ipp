@@ -40,14 +40,6 @@ auto place_of(const MemoryWaiter& waiter, Queue& queue) noexcept {
   return std::ranges::lower_bound(queue, waiter.arrival, {}, &MemoryWaiter::arrival);
 }
 
-std::uint32_t lowest_free_slot(const Entry& entry) {
-  std::vector<bool> taken(entry.holders.size() + 1);
-  for (const MemoryHolder& each : entry.holders) {
-    if (each.slot && *each.slot < taken.size()) taken[*each.slot] = true;
-  }
-  return static_cast<std::uint32_t>(std::find(taken.begin(), taken.end(), false) - taken.begin());
-}
-
 }  // namespace
 
 std::string holder_with_label(std::string_view holder, std::string_view label) {
@@ -56,61 +48,46 @@ std::string holder_with_label(std::string_view holder, std::string_view label) {
   return text;
 }
 
-bool Entry::held(Deadline now) const noexcept {
-  return std::ranges::any_of(holders, [&](const MemoryHolder& each) { return now < each.expires; });
-}
-
 MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
-  const auto found = std::ranges::find(holders, token, &MemoryHolder::token);
-  if (found == holders.end() || now >= found->expires || found->released) return nullptr;
-  return &*found;
-}
-
-bool Entry::fits(const Share& share, Deadline at) const noexcept {
-  std::uint32_t permits = share.permits;
-  std::uint32_t limit = share.limit;
-  for (const MemoryHolder& each : holders) {
-    if (at >= each.expires) continue;
-    if (each.share.kind != share.kind) return false;
-    permits += each.share.permits;
-    limit = std::min(limit, each.share.limit);
-  }
-  return permits <= limit;
+  MemoryHolder* const found = holders.find(token);
+  if (found == nullptr || now >= found->expires || found->released) return nullptr;
+  return found;
 }
 
 Busy Entry::busy_for(std::string_view token, Deadline now) const {
   // The holders of a semaphore may each have asked for a different limit of permits, and the lowest applies. The result
   // names the oldest holder with that limit.
-  const MemoryHolder& strictest =
-      *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
+  const MemoryHolder& strictest = holders.strictest();
   Busy busy{strictest.remaining(now), holder_with_label(strictest.holder, strictest.label), strictest.released};
   if (strictest.share.kind == Share::Kind::exclusive) return busy;
 
   // `busy.remaining` is the time until enough holders have expired to admit this request, and also for the
   // request of the first waiter in the queue. As on a server, the first waiter is considered only if at least one
   // permit is free now.
-  const bool blocked = !queue.empty() && fits({strictest.share.kind, 1, Share::max_limit}, now);
+  const bool blocked = !queue.empty() && holders.fits({strictest.share.kind, 1, Share::max_limit}, now);
   const Share own = share_of(token);
   const Share first = blocked ? share_of(queue.front()->request.token) : own;
-  busy.remaining = Millis::max();
   busy.shares = static_cast<std::uint32_t>(holders.size());
-  busy.permits_held = 0;
+  busy.permits_held = holders.permits();
   busy.limit = strictest.share.limit;
   busy.kind = strictest.share.kind;
-  const bool are_many = holders.size() >= many_shares;
-  if (are_many) busy.holder.clear();
-  for (const MemoryHolder& each : holders) {
-    busy.permits_held += each.share.permits;
-    if (each.remaining(now) >= busy.remaining) continue;
-    // With many holders, a server reports the earliest expiry without checking whether that frees enough permits.
-    if (are_many || (fits(own, each.expires) && fits(first, each.expires))) busy.remaining = each.remaining(now);
+  // With many holders, a server reports the earliest expiry without checking whether that frees enough permits.
+  if (holders.size() >= many_shares) {
+    busy.holder.clear();
+    busy.remaining = holders.first_to_expire().remaining(now);
+    return busy;
   }
+  Deadline fits_at = holders.last_expiry();
+  for (const MemoryHolder* const each : holders.oldest_first()) {
+    if (holders.fits(own, each->expires) && holders.fits(first, each->expires))
+      fits_at = std::min(fits_at, each->expires);
+  }
+  busy.remaining = std::chrono::ceil<Millis>(fits_at - now);
   return busy;
 }
 
 bool Entry::expired(Deadline now, Millis retention) const noexcept {
-  Deadline end = freed;
-  for (const MemoryHolder& each : holders) end = std::max(end, each.expires);
+  const Deadline end = std::max(freed, holders.last_expiry());
   return !value_fence && queue.empty() && now >= deadline_after(end, retention) && fence <= clock_fence();
 }
 
@@ -141,21 +118,19 @@ bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline no
   entry.last_holder = request.holder;
   entry.last_label = request.label;
   entry.last_granted = now;
-  entry.holders.push_back({.token = std::string(request.token),
-                           .holder = std::string(request.holder),
-                           .label = std::string(request.label),
-                           .share = share,
-                           .slot = has_slot(share) ? std::optional(lowest_free_slot(entry)) : std::nullopt,
-                           .fence = FencingToken{*fence},
-                           .since = now,
-                           .expires = deadline_after(now, request.ttl)});
+  entry.holders.add({.token = std::string(request.token),
+                     .holder = std::string(request.holder),
+                     .label = std::string(request.label),
+                     .share = share,
+                     .fence = FencingToken{*fence},
+                     .since = now,
+                     .expires = deadline_after(now, request.ttl)});
   entry.fence = *fence;
   return true;
 }
 
 void MemoryTable::take_without_fence(Entry& entry, const AcquireRequest& request, Deadline now) {
-  entry.holders.push_back(
-      {.token = std::string(request.token), .since = now, .expires = deadline_after(now, request.ttl)});
+  entry.holders.add({.token = std::string(request.token), .since = now, .expires = deadline_after(now, request.ttl)});
 }
 
 bool MemoryTable::add_fence(Entry& entry, MemoryHolder& holder, Deadline now) {
@@ -169,11 +144,11 @@ bool MemoryTable::add_fence(Entry& entry, MemoryHolder& holder, Deadline now) {
 }
 
 void MemoryTable::serve(Entry& entry, Deadline now) {
-  for (const MemoryHolder& each : entry.holders) {
-    if (now >= each.expires) entry.freed = std::max(entry.freed, each.expires);
+  while (!entry.holders.empty() && now >= entry.holders.first_to_expire().expires) {
+    entry.freed = std::max(entry.freed, entry.holders.first_to_expire().expires);
+    entry.holders.remove(entry.holders.first_to_expire());
   }
-  std::erase_if(entry.holders, [&](const MemoryHolder& each) { return now >= each.expires; });
-  while (!entry.queue.empty() && entry.fits(share_of(entry.queue.front()->request.token), now)) {
+  while (!entry.queue.empty() && entry.holders.fits(share_of(entry.queue.front()->request.token), now)) {
     MemoryWaiter& first = *entry.queue.front();
     const bool granted = grant(entry, first.request, now);
     entry.queue.erase(entry.queue.begin());
@@ -183,8 +158,11 @@ void MemoryTable::serve(Entry& entry, Deadline now) {
 }
 
 bool MemoryTable::free(Entry& entry, std::optional<FencingToken> only, Deadline now) {
-  const auto ends = [&](const MemoryHolder& each) { return now < each.expires && (!only || each.fence == *only); };
-  if (std::erase_if(entry.holders, ends) == 0) return false;
+  const std::size_t before = entry.holders.size();
+  for (const MemoryHolder* const each : entry.holders.oldest_first()) {
+    if (now < each->expires && (!only || each->fence == *only)) entry.holders.remove(*each);
+  }
+  if (entry.holders.size() == before) return false;
   entry.freed = now;
   serve(entry, now);
   return true;
@@ -194,7 +172,7 @@ std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token,
   if (entry != nullptr && entry->value_fence) return LossCause::taken;
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
   if (entry->held_by(token, now)) return std::nullopt;
-  const MemoryHolder& first = entry->holders.front();
+  const MemoryHolder& first = entry->holders.strictest();
   // Readers and the holders of a semaphore are meant to hold a name together. So if one of them has lost its lease and
   // only such holders remain, the cause is "gone" and not "taken".
   if (first.share.kind != Share::Kind::exclusive && share_of(token).kind != Share::Kind::exclusive)
@@ -212,9 +190,11 @@ Released MemoryTable::release(std::string_view key, std::string_view token, Dead
   MemoryHolder& holder = *entry->holder_of(token, now);
   const Deadline soonest = deadline_after(std::min(holder.since, now), min_hold);
   if (now >= soonest || holder.share.kind != Share::Kind::exclusive) {
-    free(*entry, holder.fence, now);
+    entry->holders.remove(holder);
+    entry->freed = now;
+    serve(*entry, now);
   } else {
-    holder.expires = soonest;
+    entry->holders.set_expiry(holder, soonest);
     holder.released = true;
     for (MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
       waiter->hinted = true;

@@ -46,8 +46,8 @@ class QuorumBackend final : public Backend {
   Task<Inspection> inspect_each(std::string_view key, const Cancellation&, VoteCount::Until);
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                  const Cancellation&) override;
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
-                                  const Cancellation&) override;
+  Task<Result<Unit>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                const Cancellation&) override;
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, std::optional<FencingToken>,
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
@@ -92,6 +92,8 @@ class QuorumBackend final : public Backend {
   std::optional<Error> reason_not_to_send(const Cancellation&, Millis ttl = {}) const;
   // Sends one request to all servers, and counts the votes.
   Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Cancellation&);
+  // Asks the servers for their time, and updates our estimates of it. Returns an error unless a majority replies.
+  Task<std::optional<Error>> read_clocks(const Cancellation&, VoteCount::Until);
 
   Task<Acquisition> win_majority(Waiter&, const Cancellation&);
   Task<bool> release_for_retry(const AcquireRequest&, const FencedRound&, const Cancellation&);

@@ -157,8 +157,13 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
         "a quorum's servers may know one grant by different fences; nothing was sent. Leave the fence out"};
     co_return named("break", key, error);
   }
+  // A break carries its deadline on each server's clock, and a server refuses it if our estimate of that is too early.
+  std::optional<Error> no_majority = co_await read_clocks(cancellation, VoteCount::Until::all_but_stragglers);
+  if (no_majority) co_return named("break", key, *std::move(no_majority));
   bool removed = false;
-  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key, mode); };
+  const auto encode = [&](Encoder& out, std::size_t) {
+    encode_quorum_break(out, retention_, key, mode, cancellation.deadline);
+  };
   const auto judge = [&](FanOut::Result& result, Error& why) {
     const Result<bool> broken = decode_break(result);
     removed = removed || (broken.has_value() && broken.value());
@@ -167,25 +172,26 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
   VoteCount votes(servers_);
   co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::all_but_stragglers, cancellation);
   if (votes.ballot().has_majority()) co_return Result<bool>(removed);
+  if (votes.ballot().count(Ballot::Vote::unknown) > 0) co_await wait_out_break(cancellation);
   co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
 }
 
-Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                               const Cancellation& cancellation) {
+Task<Result<Unit>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                             const Cancellation& cancellation) {
   if (auto error = reason_not_to_send(cancellation)) co_return named("write", key, *std::move(error));
   FencingToken highest = fence;
   const WriteId id = next_write_id();
   const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence, id); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
-    const Result<Fenced> written = decode_fenced_set(result);
-    if (!written.has_value()) return vote_of_result(written, why);
-    highest = std::max(highest, written.value().highest_seen);
-    return written.value().accepted ? Ballot::Vote::yes : Ballot::Vote::no;
+    const Result<Unit> written = decode_fenced_set(result);
+    if (written.has_value() || written.error().code != Errc::lost) return vote_of_result(written, why);
+    highest = std::max(highest, written.error().highest_fence);
+    return Ballot::Vote::no;
   };
   VoteCount votes(servers_);
   co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, cancellation);
-  if (votes.ballot().has_majority()) co_return Fenced{.accepted = true, .highest_seen = fence};
-  if (votes.ballot().refused()) co_return Fenced{.accepted = false, .highest_seen = highest};
+  if (votes.ballot().has_majority()) co_return Unit{};
+  if (votes.ballot().refused()) co_return named("write", key, stale_fence(server(), highest));
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
 }
 
@@ -202,15 +208,23 @@ Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const
 
 Task<Result<Unit>> QuorumBackend::ping(const Cancellation& cancellation) {
   if (auto error = reason_not_to_send(cancellation)) co_return *std::move(error);
-  // The ping is a script that touches no key, because the user's ACL rule might forbid any key that we chose.
+  std::optional<Error> no_majority = co_await read_clocks(cancellation, VoteCount::Until::majority);
+  if (no_majority) co_return *std::move(no_majority);
+  co_return Unit{};
+}
+
+Task<std::optional<Error>> QuorumBackend::read_clocks(const Cancellation& cancellation, VoteCount::Until until) {
+  // This script touches no key, because the user's ACL rule might forbid any key that we chose.
   const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, /*keys=*/0, {}); };
   const auto judge = [](FanOut::Result& result, Error& why) {
+    if (std::int64_t now_us = 0; matches(result.reply, "time", now_us))
+      result.node->on_server_time(result, to_server_time(now_us));
     why = std::move(result.error);
     return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;
   };
   VoteCount votes(servers_);
-  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, cancellation);
-  if (votes.ballot().has_majority()) co_return Unit{};
+  co_await vote(votes, Link::Priority::release, encode, judge, until, cancellation);
+  if (votes.ballot().has_majority()) co_return std::nullopt;
   co_return votes.error("answered");
 }
 

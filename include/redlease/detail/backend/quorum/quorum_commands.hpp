@@ -39,8 +39,9 @@ struct QuorumRelease {
   bool notifies{true};  // whether the server announces the release to waiting Clients
   std::optional<Millis> min_hold{};
   Unanswered unanswered{};
+  bool is_in_background{false};  // see ReleaseRequest::is_in_background()
 };
 void encode_quorum_release(Encoder&, Millis retention, const QuorumRelease&);
-void encode_quorum_break(Encoder&, Millis retention, std::string_view key, BreakMode);
+void encode_quorum_break(Encoder&, Millis retention, std::string_view key, BreakMode, Deadline);
 
 }  // namespace redlease::inline v0::detail

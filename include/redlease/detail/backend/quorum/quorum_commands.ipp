@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -45,14 +46,16 @@ void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& 
   const std::string_view notification = release.notifies ? "announce" : "silent";
   const Decimal min_hold_ms(release.min_hold.value_or(Millis(0)));
   const std::string_view min_hold = release.min_hold ? std::string_view(min_hold_ms) : "none";
+  out.distrusts_cache = release.is_in_background;
   out.script(Scripts::quorum_release, /*keys=*/2,
              {release.key, names.meta(), release.token, Decimal(retention), order, notification, min_hold});
 }
 
-void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode) {
+void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode, Deadline deadline) {
   const HelperNames names(key);
   const std::string_view target = mode == BreakMode::force ? "force" : "all";
-  out.script(Scripts::quorum_break, /*keys=*/2, {key, names.meta(), target, Decimal(retention)});
+  out.script(Scripts::quorum_break, /*keys=*/2,
+             {key, names.meta(), target, Decimal(retention), Decimal(break_not_after(out, deadline))});
 }
 
 }  // namespace redlease::inline v0::detail

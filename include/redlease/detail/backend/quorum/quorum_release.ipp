@@ -96,7 +96,8 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cance
                                                          .token = std::string(request.token),
                                                          .ordered_since = ordered_since,
                                                          .min_hold = request.min_hold,
-                                                         .unanswered = grant.unanswered},
+                                                         .unanswered = grant.unanswered,
+                                                         .is_in_background = request.is_in_background()},
                                            grant.servers, cancellation, request.late_until);
   if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);

@@ -40,7 +40,11 @@ void encode_release(Encoder&, ScriptKind, Millis retention, const ReleaseRequest
 void encode_touch(Encoder&, std::string_view key, std::string_view token);
 // If `only` is set, the request breaks only the grant with that fence, and the BreakMode is ignored. The mode decides
 // only whether another library's lock may be broken, and such a lock has no fence that `only` could match.
-void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
+void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only,
+                  Deadline);
+// Returns the time on the server's clock, in microseconds, after which the server must refuse a break. Nothing can undo
+// a break, so unlike Encoder::not_after() this errs on the early side. It is 0 while the server's clock is unknown.
+std::int64_t break_not_after(const Encoder&, Deadline) noexcept;
 // Each share is six elements of a reply, and this many fit into a large one (ReplyReader::raise_size_limits).
 inline constexpr std::int64_t max_listed_shares = 87'000;
 // The server lists at most max_listed_shares holders, and unless `large_reply` is true, only a few hundred. If the name

@@ -1,7 +1,11 @@
 #include "redlease/detail/backend/redis/commands.hpp"
 
+#include <array>
+#include <chrono>
 #include <cstddef>
+#include <initializer_list>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "redlease/detail/backend/redis/meta_refresh.hpp"
@@ -43,11 +47,26 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// Extends the helper key `meta`, which stores the name's last fence. The script is sent in front of a renewal, which is
-// not repeated if only this script gets NOSCRIPT. It is short and seldom needed, so it always carries its text.
+// Extends the helper key `meta`, which stores the name's last fence, and the replay window of if_held(), which anybody
+// who has the owner token may have written. The script is sent in front of a renewal, which is not repeated if only
+// this script gets NOSCRIPT. It is short and seldom needed, so it always carries its text.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
-  out.connection.missing_scripts |= Scripts::keep_meta.bit();
-  out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
+  const auto keep = [&](std::string_view helper_key) {
+    out.connection.missing_scripts |= Scripts::keep_meta.bit();
+    out.script(Scripts::keep_meta, 1, {helper_key, Decimal(meta_ttl(request.ttl, retention))});
+  };
+  keep(HelperNames(request.key).meta());
+  if (!is_share_token(request.token)) keep(helper_name(request.key, writes_suffix));
+}
+
+// Appends a script that uses the queue. Such a script may empty a key and use it again, so in a cluster it declares
+// the key that never exists: see absent_suffix.
+void encode_with_queue(Encoder& out, const Script& script, std::string_view key,
+                       std::initializer_list<std::string_view> arguments) {
+  const HelperNames names(key);
+  const std::string absent = out.in_cluster ? helper_name(key, absent_suffix) : std::string();
+  const std::array<std::string_view, 5> keys{key, names.meta(), names.queue(), names.seen(), absent};
+  out.script(script, std::span(keys).first(out.in_cluster ? 5 : 4), arguments);
 }
 
 void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
@@ -64,27 +83,28 @@ void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseReq
 
 void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const AcquireRequest& request, Deadline deadline,
                     const QueueRequest& queue) {
-  const HelperNames names(request.key);
   const Decimal ttl(request.ttl);
   const RequesterText holder_name(request);
   const Decimal fence_floor(request.floor.value_or(FencingToken{}));
   const Decimal not_after(out.not_after(deadline).value_or(largest_number));
   if (kind == ScriptKind::uncontended) {
+    const HelperNames names(request.key);
     out.script(Scripts::acquire, 3,
                {request.key, names.meta(), names.queue(), request.token, ttl, holder_name, fence_floor, not_after,
                 Decimal(meta_ttl(request.ttl, retention))});
     return;
   }
   if (kind == ScriptKind::uncontended_share) {
+    const HelperNames names(request.key);
     out.script(Scripts::shares_acquire_uncontended, 3,
                {request.key, names.meta(), names.queue(), request.token, ttl, holder_name, fence_floor, not_after,
                 Decimal(retention)});
     return;
   }
-  out.script(kind == ScriptKind::queue ? Scripts::queue_acquire : Scripts::shares_acquire, 4,
-             {request.key, names.meta(), names.queue(), names.seen(), request.token, ttl, holder_name, fence_floor,
-              not_after, Decimal(retention), word_for(queue.action), queue.entry, Decimal(queue.arrival),
-              Decimal(queue.lifetime), queue.channel_id});
+  encode_with_queue(
+      out, kind == ScriptKind::queue ? Scripts::queue_acquire : Scripts::shares_acquire, request.key,
+      {request.token, ttl, holder_name, fence_floor, not_after, Decimal(retention), word_for(queue.action), queue.entry,
+       Decimal(queue.arrival), Decimal(queue.lifetime), queue.channel_id});
 }
 
 // The key is read back after SET, because a bare "OK" could be a stray reply to any request. If the key contains this
@@ -118,6 +138,7 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
     out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
     return;
   }
+  if (refreshes_meta(request, retention)) encode_keep_meta(out, retention, request);
   const HelperNames names(request.key);
   out.script(Scripts::exclusive_adopt, 2,
              {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
@@ -127,6 +148,7 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
   // A withdrawal carries the script's text unless the server is known to have it. The process may end before the reply
   // comes, and nobody would then repeat the request after a NOSCRIPT error.
   if (request.kind == ReleaseKind::withdraw) out.must_run = true;
+  out.distrusts_cache = request.is_in_background();
   if (out.single_key) {
     const Script& script = is_share_token(request.token) ? Scripts::shares_free : Scripts::exclusive_free;
     out.script(script, 1, {request.key, request.token});
@@ -142,22 +164,21 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
   // this client, here the reply to PING, it sends the notification first.
   if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
 
-  const HelperNames names(request.key);
   if (kind == ScriptKind::uncontended_share) {
+    const HelperNames names(request.key);
     out.script(Scripts::shares_release_uncontended, 3,
                {request.key, names.meta(), names.queue(), request.token, Decimal(retention)});
     return;
   }
   if (kind == ScriptKind::shares) {
-    out.script(Scripts::shares_release, 4,
-               {request.key, names.meta(), names.queue(), names.seen(), request.token, Decimal(retention),
-                request.queue_entry});
+    encode_with_queue(out, Scripts::shares_release, request.key,
+                      {request.token, Decimal(retention), request.queue_entry});
     return;
   }
   const Decimal min_hold(request.min_hold.value_or(Millis(0)));
-  out.script(Scripts::queue_release, 4,
-             {request.key, names.meta(), names.queue(), names.seen(), request.token, Decimal(retention),
-              request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"});
+  encode_with_queue(
+      out, Scripts::queue_release, request.key,
+      {request.token, Decimal(retention), request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"});
 }
 
 void encode_touch(Encoder& out, std::string_view key, std::string_view token) {
@@ -165,12 +186,20 @@ void encode_touch(Encoder& out, std::string_view key, std::string_view token) {
 }
 
 void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode,
-                  std::optional<FencingToken> only) {
-  const HelperNames names(key);
+                  std::optional<FencingToken> only, Deadline deadline) {
   const Decimal fence(only.value_or(FencingToken{}));
   std::string_view target = mode == BreakMode::force ? "force" : "all";
   if (only) target = fence;
-  out.script(Scripts::break_lease, 4, {key, names.meta(), names.queue(), names.seen(), target, Decimal(retention)});
+  encode_with_queue(out, Scripts::break_lease, key,
+                    {target, Decimal(retention), Decimal(break_not_after(out, deadline))});
+}
+
+std::int64_t break_not_after(const Encoder& out, Deadline deadline) noexcept {
+  if (deadline == Deadline::max()) return largest_number;
+  const ServerClock& clock = out.connection.clock;
+  const std::optional<std::int64_t> latest = clock.upper_bound(deadline);
+  if (!latest) return 0;
+  return *latest - std::chrono::ceil<std::chrono::microseconds>(clock.error(deadline)).count();
 }
 
 void encode_inspect(Encoder& out, std::string_view key, InspectScope scope, bool large_reply) {

@@ -73,6 +73,7 @@ class Attempts {
     // lacks the script. So after a second NOSCRIPT, this command carries the text itself.
     out.by_text = noscript_replies_ > 1;
     out.single_key = single_key_;
+    out.in_cluster = router_.has_slots();
     execution.counted_from = router_.lease_time();
     reading_time_ = needs_server_time(out.connection);
     if (reading_time_) {

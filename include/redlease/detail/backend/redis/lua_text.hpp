@@ -145,17 +145,20 @@ namespace redlease::inline v0::detail::lua {
   "end\n" \
   "\n" \
   "-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.\n" \
+  "-- If the server refuses that, this returns the text that meta should have got.\n" \
   "local function revoke_token(token, retention_ms)\n" \
   "  local text = redis.pcall('GET', meta_key)\n" \
   "  local meta = parse_meta(text, token)\n" \
   "  if meta.is_revoked then return end\n" \
   "  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'\n" \
   "  revoked = revoked .. (meta.holder_name or '')\n" \
-  "  if type(text) == 'string' then\n" \
-  "    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')\n" \
-  "  else\n" \
-  "    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))\n" \
-  "  end\n" \
+  "  local expiry = type(text) == 'string' and {'KEEPTTL'} or {'PX', digits(retention_ms)}\n" \
+  "  if not is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return end\n" \
+  "\n" \
+  "  -- A full server refuses SET only as a script's first write. PEXPIRE counts as one, even if meta is missing.\n" \
+  "  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))\n" \
+  "  if remaining_ms then redis.pcall('PEXPIRE', meta_key, digits(math.max(remaining_ms, retention_ms))) end\n" \
+  "  if is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return revoked end\n" \
   "end\n" \
   "\n" \
   "-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it\n" \
@@ -962,7 +965,9 @@ namespace redlease::inline v0::detail::lua {
   "  local expected_in_meta = lease.owner\n" \
   "  local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)\n" \
   "  if lease.totals.holders == 0 then\n" \
-  "    if lease.type ~= 'none' then redis.call('DEL', key) end\n" \
+  "    if lease.type == 'string' then redis.call('DEL', key) end\n" \
+  "    -- The share has been released already, so a refusal to delete the empty hash must not become an error.\n" \
+  "    if lease.type == 'shares' then redis.pcall('DEL', key) end\n" \
   "    expire_meta(expected_in_meta, 0, retention_ms)\n" \
   "  elseif lease.totals.at_limit == 0 then\n" \
   "    -- The lowest limit ends with the next sweep, which a waiter's request must start.\n" \
@@ -1030,6 +1035,8 @@ inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of
 --   not_held                there was no such holder
 --   wrong_size, bytes       the value is too long or too short for a lock, so it may be data
 --   foreign, remaining_ms   the value is not one of our tokens
+--   newer_format            a later version has written meta, which only a forced break deletes
+--   late, now_us            the client has given up, so nothing was done
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
@@ -1045,13 +1052,24 @@ inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of
 )lua" REDLEASE_LUA_ADMIT R"lua(
 )lua" REDLEASE_LUA_VACATE R"lua(
 
-local target, retention_ms, request_id = unpack(ARGV)
+local target, retention_ms, not_after_us, request_id = unpack(ARGV)
 local target_fence = tonumber(target)
 retention_ms = tonumber(retention_ms)
 
-local lease = read_lease('')
-if lease.type == 'none' then return {'not_held', request_id} end
+-- A break that comes after its caller has given up could remove a holder that the caller has never seen.
 local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local lease = read_lease('')
+if not target_fence and parse_meta(redis.pcall('GET', meta_key)).is_newer then
+  if target ~= 'force' then return {'newer_format', request_id} end
+  redis.call('DEL', meta_key)
+  if lease.type == 'none' then
+    wake_first_waiters()
+    return {'broken', request_id}
+  end
+end
+if lease.type == 'none' then return {'not_held', request_id} end
 
 if lease.type == 'shares' then
   local shares = list_shares(now_us)
@@ -1087,7 +1105,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "6849367137c22dcd9a8189b2fcf856ff25f15d14";
+inline constexpr std::string_view common_break_sha = "01d04e86180013028cabc55465fcbdc26e111a0f";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1157,11 +1175,15 @@ end
 
 local meta = redis.call('GET', meta_key) or ''
 local remaining_ms = redis.call('PTTL', key)
+if state == 'free' and string.find(meta, '^v[2-9]') then
+  -- A later version has written meta, and this version grants nothing until that expires.
+  state, remaining_ms = 'held', redis.call('PTTL', meta_key)
+end
 local waiters, entries = list_waiters(scope, now_us)
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
 )lua";
-inline constexpr std::string_view common_inspect_sha = "93fc4640c3b8bd4563b3ba516b6a6b26e6a42f87";
+inline constexpr std::string_view common_inspect_sha = "d329ba93caba4be9e2ba3494522bedb216beb1b4";
 
 inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
 -- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
@@ -1319,40 +1341,8 @@ return {'written', fence, request_id}
 )lua";
 inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
 
-inline constexpr std::string_view if_held_script = R"lua(-- Runs an application's commands, but only if it still holds its leases. The application sends this script itself.
---
--- Redis runs one script at a time, so no lease can pass to somebody else between the comparisons and the commands.
--- KEYS has the key and the meta key of each lease, and then the commands' keys. ARGV has the number of leases, the
--- owner token and the fence of each, and then each command as its number of words, followed by those words.
-local lease_count = tonumber(ARGV[1])
-
-local function is_held(key, meta_key, owner_token, fence)
-  local meta = redis.call('GET', meta_key)  -- the last grant: "v1 FENCE OWNER_TOKEN TIME HOLDER"
-  -- The key is a hash if readers or a semaphore have the name now. pcall keeps GET from ending the script then.
-  if redis.pcall('GET', key) ~= owner_token then return false end
-  -- A delayed acquire can bring a token back after another holder, but meta then has another fence. The pattern also
-  -- fails for a key that remains after its release, which meta marks with a "-" in place of the last space.
-  return not meta or fence == 'none' or string.match(meta, '^v1 (%d+) %S+ %d+ ') == fence
-end
-
-for i = 1, lease_count do
-  local key = KEYS[2 * i - 1]
-  if not is_held(key, KEYS[2 * i], ARGV[2 * i], ARGV[2 * i + 1]) then
-    -- The application's client may have sent this command before, and that attempt may have run.
-    return redis.error_reply('LEASELOST the lease ' .. key .. ' is not held here, so this attempt has written nothing')
-  end
-end
-
-local replies = {}
-local at = 2 * lease_count + 2
-while at <= #ARGV do
-  local word_count = tonumber(ARGV[at])
-  replies[#replies + 1] = redis.call(unpack(ARGV, at + 1, at + word_count))
-  at = at + word_count + 1
-end
-return replies
-)lua";
-inline constexpr std::string_view if_held_sha = "7e8ce333dc538ccbcf8553927a08b0a6facd7f9e";
+inline constexpr std::string_view if_held_script = R"lua(local a=KEYS[#KEYS-1]local b=ARGV[1]local c=ARGV[2]+0 local d=ARGV[3]+0 local e=ARGV[4]local f=ARGV[5]+0 local g=6+2*f local h=f>0 and ARGV[6]or''local function i(j)return{err=j..', so this attempt has written nothing'}end local function k(j,l)return{err=j..' (command '..l..' has failed, and those before it have run)'}end local m,n,o,p,q,r,s,t,u,v=cmsgpack.unpack(redis.call('GET',a)or'')if m~=1 or n~=h then o,p,q,r,s,t,u,v=0,0,'',b,0,0,0,''end if r~=b then q=q..r..(' %.0f %.0f %.0f '):format(s,t,u)..v..'\n's,t,u,v=0,0,0,''local w,x=q:find(b,1,true)if w then s,t,u,v,x=q:match('(%d+) (%d+) (%d+) (.-)\n()',x+1)s,t,u=s+0,t+0,u+0 q=q:sub(1,w-1)..q:sub(x)else p=p+1 end end local function y(z,A)return z>A and''or('%.0f+%.0f '):format(z,A-z)end local B=c>u if B then v,u=v..y(u+1,c-1),c elseif c>t then for w,z,C,D,x in v:gmatch('()(%d+)(.)(%d+) ()')do z=z+0 if C=='!'then if z==c then return k('ERR this was sent before',D)end elseif z<=c and c<=z+D then v=v:sub(1,w-1)..y(z,c-1)..y(c+1,z+D)..v:sub(x)B=true break end end if not B then return{err='ALREADYDONE an earlier attempt has done this write'}end end if not B or d<=o then return i('TOOOLD it is no longer known whether this was done')end for E=1,f do local F,G=KEYS[2*E-1],ARGV[2*E+5]local H=redis.call('GET',KEYS[2*E])local I=redis.pcall('GET',F)==ARGV[2*E+4]local J=not H or G=='none'or H:match('^v1 (%d+) %S+ %d+ ')==G if not(I and J)then return i('LEASELOST the lease '..F..' is not held here')end end local K=redis.acl_check_cmd local L={}local M=g while ARGV[M]do local N,O,P=tonumber(ARGV[M]),-1,ARGV[M+1]local Q,R=not N,nil if Q then N,O,R=ARGV[M]:match('(%d+) (%S+) (.*)')end if M>g then local S,T=true,true if Q or not K then local U=redis.pcall('COMMAND','INFO',K and R or P)[1]S,N,O=U~=false,N+0,U and U[2]or O+0 if N<-O or O>0 and N~=O then return i('ERR wrong number of words for '..P)end end if K then S,T=pcall(K,unpack(ARGV,M+1,M+N))end if not S then return i('ERR unknown command '..P)end if not T then return i('NOPERM this user may not run this '..P)end end M=M+N+1 L[#L+1]=M end while#v>2048 do local z,C,D,V=v:match('(%d+)(.)(%d+) ()')local A=z+(C=='+'and D or 0)if#v<=32768 and A>u-100000 then break end v,t=v:sub(V),math.max(t,A)end while p>200 or#q>65536 do local W,V=q:match(' (%d+).-\n()')q,p,o=q:sub(V),p-1,math.max(o,W)end if d>s then s=d end local X=f>0 and redis.pcall('PTTL',KEYS[1])or 0 if type(X)=='table'then return i('NOPERM if_held needs +get +set +pttl')end local function Y()local Z=cmsgpack.pack(1,h,o,p,q,b,s,t,u,v)return redis.pcall('SET',a,Z,'PX',X+e).err end local a1=Y()if a1 and(not a1:find('OOM ')or table.concat(ARGV,' '):upper():find('PUBLISH '))then return i(a1..' (if_held runs SET, which needs +set)')end local function b1(c1,P)if type(c1)=='table'then for E=1,#c1 do c1[E]=b1(c1[E],'')end elseif type(c1)=='number'and math.abs(c1)>=2^53 then P=P:upper()if P=='HINCRBY'then c1=redis.pcall('HGET',ARGV[M+2],ARGV[M+3])end if P:find('^[DI][EN]CRB?Y?$')then c1=redis.pcall('GET',ARGV[M+2])end if type(c1)~='string'then return{err='INEXACT this has run, but Lua has rounded its reply'}end end return c1 end local d1={}M=g for l=1,#L do local c1=redis.pcall(unpack(ARGV,M+1,L[l]-1))if type(c1)=='table'and c1.err then v=v..ARGV[2]..'!'..l..' 'Y()return k(c1.err,l..', '..ARGV[M+1]..',')end d1[l]=b1(c1,ARGV[M+1])M=L[l]end if a1 then Y()end return d1        )lua";
+inline constexpr std::string_view if_held_sha = "3cbfe9955b3d005e2c0de165b6290cc0d130a54d";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
@@ -1483,7 +1473,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "ec02c8726dcda90f9e1fe59f0545ca2b7acc04e0";
+inline constexpr std::string_view queue_release_sha = "67f5da230a84924446c390ea12f8f89305da4b11";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1547,23 +1537,36 @@ inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease a
 )lua" REDLEASE_LUA_FOREIGN R"lua(
 )lua" REDLEASE_LUA_ANNOUNCE R"lua(
 
-local target, retention_ms, request_id = unpack(ARGV)
+local target, retention_ms, not_after_us, request_id = unpack(ARGV)
 retention_ms = tonumber(retention_ms)
 
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
 local owner = redis.call('GET', key)
+if parse_meta(redis.pcall('GET', meta_key)).is_newer then
+  if target ~= 'force' then return {'newer_format', request_id} end
+  redis.call('DEL', meta_key)
+  if not owner then
+    announce_free()
+    return {'broken', request_id}
+  end
+end
 if not owner then return {'not_held', request_id} end
 if not has_size_of_lock(owner) then return {'wrong_size', #owner, request_id} end
 local remaining_ms = redis.call('PTTL', key)
 if target ~= 'force' and not is_our_token(owner) then return {'foreign', remaining_ms, request_id} end
 
-revoke_token(owner, retention_ms)
+-- Without the mark, the holder would restore its key. So a refusal is repeated with redis.call, which ends the script.
+local unwritten = revoke_token(owner, retention_ms)
+if unwritten then redis.call('SET', meta_key, unwritten, 'KEEPTTL') end
 redis.call('DEL', key)
 announce_free()
 -- The mark in meta must last for as long as the holder may renew.
 expire_meta(owner, remaining_ms, retention_ms)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view quorum_break_sha = "8da3fcd2e030e946c8c03880363175260f73db61";
+inline constexpr std::string_view quorum_break_sha = "f48dde4a2a23546401a8a7e9f95ce7ef468e46a8";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
 -- while the lease is still the caller's there, since two holders could otherwise get the same fence.
@@ -1633,7 +1636,7 @@ redis.call('DEL', key)
 if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
 return {'released', request_id}
 )lua";
-inline constexpr std::string_view quorum_release_sha = "387022878c2deb5d3df997c1f8d82a7f2ede7ae6";
+inline constexpr std::string_view quorum_release_sha = "519ab38467a4e37cffc36f0b6e3a293a7d551762";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
 --
@@ -1871,10 +1874,11 @@ local token, request_id = unpack(ARGV)
 local lease = read_lease(token)
 if not lease.own_share then return {loss_of(lease, token), request_id} end
 local was_held = open_totals(lease, token, server_time_us())
-if lease.totals.holders == 0 then redis.call('DEL', key) end
+-- The share has been released already, so a refusal to delete the empty hash must not become an error.
+if lease.totals.holders == 0 then redis.pcall('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_free_sha = "6f505e08c3b2bd1c320e93d0f2de5a7800bcaa58";
+inline constexpr std::string_view shares_free_sha = "d6113885ac9c47bcef9de11d75eae427b5874305";
 
 inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
 -- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
@@ -1919,7 +1923,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "6bce25a0c78baf32fcdeeb9d7d725834623cc345";
+inline constexpr std::string_view shares_release_sha = "9b346ef62baab09f46a17276b5eff7e27219ae6e";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -1940,12 +1944,13 @@ local lease = read_lease(token)
 if not lease.own_share then return {loss_of(lease, token), request_id} end
 local was_held = open_totals(lease, token, server_time_us())
 if lease.totals.holders == 0 then
-  redis.call('DEL', key)
+  -- The share has been released already, so a refusal to delete the empty hash must not become an error.
+  redis.pcall('DEL', key)
   expire_meta(nil, 0, tonumber(retention_ms))
 end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_release_uncontended_sha = "e2617ffe19ea97db9651a82d42a649f421650e5d";
+inline constexpr std::string_view shares_release_uncontended_sha = "223770c4c4a739d31d41ca50296115db18b3dbd8";
 
 inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
 --

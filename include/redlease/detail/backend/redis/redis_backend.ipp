@@ -13,7 +13,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
-constexpr int max_late_acquires = 3;
+constexpr int max_late_replies = 3;
 // While a cluster moves a lease's slot, it may refuse the script that hands the lease to the next waiter, since that
 // script uses several keys. A release retries that script for at most this long, and then falls back to a script that
 // only frees the key. Most slots finish moving sooner.
@@ -104,7 +104,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     // be accepted.
     if (reply.too_late) {
       ++late_replies;
-      if (late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
+      if (late_replies < max_late_replies && !loop().expired(cancellation)) continue;
     }
 
     if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks > 0) {
@@ -126,16 +126,17 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
 }
 
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
+  int kept_keys = 0;
   const auto encode = [&](Encoder& out) {
+    kept_keys = 0;
     if (request.adopt) {
       encode_adopt(out, config_.retention, request);
     } else {
       encode_renew(out, config_.retention, request);
     }
   };
-  bool kept_meta = false;
-  const auto note_kept_meta = [&kept_meta](const Reply& reply) {
-    if (matches(reply, "kept")) kept_meta = true;
+  const auto note_kept_meta = [&kept_keys](const Reply& reply) {
+    if (matches(reply, "kept")) ++kept_keys;
   };
   const Command command{.key = request.key,
                         .encode = encode,
@@ -149,7 +150,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
-  renewal.kept_meta = kept_meta;
+  renewal.kept_meta = kept_keys == (is_share_token(request.token) ? 1 : 2);  // see encode_keep_meta()
   recycle_reply(execution);
 
   if (request.is_early) {
@@ -271,15 +272,26 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, InspectScope
 
 Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                              const Cancellation& cancellation) {
-  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, mode, only); };
+  const auto encode = [&](Encoder& out) {
+    encode_break(out, config_.retention, key, mode, only, cancellation.deadline);
+  };
   const Command command{.key = key, .encode = encode};
   Execution execution;
-  co_await execute(*router_, command, cancellation, execution);
+  // If our estimate of the server's clock was too early, the reply corrects it.
+  for (int late_replies = 0; late_replies < max_late_replies; ++late_replies) {
+    execution = {};
+    co_await execute(*router_, command, cancellation, execution);
+    std::int64_t now_us = 0;
+    if (!matches(execution.reply, "late", now_us)) break;
+    execution.node->on_server_time(execution, to_server_time(now_us));
+  }
+  const bool may_still_run = execution.delivery == Delivery::in_doubt && !execution.was_received();
+  if (may_still_run && !only) co_await wait_out_break(cancellation);
   co_return named_result("break", key, decode_break(execution));
 }
 
-Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                              const Cancellation& cancellation) {
+Task<Result<Unit>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                            const Cancellation& cancellation) {
   const WriteId id = next_write_id();
   const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence, id); };
   const Command command{.key = key,

@@ -37,7 +37,7 @@ REDLEASE_EXPORT Result<LeaseInfo> decode_inspect(Response&);
 // Returns whether the name has too many holders for a normal reply, so that encode_inspect() must be repeated with
 // `large_reply`.
 bool has_too_many_shares(const Reply&) noexcept;
-Result<Fenced> decode_fenced_set(Response&);
+Result<Unit> decode_fenced_set(Response&);
 Result<std::optional<std::string>> decode_fenced_get(Response&, bool stores_fence);
 
 // Returns the error for a name that has run out of fencing tokens, which scripts report as "no_fence_left".

@@ -136,6 +136,27 @@ Error foreign_value(std::string_view server, long long remaining_ms) {
                       server, remaining_ms)};
 }
 
+Error blocked_by_newer_format(std::string_view server) {
+  return {Errc::not_a_lease,
+          fmt::format("a newer version of redlease has used this name at {}, so this version neither grants nor breaks "
+                      "it. Use BreakMode::force once no newer client is running",
+                      server)};
+}
+
+Error came_too_late(std::string_view server) {
+  return {Errc::timed_out,
+          fmt::format("the request reached {} too late and was refused; nothing was executed", server)};
+}
+
+// Unlike other requests without a reply, a break cannot run after its call has ended.
+Error failure_of_break(const Response& response) {
+  if (response.delivery != Delivery::in_doubt || response.was_received()) return failure_of(response);
+  return {Errc::unknown_outcome,
+          with_sentence(response.error.detail,
+                        "The request was sent but no reply arrived, so it may have been executed. Look who holds the "
+                        "lease before you break it again")};
+}
+
 // Adds the waiters to `info`. In `entries`, each queue entry is followed by the time at which its waiter arrived.
 void read_waiters(LeaseInfo& info, std::span<const Reply> entries, std::int64_t now_us) {
   for (std::size_t i = 0; i + 1 < entries.size(); i += 2) {
@@ -180,9 +201,7 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
     return {.outcome = std::move(found->busy), .granted_by_us = found->granted_by_us};
 
   if (std::int64_t now_us = 0; matches(response.reply, "late", now_us)) {
-    const std::string detail =
-        fmt::format("the request reached {} too late and was refused; nothing was executed", response.server);
-    return {.outcome = Error{Errc::timed_out, detail}, .server_time = to_server_time(now_us), .too_late = true};
+    return {.outcome = came_too_late(response.server), .server_time = to_server_time(now_us), .too_late = true};
   }
   if (matches(response.reply, "no_fence_left")) return {no_higher_fence(response.server)};
   return not_acquired(response);
@@ -253,8 +272,10 @@ Result<bool> decode_break(Response& response) {
   if (std::int64_t size = 0; matches(reply, "wrong_size", size)) return no_lock_has_that_size(response.server, size);
   if (std::int64_t remaining_ms = 0; matches(reply, "foreign", remaining_ms))
     return foreign_value(response.server, remaining_ms);
+  if (matches(reply, "newer_format")) return blocked_by_newer_format(response.server);
+  if (std::int64_t now_us = 0; matches(reply, "late", now_us)) return came_too_late(response.server);
   reject_reply(response);
-  return failure_of(response);
+  return failure_of_break(response);
 }
 
 Result<LeaseInfo> decode_inspect(Response& response) {
@@ -298,11 +319,11 @@ Result<LeaseInfo> decode_inspect(Response& response) {
 
 bool has_too_many_shares(const Reply& reply) noexcept { return matches(reply, "too_many_shares"); }
 
-Result<Fenced> decode_fenced_set(Response& response) {
+Result<Unit> decode_fenced_set(Response& response) {
   std::string_view highest;
-  const bool is_written = matches(response.reply, "written", highest);
-  if (is_written || matches(response.reply, "stale", highest))
-    return Fenced{is_written, static_cast<FencingToken>(to_number(highest))};
+  if (matches(response.reply, "written", highest)) return Unit{};
+  if (matches(response.reply, "stale", highest))
+    return stale_fence(response.server, static_cast<FencingToken>(to_number(highest)));
   if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
   return failure_of(response);
@@ -312,7 +333,7 @@ Result<std::optional<std::string>> decode_fenced_get(Response& response, bool st
   if (std::string_view value; matches(response.reply, "found", value)) return std::optional<std::string>(value);
   if (matches(response.reply, "missing")) return std::optional<std::string>();
   if (std::string_view highest; matches(response.reply, "stale", highest))
-    return stale_read(response.server, static_cast<FencingToken>(to_number(highest)));
+    return stale_fence(response.server, static_cast<FencingToken>(to_number(highest)));
   if (is_no_fenced_value(response)) return no_fenced_value(response.server);
   reject_reply(response);
   // A read without a fence changes nothing, so its error is never turned into `unknown_outcome`.

@@ -1,0 +1,110 @@
+// Follows the advice of "Guarded writes" in docs/usage.md under faults: threads send each guarded increment until it
+// has a reply, while connections stall and are cut, and while a cluster moves the slot. Each must count exactly once.
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <random>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "framework/fixtures/leases.hpp"
+#include "framework/servers/test_cluster.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+class ExactlyOnce : public ::testing::Test {
+ protected:
+  static constexpr int increments = 100'000;
+
+  // There is one proxy for each server. `disturb` is called after each fault.
+  void run(const Client& client, const std::vector<FaultProxy*>& proxies, const std::function<void()>& disturb) {
+    const auto lease = client.acquire("lock:{a}", {.ttl = 10min, .op_timeout = 20s});
+    std::vector<std::jthread> senders;
+    senders.reserve(4);
+    for (int i = 0; i < 4; ++i) senders.emplace_back([&] { send_increments(lease, proxies); });
+
+    std::mt19937 random(1);
+    while (begun_ < increments) {
+      std::this_thread::sleep_for(Millis(100 + random() % 800));
+      const auto fault = random() % 3;
+      for (FaultProxy* const proxy : proxies) {
+        if (fault == 0) proxy->cut_all();
+        if (fault == 1) proxy->stall();
+        if (fault == 2) proxy->withhold_replies();
+      }
+      std::this_thread::sleep_for(Millis(random() % 150));
+      for (FaultProxy* const proxy : proxies) proxy->heal();
+      disturb();
+    }
+    senders.clear();
+    EXPECT_GT(unanswered_, 0);
+    RecordProperty("unanswered", unanswered_);
+  }
+
+ private:
+  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies) {
+    std::size_t server = 0;
+    std::optional<RawClient> connection;
+    const auto is_answered = [&](const GuardedCommand& write) {
+      try {
+        if (!connection) connection.emplace(proxies[server]->url());
+        connection->send({write.begin(), write.end()});
+        const RawReply reply = connection->receive(50ms);
+        const std::string word = reply.text.substr(0, reply.text.find(' '));
+        if (word != "MOVED" && word != "ASK" && word != "TRYAGAIN") {
+          EXPECT_TRUE(reply.kind == RawReply::Kind::array || word == "ALREADYDONE") << reply.text;
+          return true;
+        }
+        server = (server + 1) % proxies.size();
+        std::this_thread::sleep_for(1ms);
+      } catch (const std::runtime_error&) {
+        ++unanswered_;
+      }
+      connection.reset();
+      return false;
+    };
+    while (begun_++ < increments) {
+      const auto write = if_held(lease, {{"INCR", "{a}count"}, {"DEL", "{a}list"}, {"RPUSH", "{a}list", "item"}});
+      while (!is_answered(write)) {
+      }
+    }
+  }
+
+  std::atomic<int> begun_{0};
+  std::atomic<int> unanswered_{0};
+};
+
+TEST_F(ExactlyOnce, AtOneServer) {
+  const RedisServer server;
+  FaultProxy proxy(server.url());
+  run(Client(server.url()), {&proxy}, [] {});
+  EXPECT_EQ(RawClient(server.url()).get("{a}count"), std::to_string(increments));
+}
+
+TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
+  TestCluster cluster;
+  FaultProxy first(cluster.node(0).url()), second(cluster.node(1).url()), third(cluster.node(2).url());
+  std::size_t owner = cluster.owner("a");
+  const auto move_slot = [&] {
+    const std::size_t to = (owner + 1) % 3;
+    cluster.begin_move("a", to);
+    std::this_thread::sleep_for(20ms);
+    cluster.move_keys("a", to);
+    cluster.end_move("a", to);
+    owner = to;
+    const auto all_agree = [&] {
+      return cluster.owner("a", 0) == to && cluster.owner("a", 1) == to && cluster.owner("a", 2) == to;
+    };
+    EXPECT_TRUE(eventually(all_agree, 30s));
+  };
+  run(Client(cluster.url()), {&first, &second, &third}, move_slot);
+  EXPECT_EQ(RawClient(cluster.node(owner).url()).get("{a}count"), std::to_string(increments));
+}
+
+}  // namespace
+}  // namespace redlease
