@@ -370,6 +370,7 @@ TEST_F(ScriptRules, QuorumBreakIsRecordedOrFails) {
   raw.del(meta);
   raw.config_set("maxmemory", "1");
   EXPECT_EQ(reply_of(Scripts::quorum_break, {"force", retention, no_time_limit}), "[broken]");
+  raw.config_set("maxmemory", "0");
   EXPECT_EQ(raw.get(meta), "v1 0 holder 0-");
 }
 
