@@ -777,7 +777,7 @@ early 'a loss at one shard brings enough others forward' background/renewer_earl
   EarlyRenewalAtCluster.GuardsOfOneEmptyShardAreAllFound
 early 'work that hangs gets none' background/renewer_early.ipp 's/entry.progress.has_expired(now)/false/' \
   EarlyRenewal.WorkThatGoesOnAfterAHangNoticesABreak/server
-early 'they request no time beyond max_hold' background/renewer_requests.ipp 's/entry.plan.early_ttl(now)/entry.plan.ttl()/' \
+early 'they request no time beyond max_hold' background/renewer_requests.ipp 's/entry.plan.ttl_to_request(now)/entry.plan.ttl()/' \
   EarlyRenewal.KeyIsNotExtendedBeyondMaxHold/server
 early 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/entry.plan.deadline() - now/' \
   EarlyRenewalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
@@ -785,6 +785,8 @@ early 'they open no connection while the calls have one' background/renewer_earl
   EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
 early 'they connect if the Client has no connection' background/renewer_early.ipp '/backend_.connect_early(/d' \
   $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
+early 'a busy Client connects for its calls' backend/redis/redis_backend.ipp '/  acquired_at_ = /d' \
+  EarlyRenewalAtServer.BusyClientOpensOnlyTheConnectionOfItsCalls
 early 'they connect ever more seldom to a server that refuses' resp/link_connect.ipp '/early_pace_.on_server_reached/d' \
   EarlyRenewalAtServer.ServerThatRefusesTheLoginIsTriedEverMoreSeldom
 early "a cluster's node that is loading counts as reached" resp/link_connect.ipp 's/dialer_.logged_in_at() >= begun/error == nullptr/' \

@@ -106,8 +106,14 @@ early 'a regular one still succeeds after an early one has followed it' 's/numbe
   ReplyEndsARegularRenewalThatAnEarlyOneHasFollowed
 early 'a regular one takes the place of an early one' '/::sent(/,/^}/s/schedule_early(now);//' \
   WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection
-elsewhere='/::on_renewed_elsewhere/,/^}/'
-early 'one on another connection does not postpone the regular one' "${elsewhere}s/schedule_early(/schedule(/" \
+elsewhere='/::on_renewed_early/,/^}/'
+early 'they do not postpone a regular one that is far off' 's/on_regular_connection && is_regular_about_due/on_regular_connection/' \
+  EarlyRenewalPostponesOnlyARegularOneThatIsAboutDue
+early 'one takes the place of a regular one that is about due' '/is_regular_about_due) return/d' \
+  EarlyRenewalPostponesOnlyARegularOneThatIsAboutDue
+early 'with an interval, one on the regular connection brings nothing forward' 's/!on_regular_connection && //' \
+  WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection
+early 'one on another connection does not postpone the regular one' 's/(on_regular_connection && /(/' \
   RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne
 early 'one on another connection extends the lease' "${elsewhere}s/extend(counted_from);//" \
   RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne

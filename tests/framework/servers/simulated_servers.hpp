@@ -34,9 +34,11 @@ inline std::string topology_name(const ::testing::TestParamInfo<sim::Topology>& 
   return std::array{"single", "sentinel", "cluster", "quorum"}[static_cast<std::size_t>(test.param)];
 }
 
+/// Returns whether a guard with the default ttl is renewed again. It waits until a regular renewal has been due too.
 inline bool renewed_again(const LeaseGuard& guard) {
   const Deadline before = guard.deadline();
-  return eventually([&] { return guard.deadline() > before; }, 15s) && guard.held();
+  std::this_thread::sleep_for(11s);
+  return eventually([&] { return guard.deadline() > before; }, 4s) && guard.held();
 }
 
 }  // namespace redlease::testing_support

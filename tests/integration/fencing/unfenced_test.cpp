@@ -127,7 +127,7 @@ TEST_F(UnfencedRequests, AsynchronousCallSendsTheSame) {
 }
 
 TEST_F(UnfencedRequests, WaiterDoesNotPollBehindSuchAHolder) {
-  const LeaseGuard guard{client, "cache", {.fenced = false}};
+  const LeaseGuard guard{client, "cache", {.renew_interval = 10s, .fenced = false}};
   const auto waiter = start([&] { (void)other.try_acquire<Lease>("cache", {.wait = 4s}); });
   commands.clear();
   sleep_for(3s);

@@ -183,7 +183,8 @@ TEST_F(QuorumLateRenewal, LostRepliesDoNotHideTheLossOfAMajority) {
     proxies[i].withhold_replies();
     raw(i).del("job");
   }
-  EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::gone; }, 3s));
+  // Only a regular renewal leaves the silent connections.
+  EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::gone; }, 15s));
 }
 
 // Two servers lack the key, so a rival may have held the lease. It does not help that the renewal restores it at one.

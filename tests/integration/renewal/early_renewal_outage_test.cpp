@@ -154,6 +154,7 @@ using EarlyRenewalAtServer = OneServer;
 
 TEST_F(EarlyRenewalAtServer, ServerThatRefusesTheLoginIsTriedEverMoreSeldom) {
   const auto guard = client.acquire("job", {.ttl = 10min});
+  sleep_for(5s);
   servers.primary().config = {"requirepass another"};
   servers.primary().restart(sim::Node::Data::kept);
   sleep_for(1min);
@@ -168,6 +169,14 @@ TEST_F(EarlyRenewalAtServer, EachOfManyRestartsIsNoticedSoon) {
   }
   servers.primary().restart(sim::Node::Data::lost);
   expect_told_within(2s, guard);
+}
+
+TEST_F(EarlyRenewalAtServer, BusyClientOpensOnlyTheConnectionOfItsCalls) {
+  const auto guard = client.acquire("job", plain);
+  servers.primary().restart(sim::Node::Data::kept);
+  sleep_for(2s);
+  EXPECT_TRUE(client.inspect("job").has_value());
+  EXPECT_EQ(servers.primary().usage.connections, 2U);
 }
 
 TEST(EarlyRenewalAtCluster, GuardsOfOneEmptyShardAreAllFound) {
@@ -210,9 +219,9 @@ TEST_F(EarlyRenewalBehindOneName, FirstRegularRenewalOpensItsOwnConnection) {
 
 TEST_F(EarlyRenewalBehindOneName, RegularRenewalLeavesTheConnectionThatAnEarlyOneHasOpened) {
   const auto guard = client.acquire("job");
-  sleep_for(20s);
+  sleep_for(12s);
   former.restart(sim::Node::Data::kept, 2s);
-  sleep_for(5s);
+  sleep_for(4s);
   turn_to_next();
   expect_told_within(6'600ms, guard);
 }

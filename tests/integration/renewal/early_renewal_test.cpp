@@ -175,7 +175,6 @@ TEST_F(EarlyRenewalCost, HealthyServerGetsNoConnectionForThem) {
   EXPECT_EQ(servers.primary().usage.connections, 2U) << "one for calls, and one for renewals";
 }
 
-// The program's own threads can hold up its calls, so renewals leave that connection once they have their own.
 TEST_F(EarlyRenewalCost, RegularRenewalIsSavedOnceEarlyOnesUseItsConnection) {
   const auto guard = client.acquire("job", {.ttl = 3s});
   sleep_for(2s);

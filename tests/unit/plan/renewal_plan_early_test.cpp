@@ -25,15 +25,14 @@ std::uint64_t send_early(RenewalPlan& plan) {
 // Lets the next early renewal succeed on the connection of the regular ones, and returns its time.
 Deadline renew_early(RenewalPlan& plan) {
   const Deadline now = plan.early_renewal_at();
-  EXPECT_TRUE(plan.on_renewed(send_early(plan), now, now));
+  EXPECT_TRUE(plan.on_renewed_early(send_early(plan), now, now, /*on_regular_connection=*/true));
   return now;
 }
 
 // Does the same on another connection.
 Deadline renew_elsewhere(RenewalPlan& plan) {
   const Deadline now = plan.early_renewal_at();
-  send_early(plan);
-  EXPECT_TRUE(plan.on_renewed_elsewhere(now, now));
+  EXPECT_TRUE(plan.on_renewed_early(send_early(plan), now, now, /*on_regular_connection=*/false));
   return now;
 }
 
@@ -53,7 +52,6 @@ TEST(RenewalPlan, IntervalSetsThePauseBetweenRenewals) {
       const Deadline now = renew_early(plan);
       ASSERT_GE(now - from, interval * 9 / 10);
       ASSERT_LE(now - from, interval * 11 / 10);
-      ASSERT_GT(plan.next().at, plan.early_renewal_at()) << "no regular renewal comes in between";
       from = now;
     }
     EXPECT_NEAR(static_cast<double>((from - start) / interval), 1'000, 10);
@@ -156,18 +154,29 @@ TEST(RenewalPlan, ReplyEndsARegularRenewalThatAnEarlyOneHasFollowed) {
   }
 }
 
-TEST(RenewalPlan, RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne) {
+TEST(RenewalPlan, EarlyRenewalPostponesOnlyARegularOneThatIsAboutDue) {
   RenewalPlan plan = new_plan(config());
   const Deadline regular = plan.next().at;
-  for (int i = 1; i < 5; ++i) EXPECT_EQ(renew_elsewhere(plan), start + i * 500ms);
-  EXPECT_EQ(plan.deadline(), full_deadline(config(), start + 2s));
+  while (plan.early_renewal_at() + 500ms < regular) {
+    renew_early(plan);
+    ASSERT_EQ(plan.next().at, regular);
+  }
+  const Deadline now = renew_early(plan);
+  EXPECT_GE(plan.next().at, now + 3s);
+}
+
+TEST(RenewalPlan, RenewalOnAnotherConnectionDoesNotPostponeTheRegularOne) {
+  RenewalPlan plan = new_plan(config(30s));
+  const Deadline regular = plan.next().at;
+  Deadline last = start;
+  while (plan.early_renewal_at() < regular) last = renew_elsewhere(plan);
+  EXPECT_EQ(plan.deadline(), full_deadline(config(30s), last));
   EXPECT_EQ(plan.next().at, regular);
 }
 
 TEST(RenewalPlan, RenewalOnAnotherConnectionDoesNotCountAfterTheDeadline) {
   RenewalPlan plan = new_plan(config());
-  send_early(plan);
-  EXPECT_FALSE(plan.on_renewed_elsewhere(start + 9s, plan.deadline()));
+  EXPECT_FALSE(plan.on_renewed_early(send_early(plan), start + 9s, plan.deadline(), /*on_regular_connection=*/false));
   EXPECT_EQ(plan.deadline(), full_deadline(config()));
 }
 
@@ -176,12 +185,14 @@ TEST(RenewalPlan, RenewalOnAnotherConnectionRevivesTheRegularOnes) {
   const Deadline now = plan.deadline() - 1us;
   plan.on_failed(plan.sent(now), now);
   ASSERT_EQ(plan.next().step, Step::lose);
-  EXPECT_TRUE(plan.on_renewed_elsewhere(now, now));
+  EXPECT_TRUE(plan.on_renewed_early(send_early(plan), now, now, /*on_regular_connection=*/false));
   EXPECT_EQ(plan.next().step, Step::renew);
 }
 
 TEST(RenewalPlan, WithAnIntervalARegularRenewalFollowsOneOnAnotherConnection) {
   RenewalPlan plan = new_plan(with_interval());
+  renew_early(plan);
+  EXPECT_GT(plan.next().at, start + 30s);
   const Deadline now = renew_elsewhere(plan);
   const Deadline regular = plan.next().at;
   EXPECT_LE(regular, now + 550ms);
@@ -201,8 +212,8 @@ TEST(RenewalPlan, EarlyRenewalsGoOnUntilTheEndOfMaxHold) {
     while (plan.early_renewal_at() < t.cap) {
       const Deadline now = plan.early_renewal_at();
       ASSERT_GT(plan.slack(now), t.ttl * 9 / 10) << "no renewal looks late";
-      ASSERT_GE(now + plan.early_ttl(now), std::min(now + t.ttl, t.cap + t.margin));
-      ASSERT_LE(now + plan.early_ttl(now), t.cap + t.margin + 550ms) << "the key ends with the lease";
+      ASSERT_GE(now + plan.ttl_to_request(now), std::min(now + t.ttl, t.cap + t.margin));
+      ASSERT_LE(now + plan.ttl_to_request(now), t.cap + t.margin + 550ms) << "the key ends with the lease";
       last = renew_early(plan);
     }
     EXPECT_GE(last, t.cap - 550ms);

@@ -163,7 +163,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   // A lease with a min_hold keeps its key after it is released, and this renewal may reach the server after the
   // release. A plain renewal would then extend the key, whereas one with `adopt` recognises the release.
   const bool adopt = entry.has_min_hold();
-  const Millis ttl = in_flight.is_early ? entry.plan.early_ttl(now) : entry.plan.ttl();
+  const Millis ttl = entry.plan.ttl_to_request(now);
   RenewRequest request{entry.key, entry.token, ttl, adopt, loop_.cached_now() + left, on_result};
   request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
   request.is_early = in_flight.is_early;
@@ -232,9 +232,9 @@ void Renewer::on_renewed(const InFlight& request, const Renewal& renewal, Deadli
     return;
   }
   const LeaseClock::duration slack = entry.plan.slack(now);
-  const bool was_extended = request.is_early && !renewal.used_regular_connection
-                                ? entry.plan.on_renewed_elsewhere(renewal.counted_from, now)
-                                : entry.plan.on_renewed(request.number, renewal.counted_from, now);
+  const bool was_extended = request.is_early ? entry.plan.on_renewed_early(request.number, renewal.counted_from, now,
+                                                                           renewal.used_regular_connection)
+                                             : entry.plan.on_renewed(request.number, renewal.counted_from, now);
   if (!was_extended) return;
   entry.publish_deadline();
   entry.failure.reset();

@@ -51,8 +51,10 @@ struct RenewalConfig {
 // - An early renewal is due half a second after the last renewal was sent, or after the configured interval. There is
 //   none if the regular renewals are that frequent. Early renewals go on at the cap, where the regular ones end.
 // - An early renewal that fails changes nothing but the time of the next early one.
-// - An early renewal that succeeds extends the deadline. It postpones the regular renewal only if it has used that
-//   renewal's connection. Any other may lead to a former primary, which only a regular renewal would leave.
+// - An early renewal that succeeds extends the deadline, but the regular ones keep their rhythm. If it postponed them,
+//   those of all Clients would come together a third of the ttl after an outage has begun.
+// - It takes the place of a regular renewal that is about due, but only if it has used the same connection. Any other
+//   may lead to a former primary, which only a regular renewal would leave.
 class RenewalPlan {
  public:
   enum class Step : std::uint8_t {
@@ -85,9 +87,8 @@ class RenewalPlan {
   // Returns how long before its time a renewal may be sent, so that it can share a pipeline with others. The result is
   // zero if repair() has already brought the renewal forward, since the short delay that repair() chose is needed.
   LeaseClock::duration lead() const noexcept;
-  // Returns the ttl that an early renewal should request now. At the cap, that is only the time that the lease has
-  // left.
-  Millis early_ttl(Deadline now) const noexcept;
+  // Returns the ttl that a renewal should request now. At the cap, that is only the time that the lease has left.
+  Millis ttl_to_request(Deadline now) const noexcept;
   // Returns how much time a renewal has to spare if its reply arrives now.
   LeaseClock::duration slack(Deadline now) const noexcept;
 
@@ -112,8 +113,8 @@ class RenewalPlan {
 
   // Records a successful renewal, whose request was sent after `counted_from`. Returns true if the reply counts.
   bool on_renewed(std::uint64_t number, Deadline counted_from, Deadline now) noexcept;
-  // Call this instead of on_renewed() if an early renewal has not used the connection of the regular ones.
-  bool on_renewed_elsewhere(Deadline counted_from, Deadline now) noexcept;
+  // Does the same for an early renewal.
+  bool on_renewed_early(std::uint64_t number, Deadline counted_from, Deadline now, bool on_regular_connection) noexcept;
   // Records that a regular renewal has failed or that its outcome is unknown, and schedules a retry. Returns false, and
   // changes nothing, if that renewal was no longer in flight.
   bool on_failed(std::uint64_t number, Deadline now) noexcept;

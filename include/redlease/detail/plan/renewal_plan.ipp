@@ -62,7 +62,7 @@ LeaseClock::duration RenewalPlan::lead() const noexcept {
 }
 
 // With the whole ttl, the key of a holder that freezes at the end of max_hold would stay for another ttl.
-Millis RenewalPlan::early_ttl(Deadline now) const noexcept {
+Millis RenewalPlan::ttl_to_request(Deadline now) const noexcept {
   if (deadline_ < cap_) return ttl();
   return std::min(ttl(), std::chrono::ceil<Millis>(cap_ - now + margin()));
 }
@@ -107,7 +107,10 @@ bool RenewalPlan::on_renewed(std::uint64_t number, Deadline counted_from, Deadli
   return true;
 }
 
-bool RenewalPlan::on_renewed_elsewhere(Deadline counted_from, Deadline now) noexcept {
+bool RenewalPlan::on_renewed_early(std::uint64_t number, Deadline counted_from, Deadline now,
+                                   bool on_regular_connection) noexcept {
+  const bool is_regular_about_due = due_ <= deadline_after(counted_from, early_pause());
+  if (on_regular_connection && is_regular_about_due) return on_renewed(number, counted_from, now);
   if (ended_ || now >= deadline_) return false;
   extend(counted_from);
   // A failure shortly before the former deadline may have left no time for a retry.
@@ -115,7 +118,7 @@ bool RenewalPlan::on_renewed_elsewhere(Deadline counted_from, Deadline now) noex
   schedule_early(counted_from);
   // Whoever configures an interval must not stay with a former primary for a third of the ttl. So the next renewal is a
   // regular one, unless those are failing.
-  if (has_interval() && failures_ == 0) renew_at(std::min(due_, early_due_));
+  if (!on_regular_connection && has_interval() && failures_ == 0) renew_at(std::min(due_, early_due_));
   return true;
 }
 

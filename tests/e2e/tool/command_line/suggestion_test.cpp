@@ -87,7 +87,10 @@ TEST_F(Suggestion, SuggestedBreakReachesExaminedServer) {
 
 TEST_F(Suggestion, EverySuggestedBreakSparesTheSuccessor) {
   const ToolSetup setup{.url = server_.unix_url()};
-  Tool hung({"run", "nightly", "--ttl", "10m", "--period-id", "1", "--", "sh", "-c", "echo; exec sleep 60"}, setup);
+  // An early renewal would give the key its expiry back.
+  Tool hung({"run", "nightly", "--ttl", "10m", "--renew-interval", "200s", "--period-id", "1", "--", "sh", "-c",
+             "echo; exec sleep 60"},
+            setup);
   ASSERT_TRUE(eventually([&] { return !hung.out().empty(); }, 10s)) << hung.err();
   const std::string fence = std::to_string(to_integer(Client(setup.url).inspect("nightly").value().fence));
   here_.command({"PERSIST", "nightly"});  // makes doctor suggest a break

@@ -197,6 +197,13 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
       (void)connection->post(encode_repair, cancellation.deadline);
     }
   };
+  // A Lease may be renewed seldom, and nobody reads the slower servers' replies to it. So they get that request anyway.
+  if (!request.on_majority && !request.is_early) {
+    const ServerSet unheard = servers_that_voted(votes.ballot(), Ballot::Vote::open) & ~restoring;
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      if ((unheard & only(i)) != 0) replies.repair_with[i] = grant.fence;
+    }
+  }
   repair();
   if (!request.on_majority) co_return std::move(renewal);
 
