@@ -227,6 +227,7 @@ void print_figures(const Figures& figures, const Context& context) {
 
 int bench(const Context& context, Millis length) {
   if (length < 100ms || length > 60s) throw Failure(Exit::usage, "usage", "--for must be between 100ms and 1m");
+  (void)context.url_with_login();  // fails if there is none, before anything is announced
   const StopOnSignal signals;
   const std::string key = "redlease-bench:" + OwnerToken::generate().str().substr(17, 12);
   context.printer().remark(fmt::format("measuring for {} on the scratch key {}", show(length), context.prefix() + key));

@@ -136,11 +136,15 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   policy.renewal = given.options.op_timeout_or_default();
   guard.ensure_held();
   const std::string names = names_of(guard);
-  Watchdog watchdog(context.inherited, guard.deadline(), names, guard.grants().front().token.str());
+  // The owner token would be a poor mark of the command's processes, because users pass it on to others.
+  const std::string run_id = OwnerToken::generate().str();
+  Watchdog watchdog(context.inherited, guard.deadline(), names, run_id);
+  std::map<std::string, std::string> variables = lease_variables(request, guard);
+  variables["REDLEASE_RUN_ID"] = run_id;
   Terminal terminal;
   const bool in_foreground = terminal.for_us_alone();
-  Command command(context.command, environment_of(context, lease_variables(request, guard), once.run()),
-                  context.inherited, watchdog, terminal, in_foreground);
+  Command command(context.command, environment_of(context, std::move(variables), once.run()), context.inherited,
+                  watchdog, terminal, in_foreground);
   work.begun = true;
   Supervisor supervisor(events, terminal, in_foreground, command, watchdog, guard, renewals, policy);
   const Ending ending = supervisor.run();

@@ -53,6 +53,8 @@ class Command {
   /// From now on, the sessions that still hang on the command, as that of `su -c` does, are part of it: they get its
   /// signals, and it is not over() before they are. Call this before a signal that is meant to end the command.
   void claim_sessions();
+  /// Undoes claim_sessions().
+  void give_up_sessions() { descendants_.give_up_sessions(); }
   /// Sends SIGKILL to all processes of the command, and to the sessions that hang on it.
   void kill();
   /// Signals the leader, unless it has ended.

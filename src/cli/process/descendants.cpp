@@ -126,6 +126,8 @@ std::set<pid_t> Descendants::claim_sessions() {
   return groups;
 }
 
+void Descendants::give_up_sessions() { sessions_ = {::getsid(0)}; }
+
 void Descendants::signal(int number, pid_t group) const {
   std::vector<pid_t> done;
   // The tool is a subreaper: when a descendant ends, the kernel makes the tool the parent of its children. If that

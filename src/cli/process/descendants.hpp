@@ -38,6 +38,7 @@ class Descendants {
   /// may end their parents, because an orphan in another session cannot be told from a daemon. Returns the process
   /// groups of all added sessions.
   std::set<pid_t> claim_sessions();
+  void give_up_sessions();
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;

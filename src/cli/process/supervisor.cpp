@@ -275,6 +275,7 @@ void Supervisor::forward_stop_signal(int signal) {
   if (ignored(signal)) return;
   ending_.was_told_to_stop = true;
   if (signal == SIGTERM) ending_.got_sigterm = true;
+  if (signal != SIGHUP) got_other_than_sighup_ = true;
   if (ending_.stop_signal == 0 && !leader_ended_) ending_.stop_signal = signal;
   const bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT;
   if (is_keyboard_signal && !leader_ended_) passed_on_ = true;
@@ -336,6 +337,8 @@ void Supervisor::leader_ended() {
     is_stopping_ = true;
     ending_.cut_short = true;
   }
+  // A command that succeeds after SIGHUP has taken it for a reload. What it leaves in other sessions are its daemons.
+  if (command_.status() == 0 && !is_stopping_ && !got_other_than_sighup_) command_.give_up_sessions();
   ending_.had_terminal = terminal_.belongs_to(command_.group()) && !passed_on_;
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
@@ -358,7 +361,7 @@ void Supervisor::handle_leftovers() {
   }
   note(fmt::format(
       "the command has ended, but {} stays held until the processes that it started have exited: {}. To stop them, "
-      "run `kill {}`. To let a process run on without the lease, start it with: setsid PROGRAM >/dev/null 2>&1 &",
+      "run `kill {}`. To let a process run on without the lease, start it with: setsid -f PROGRAM >/dev/null 2>&1",
       names_of(guard_), process_list(command_.leftovers()), ::getpid()));
 }
 

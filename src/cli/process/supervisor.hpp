@@ -111,10 +111,11 @@ class Supervisor {
   bool leader_ended_{false};
   // Whether SIGTSTP was forwarded to the command, which has not been continued since.
   bool forwarded_sigtstp_{false};
-  bool is_stopping_{false};     // whether any process was signalled because of the lease or --max-hold
-  bool all_terminated_{false};  // whether all processes were sent SIGTERM because of the lease or --max-hold
-  bool passed_on_{false};       // whether this process got SIGINT or SIGQUIT and forwarded it
-  bool was_paused_{false};      // whether this process woke up well after SIGTERM was due
+  bool is_stopping_{false};            // whether any process was signalled because of the lease or --max-hold
+  bool all_terminated_{false};         // whether all processes were sent SIGTERM because of the lease or --max-hold
+  bool passed_on_{false};              // whether this process got SIGINT or SIGQUIT and forwarded it
+  bool got_other_than_sighup_{false};  // whether this process got SIGINT, SIGTERM or SIGQUIT
+  bool was_paused_{false};             // whether this process woke up well after SIGTERM was due
   // After such a pause, SIGTERM is put off until this time, so that the overdue renewal has a chance to succeed.
   Deadline term_deferred_until_{};
   std::optional<Deadline> killed_at_;

@@ -102,10 +102,10 @@ void warn(const std::string& text) noexcept {
   if (::poll(&err, 1, 0) == 1 && (err.revents & POLLOUT) != 0) (void)!::write(STDERR_FILENO, text.data(), text.size());
 }
 
-[[noreturn]] void keep_watch(int read_end, Deadline deadline, std::string_view token,
+[[noreturn]] void keep_watch(int read_end, Deadline deadline, std::string_view mark,
                              const WatchdogWarnings& warnings) noexcept {
   const pid_t tool = ::getppid();
-  ProcessGroups groups(token, /*spared=*/::getpgrp());
+  ProcessGroups groups(mark, /*spared=*/::getpgrp());
   ::setpgid(0, 0);  // so that signals to the tool's group, even SIGKILL, do not reach this process
   sigset_t all;
   sigfillset(&all);
@@ -141,7 +141,7 @@ void warn(const std::string& text) noexcept {
 
 }  // namespace
 
-Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease, std::string_view token)
+Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease, std::string_view mark)
     : last_sent_(deadline) {
   const WatchdogWarnings warnings{
       fmt::format("redlease: process {} has died, so {} is no longer renewed: the command was "
@@ -156,7 +156,7 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
   if (process_ == 0) {
     ::close(ends[1]);
     inherited.rename("lease-watchdog");
-    keep_watch(ends[0], deadline, token, warnings);
+    keep_watch(ends[0], deadline, mark, warnings);
   }
   const int error = errno;
   ::close(ends[0]);

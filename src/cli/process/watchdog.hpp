@@ -21,8 +21,8 @@ namespace redlease::cli {
 class Watchdog {
  public:
   /// Forks the watchdog, or throws std::system_error. `lease` is the lease's printable name, for the message that the
-  /// watchdog writes to stderr if it ends the command. `token` is the owner token in the command's environment.
-  Watchdog(const Inherited&, Deadline, std::string_view lease, std::string_view token);
+  /// watchdog writes to stderr if it ends the command. `mark` is a text that only the command's environment has.
+  Watchdog(const Inherited&, Deadline, std::string_view lease, std::string_view mark);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
   Watchdog& operator=(const Watchdog&) = delete;

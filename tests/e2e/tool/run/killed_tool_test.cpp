@@ -144,7 +144,7 @@ TEST_P(KilledTool, WatchdogEndsWorkOutsideTheCommandsGroup) {
 
 INSTANTIATE_TEST_SUITE_P(
     Shape, KilledTool,
-    ::testing::Values(std::pair{"timeout", "env -u REDLEASE_TOKEN timeout 60 sh $D/work; true"},
+    ::testing::Values(std::pair{"timeout", "env -u REDLEASE_RUN_ID timeout 60 sh $D/work; true"},
                       std::pair{"nested_run", "'" REDLEASE_TOOL "' run inner --ttl 10m --op-timeout 3s -- sh $D/work"},
                       std::pair{"other_session", "setsid sh $D/work & wait"},
                       std::pair{"orphan", "(timeout 60 sh $D/work &); exec sleep 60"}),
@@ -158,6 +158,30 @@ TEST_F(ToolRun, WatchdogEndsTheSessionThatAKilledToolWasWaitingFor) {
   ASSERT_TRUE(eventually([&] { return parent_of(child) == tool.pid(); }, 10s));
   tool.signal(SIGKILL);
   EXPECT_TRUE(eventually([&] { return dead(child); }, 15s));
+}
+
+TEST_F(ToolRun, WatchdogLeavesAStrangerWithTheOwnerTokenAlone) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), "echo $$ > $D/pid; exec sleep 60");
+  const std::string variable = "REDLEASE_TOKEN=" + raw_.get("nightly").value();
+  const pid_t stranger = ::fork();
+  if (stranger == 0) {
+    ::setpgid(0, 0);
+    ::execl("/usr/bin/env", "env", variable.c_str(), "sleep", "60", nullptr);
+    ::_exit(1);
+  }
+  const std::string name_file = "/proc/" + std::to_string(stranger) + "/comm";
+  const auto is_sleeping = [&] {
+    std::string name;
+    std::ifstream(name_file) >> name;
+    return name == "sleep";
+  };
+  EXPECT_TRUE(eventually(is_sleeping, 10s));
+  const pid_t watchdog = watchdog_of(tool.pid());
+  tool.signal(SIGKILL);
+  EXPECT_TRUE(eventually([&] { return dead(child) && dead(watchdog); }, 15s));
+  EXPECT_FALSE(dead(stranger));
+  ::kill(stranger, SIGKILL);
+  ::waitpid(stranger, nullptr, 0);
 }
 
 TEST_F(ToolRun, WatchdogLeavesADetachedDaemonAlone) {

@@ -161,6 +161,16 @@ TEST_F(ToolRun, DetachedDaemonOutlivesAStoppedCommand) {
   }
 }
 
+TEST_F(ToolRun, HelperOutlivesACommandThatSucceedsAfterAReload) {
+  REDLEASE_RUNNING(
+      tool, {},
+      "trap 'exit 0' HUP; setsid sh -c 'trap \"\" HUP; echo $$ > $D/pid; exec sleep 600' >/dev/null 2>&1 & wait");
+  tool.signal(SIGHUP);
+  EXPECT_TRUE(eventually([&] { return !raw_.exists("nightly"); }, 10s));
+  ASSERT_FALSE(dead(child));
+  ::kill(child, SIGKILL);
+}
+
 // The inner tool adopts the daemon, which therefore still descends from the outer command.
 TEST_F(ToolRun, DaemonOfANestedRunOutlivesTheOuterCommand) {
   for (const int signal : {SIGTERM, SIGKILL}) {
