@@ -645,9 +645,9 @@ mutant 'the end of a guard stops the renewals before it waits' lease/guard_end.i
 mutant 'on_lost is called if only the release shows the loss' lease/guard.ipp \
   '/^  end.call_missed_on_lost();/d; s/^  if (!first.queues_release/end.call_missed_on_lost(); &/' \
   renewal_virtual_test LossAtRelease.DestructorCallsOnLostAfterARestart 3
-mutant 'callbacks that block get further threads' background/notifier.ipp 's/are_blocked = returned < batch_size/are_blocked = false/' \
+mutant 'callbacks that block get further threads' background/notifier.ipp 's/are_blocked = returned == 0/are_blocked = false/' \
   renewal_virtual_test ManyCallbacks.BlockedCallbacksDelayNoOthers
-mutant 'callbacks that return get no further threads' background/notifier.ipp 's/are_blocked = returned < batch_size/are_blocked = true/' \
+mutant 'callbacks that return get no further threads' background/notifier.ipp 's/are_blocked = returned == 0/are_blocked = true/' \
   renewal_virtual_test ManyCallbacks.QuickCallbacksShareAFewThreads
 mutant 'a signal that a callback raises is passed on' background/notifier.ipp '/pass_on_raised_signals();/d' \
   process_test ThreadSignals.SignalsThatAStopCallbackRaisesReachSigwait
@@ -791,6 +791,10 @@ early 'they connect ever more seldom to a server that refuses' resp/link_connect
   EarlyRenewalAtServer.ServerThatRefusesTheLoginIsTriedEverMoreSeldom
 early "a cluster's node that is loading counts as reached" resp/link_connect.ipp 's/dialer_.logged_in_at() >= begun/error == nullptr/' \
   $in_outage.LoadingServerGetsFewConnections/cluster
+early 'a proxy that closes the connection counts as reached' resp/link_connect.ipp 's/ || error->code == Errc::connection_closed//' \
+  EarlyRenewalAtServer.ProxyWithoutAServerIsTriedEverMoreSeldom
+early 'their failures to connect are not reported' resp/link_connect.ipp 's/error == nullptr || !is_early/true/' \
+  EarlyRenewalAtServer.ShortRestartTellsNobody
 early 'a renewal ends the backoff for connecting' resp/link_connect.ipp '/early_pace_.on_renewed()/d' \
   EarlyRenewalAtServer.EachOfManyRestartsIsNoticedSoon
 early 'a refusal replaces no connection' backend/redis/execute.ipp '/if (command_.is_early) return true;/d' \

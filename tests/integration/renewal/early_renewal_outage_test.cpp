@@ -161,6 +161,31 @@ TEST_F(EarlyRenewalAtServer, ServerThatRefusesTheLoginIsTriedEverMoreSeldom) {
   EXPECT_LE(servers.primary().usage.connections, 1U + 9U);
 }
 
+TEST_F(EarlyRenewalAtServer, ProxyWithoutAServerIsTriedEverMoreSeldom) {
+  const auto guard = client.acquire("job", {.ttl = 10min});
+  sleep_for(5s);
+  sim::Node& server = servers.primary();
+  server.kill();
+  int accepted = 0;
+  const auto proxy = sim::listen(server.host(), server.port(), [&](const std::shared_ptr<sim::Socket>& socket) {
+    ++accepted;
+    socket->close();
+  });
+  sleep_for(1min);
+  proxy->close();
+  EXPECT_LE(accepted, 18) << "each attempt to connect repeats its handshake once";
+}
+
+TEST_F(EarlyRenewalAtServer, ShortRestartTellsNobody) {
+  const auto guard = client.acquire("job", plain);
+  servers.primary().kill();
+  sleep_for(5s);
+  servers.primary().restart(sim::Node::Data::kept);
+  sleep_for(2s);
+  EXPECT_GT(guard.deadline(), LeaseClock::now() + 118s);
+  EXPECT_EQ(metrics->snapshot().connect_failed, 0U);
+}
+
 TEST_F(EarlyRenewalAtServer, EachOfManyRestartsIsNoticedSoon) {
   const auto guard = client.acquire("job", plain);
   for (int restart = 0; restart < 8; ++restart) {

@@ -181,6 +181,23 @@ TEST_F(EarlyRenewalCost, RegularRenewalIsSavedOnceEarlyOnesUseItsConnection) {
   EXPECT_NEAR(static_cast<double>(renewals_within(1min)), 120, 1);
 }
 
+// So many regular renewals become due together that most wait for their turn, while the early ones find the losses.
+TEST(EarlyRenewalWithManualClock, LeaseThatWaitsForItsRegularRenewalGetsNoneOnceItIsLost) {
+  BackendUnderTest backend("server");
+  ManualClock clock;
+  const Client client(backend.url, {.clock = &clock});
+  const auto guards = many_guards(client, 1'000, {.ttl = 30s, .renew_interval = 1s});
+  for (int second = 0; second < 3; ++second) clock.advance(1s);
+  sim::Node& server = backend.servers.primary();
+  server.redis().command({"FLUSHALL"});
+  server.host().latency = 3ms;
+  const std::jthread early_ones([&] { clock.advance(1'200ms); });
+  sleep_for(1ms);
+  clock.advance(11s);
+  sleep_for(1s);
+  for (const LeaseGuard& guard : guards) ASSERT_EQ(guard.loss(), LossCause::gone);
+}
+
 TEST_F(EarlyRenewalCost, ManyGuardsWithAnIntervalRenewOnceInEach) {
   const auto guards = many_guards(client, 300, settings[1]);
   // A flood of renewals takes minutes to simulate, so the test ends as soon as there are too many.

@@ -25,7 +25,7 @@ thread_local std::thread::id notifier_thread;
 
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds idle_timeout{1};
-  // This many callbacks may run at a time. If fewer than that have returned after `patience`, the running ones count as
+  // This many callbacks may run at a time. If none has returned after `patience`, the running ones count as
   // blocked, and as many more may start. So any number of quick callbacks needs no further threads.
   static constexpr std::size_t batch_size = 16;
   static constexpr std::chrono::milliseconds patience{1};
@@ -70,7 +70,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   bool review_limit() noexcept {
     const auto now = std::chrono::steady_clock::now();
     if (now < review_at) return false;
-    const bool are_blocked = returned < batch_size;
+    const bool are_blocked = returned == 0;
     max_calling = are_blocked ? calling + batch_size : std::max(calling, batch_size);
     review_at = now + patience;
     returned = 0;

@@ -220,7 +220,9 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
       remember_failure(entry, renewal.error, now);
     }
   }
-  if (!request.is_early || renewal.outcome == RenewOutcome::renewed) schedule(entry);
+  // Only a failed early renewal leaves the regular one as it is, which may be waiting in due_ or be in flight.
+  const bool has_failed = renewal.outcome != RenewOutcome::renewed && renewal.outcome != RenewOutcome::lost;
+  if (!request.is_early || !has_failed) schedule(entry);
   if (entry.plan.early_renewal_at() != early_renewal_at) schedule_early(entry);
   if (!stepping_) wakeup_->set();
 }

@@ -116,14 +116,19 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
   const bool is_early = std::exchange(is_connecting_early_, false);
-  const bool has_reached_server = dialer_.logged_in_at() >= begun || (error != nullptr && !is_unreachable(error->code));
+  // A proxy without a backend closes the connection, perhaps after a TLS handshake of its own.
+  const bool was_turned_away =
+      error != nullptr && (!is_unreachable(error->code) || error->code == Errc::connection_closed);
+  const bool has_reached_server = dialer_.logged_in_at() >= begun || was_turned_away;
   if (is_early && has_reached_server) early_pace_.on_server_reached(loop());
   if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
-  has_reported_failure_ = error != nullptr;
-  loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
-                 .server = server(),
-                 .elapsed = elapsed,
-                 .error = error});
+  if (error == nullptr || !is_early) {
+    has_reported_failure_ = error != nullptr;
+    loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
+                   .server = server(),
+                   .elapsed = elapsed,
+                   .error = error});
+  }
   if (error == nullptr) {
     connect_time_ = loop().now() - opened.value()->address().tried_at;
     timed_out_after_ = {};
