@@ -109,10 +109,10 @@ TEST_P(QuorumWithMinorityDown, AdoptedLeaseIsFoundLost) {
 }
 
 TEST_P(QuorumWithMinorityDown, StaleFenceIsRejected) {
-  ASSERT_TRUE(fenced_set(other, "value", "new", FencingToken{2}).value().accepted);
-  const Result<Fenced> stale = fenced_set(client, "value", "old", FencingToken{1});
-  ASSERT_TRUE(stale.has_value());
-  EXPECT_FALSE(stale.value().accepted);
+  ASSERT_TRUE(fenced_set(other, "value", "new", FencingToken{2}).has_value());
+  const Result<Unit> stale = fenced_set(client, "value", "old", FencingToken{1});
+  ASSERT_FALSE(stale.has_value());
+  EXPECT_EQ(stale.error().code, Errc::lost);
 }
 
 TEST_P(QuorumWithMinorityDown, CallFailsAtOnceIfAnotherServerIsDownToo) {
