@@ -31,11 +31,17 @@ int main(int argc, char** argv) try {
   std::cin >> amount;  // Your decision goes here.
   if (amount < 1 || amount > from_balance) throw std::invalid_argument("the amount must be from 1 up to the balance");
 
-  data.write(redlease::if_held(both, {{"HSET", from, "balance", std::to_string(from_balance - amount)},
-                                      {"HSET", to, "balance", std::to_string(to_balance + amount)}}));
+  const auto write = redlease::if_held(both, {{"HSET", from, "balance", std::to_string(from_balance - amount)},
+                                              {"HSET", to, "balance", std::to_string(to_balance + amount)}});
+  try {
+    data.write(write);
+  } catch (const std::exception&) {  // After NoAnswer, TOOOLD or LEASELOST, an attempt without a reply may have run.
+    std::cerr << "the money may have moved, so check the balances before you try again\n";
+    throw;
+  }
   std::cout << "transferred " << amount << '\n';
 } catch (const redlease::LeaseLost& loss) {
-  std::cerr << "a lease was lost, so check the balances before you try again: " << loss.what() << '\n';
+  std::cerr << "a lease was lost: " << loss.what() << '\n';
   return EXIT_FAILURE;
 } catch (const std::exception& error) {  // The input is wrong, or a Redis command or the acquire has failed.
   std::cerr << error.what() << '\n';

@@ -132,19 +132,29 @@ script 'a repeat of if_held is told that it is done' if_held '/ALREADYDONE/d' \
   fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
 script 'the window belongs to one owner token' if_held 's/ or stored_token ~= owner_token//' \
   fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
-script 'an overtaken command still runs' if_held 's/gaps .. gap(highest + 1, sequence - 1)/gaps/' \
+script 'an overtaken command still runs' if_held 's/gap(highest + 1, block)/gap(block, block)/' \
   fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'a command that has run leaves its gap' if_held '/gaps = gaps:sub(1, from - 1)/d' \
+script 'a command that has run leaves its gap' if_held '/^bitmap = bitmap + own_bit/d' \
   fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
 script 'the window remembers each writer' if_held 's/^  if from then/  if nil then/' \
   fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
 script 'the window outlasts the lease' if_held 's/remaining_ms + retention_ms/retention_ms/' \
+  fencing_test AtMostOnce.WindowOfALeaseWithoutAFenceOutlastsIt
+script 'the window lasts as long as meta' if_held "s/try('PTTL', keys\[2\])/0/" \
+  fencing_test AtMostOnce.WindowLastsUntilTheRenewerExtendsItWhoeverHasWritten
+script 'a block that has run leaves the window' if_held 's/bitmap < 2^46 - 1/bitmap/' \
   fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'the gaps are bounded' if_held 's/#gaps <= 32768 and //' \
-  fencing_test AtMostOnceWithGaps.CommandIsTooOldOnlyAfterThousandsOfThem
-script 'a dropped gap does not count as done' if_held 's/^elseif sequence > forgotten then/else/' \
-  fencing_test AtMostOnceWithGaps.CommandIsTooOldOnlyAfterThousandsOfThem
-script 'many old gaps are dropped' if_held 's/ and last > highest - 100000//' \
+script 'a block keeps the gap before it' if_held 's/ .. gap(first, block - 1)//' \
+  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
+script 'a block keeps the gap after it' if_held 's/gap(block + 1, last) .. //' \
+  fencing_test AtMostOnceWithGaps.HundredThousandCommandsRunInAnyOrder
+script 'the window has room for 100,000 commands' if_held 's/last < 2200/last < 2100/' \
+  fencing_test AtMostOnceWithGaps.HundredThousandCommandsRunInAnyOrder
+script 'the gaps are bounded' if_held 's/#gaps <= 60000 and //' \
+  fencing_test AtMostOnceWithGaps.CommandIsTooOldAfterThousandsOfFailures
+script 'a dropped gap does not count as done' if_held 's/ and block > forgotten//' \
+  fencing_test AtMostOnceWithGaps.OldOnesAreDroppedOnlyIfThereAreMany
+script 'many old gaps are dropped' if_held 's/ and highest - last < 2200//' \
   fencing_test AtMostOnceWithGaps.OldOnesAreDroppedOnlyIfThereAreMany
 script 'the writers are bounded' if_held 's/writers > 200 or //' \
   fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
@@ -152,12 +162,16 @@ script 'a dropped writer repeats nothing' if_held 's/ or built_ms <= horizon_ms/
   fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
 script 'a full server stores the window after the commands' if_held '/^if refused then store_window/d' \
   fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'a full server publishes nothing that it cannot record' if_held "s/'PUBLISH '/'NOTHING '/" \
+script 'a full server publishes nothing that it cannot record' if_held '/^    if refused then return refusal/d' \
+  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
+script 'a full server publishes after a write that frees memory' if_held '/^    refused = store_window/d' \
   fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
 script 'nothing runs if the window cannot be stored' if_held 's/^if refused and/if nil and/' \
   fencing_test IfHeld.MissingPermissionIsNotTakenForALoss
-script 'a failed write is not reported as done' if_held '/^    store_window()/d' \
+script 'a failed write is not reported as done' if_held '/^    if store_window() and/d' \
   fencing_test IfHeld.FailedCommandEndsTheScriptAndUndoesNothing
+script 'a failure that is not recorded is a refusal' if_held 's/if store_window() and refused/if store_window() and nil/' \
+  fencing_test AtMostOnce.FullServerReportsAFailureOnlyIfItHasRecordedThat
 script 'if_held checks the number of words first' if_held 's/ or arity > 0 and count ~= arity//' \
   fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
 script 'if_held finds an unknown command first' if_held '/if not is_known/d' \

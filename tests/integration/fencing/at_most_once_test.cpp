@@ -106,16 +106,46 @@ class AtMostOnceWithGaps : public AtMostOnce {
   const LeaseGuard lease = client.acquire("lock", patient);
 };
 
-TEST_F(AtMostOnceWithGaps, CommandIsTooOldOnlyAfterThousandsOfThem) {
-  const auto done = increment(lease), in_time = increment(lease), too_old = increment(lease);
+TEST_F(AtMostOnceWithGaps, CommandOutlastsThousandsOfThem) {
+  const auto done = increment(lease), late = increment(lease);
   EXPECT_EQ(send(done), "ran");
-  leave_gaps(2'000, 1);
-  EXPECT_EQ(send(in_time), "ran");
-  leave_gaps(3'000, 1);
-  EXPECT_EQ(send(too_old), "TOOOLD");
-  EXPECT_EQ(send(done), "TOOOLD");
+  leave_gaps(5'000, 1);
+  EXPECT_EQ(send(late), "ran");
+  EXPECT_EQ(send(done), "ALREADYDONE");
   EXPECT_EQ(data.get("count"), "5002");
-  EXPECT_LT(window_size(), 33'000);
+  EXPECT_LT(window_size(), 5'000);
+}
+
+// Two connections share a batch, and one is done before the other begins. Only a sample of the batch is sent, which
+// leaves as many bitmaps in the window as all of it would.
+TEST_F(AtMostOnceWithGaps, HundredThousandCommandsRunInAnyOrder) {
+  std::vector<GuardedCommand> first, second;
+  for (int i = 0; i < 100'000; ++i) {
+    GuardedCommand command = increment(lease);
+    if (i % 45 == 0)
+      first.push_back(std::move(command));
+    else if (i % 450 == 1)
+      second.push_back(std::move(command));
+  }
+  std::ranges::shuffle(first, std::mt19937(1));
+  for (const GuardedCommand& command : first) ASSERT_EQ(send(command), "ran");
+  for (const GuardedCommand& command : second) {
+    ASSERT_EQ(send(command), "ran");
+    ASSERT_EQ(send(command), "ALREADYDONE");
+  }
+  EXPECT_EQ(data.get("count"), std::to_string(first.size() + second.size()));
+}
+
+TEST_F(AtMostOnceWithGaps, CommandIsTooOldAfterThousandsOfFailures) {
+  const auto done = increment(lease), too_old = increment(lease);
+  EXPECT_EQ(send(done), "ran");
+  const auto failing = [&] { return if_held(lease, {{"LPOP", "count"}}); };
+  const auto failed = failing();
+  EXPECT_EQ(send(failed), "WRONGTYPE");
+  for (int i = 0; i < 7'000; ++i) ASSERT_EQ(send(failing()), "WRONGTYPE");
+  for (const GuardedCommand& command : {done, too_old, failed}) EXPECT_EQ(send(command), "TOOOLD");
+  EXPECT_EQ(send(increment(lease)), "ran");
+  EXPECT_LT(window_size(), 60'200);
 }
 
 TEST_F(AtMostOnceWithGaps, OldOnesAreDroppedOnlyIfThereAreMany) {
@@ -123,8 +153,9 @@ TEST_F(AtMostOnceWithGaps, OldOnesAreDroppedOnlyIfThereAreMany) {
   leave_gaps(1, 0);
   leave_gaps(1, 110'000);
   EXPECT_EQ(send(in_time), "ran");
-  leave_gaps(300, 1);
+  leave_gaps(300, 40);
   EXPECT_EQ(send(too_old), "TOOOLD");
+  EXPECT_EQ(send(in_time), "TOOOLD");
 }
 
 TEST_F(AtMostOnce, ForgottenAdopterRepeatsNothingButGoesOnWriting) {
@@ -158,16 +189,58 @@ TEST_F(AtMostOnce, RenewalsExtendTheWindow) {
   }
 }
 
+TEST_F(AtMostOnce, WindowOfALeaseWithoutAFenceOutlastsIt) {
+  const Lease lease = client.acquire<Lease>("lock", {.ttl = 1h, .op_timeout = 10s, .fenced = false});
+  ASSERT_EQ(send(increment(lease)), "ran");
+  EXPECT_GT(data.pttl(window), data.pttl("lock"));
+}
+
+TEST_F(AtMostOnce, WindowLastsUntilTheRenewerExtendsItWhoeverHasWritten) {
+  const Client forgetful(server.unix_url(), {.fence_retention = 1s});
+  const Lease lease = client.acquire<Lease>("lock", patient);
+  Lease adopted = forgetful.adopt("lock", lease.token(), patient);
+  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
+  ASSERT_EQ(send(increment(adopted)), "ran");
+  EXPECT_GT(Millis(data.pttl(window) - data.pttl("lock")), ClientOptions{}.fence_retention);
+}
+
+// These commands take the window away, but leave the script in its database.
+TEST_F(AtMostOnce, FailureIsRecordedAfterAFlushOrASwap) {
+  for (const std::vector<std::string>& command :
+       {std::vector<std::string>{"FLUSHDB"}, {"FLUSHALL"}, {"SWAPDB", "0", "1"}}) {
+    const Lease lease = client.acquire<Lease>("lock", patient);
+    const auto write = if_held(lease, {command, {"INCR", "count"}, {"LPOP", "count"}});
+    EXPECT_EQ(send(write), "WRONGTYPE");
+    EXPECT_TRUE(contains(data.command({write.begin(), write.end()}).text, "command 3 has failed"));
+    EXPECT_EQ(data.get("count"), "1");
+  }
+}
+
 TEST_F(AtMostOnce, FullServerStillRunsWhatFreesMemory) {
+  const auto lease = client.acquire("lock", patient);
+  data.command({"RPUSH", "jobs:publish", "a", "b", "c", "d"});
+  data.config_set("maxmemory", "1");
+  for (const GuardedCommand& pop : {if_held(lease, {{"LPOP", "jobs:publish"}, {"LLEN", "jobs:publish"}}),
+                                    if_held(lease, {{"LPOP", "jobs:publish"}, {"PUBLISH", "news", "a"}})}) {
+    EXPECT_EQ(send(pop), "ran");
+    EXPECT_EQ(send(pop), "ALREADYDONE");
+  }
+  // A message without a write is refused too, since the server could not record that it was sent.
+  for (const GuardedCommand& refused : {increment(lease), if_held(lease, {{"publish", "news", "a"}})})
+    EXPECT_TRUE(contains(data.command({refused.begin(), refused.end()}).text, "OOM "));
+}
+
+TEST_F(AtMostOnce, FullServerReportsAFailureOnlyIfItHasRecordedThat) {
   const auto lease = client.acquire("lock", patient);
   data.command({"RPUSH", "list", "a", "b"});
   data.config_set("maxmemory", "1");
-  const auto pop = if_held(lease, {{"LPOP", "list"}});
-  EXPECT_EQ(send(pop), "ran");
-  EXPECT_EQ(send(pop), "ALREADYDONE");
-  // A message is refused too, since the server could not record that it was sent.
-  for (const GuardedCommand& refused : {increment(lease), if_held(lease, {{"publish", "news", "a"}})})
-    EXPECT_TRUE(contains(data.command({refused.begin(), refused.end()}).text, "OOM "));
+  const auto refused = increment(lease), failed = if_held(lease, {{"LPOP", "list"}, {"INCR", "list"}});
+  const auto text_of = [&](const GuardedCommand& write) { return data.command({write.begin(), write.end()}).text; };
+  EXPECT_TRUE(text_of(refused).ends_with("this attempt has written nothing"));
+  EXPECT_TRUE(contains(text_of(failed), "command 2, INCR, has failed"));
+  data.config_set("maxmemory", "0");
+  EXPECT_EQ(send(refused), "ran");
+  EXPECT_TRUE(contains(text_of(failed), "command 2 has failed"));
 }
 
 }  // namespace

@@ -266,6 +266,13 @@ TEST_F(IfHeld, WhatMultiRefusesLeavesNothingBehind) {
   const bool has_option = data.command(words_of("ZRANK k a WITHSCORE")).kind != RawReply::Kind::error;
   const RawReply ranked = send(data, if_held(lease, {{"TIME"}, words_of("ZRANK k a WITHSCORE")}));
   EXPECT_EQ(ranked.kind == RawReply::Kind::array, has_option);
+  EXPECT_EQ(ranked.text.starts_with("ERR wrong number of words"), !has_option);
+  // A user who may not ask the server is given the benefit of the doubt.
+  data.command(words_of("ACL SETUSER app +zrank +zrevrank"));
+  for (const char* const text : {"ZRANK k a WITHSCORE", "zrevrank k a WITHSCORE"}) {
+    const RawReply reply = send(restricted, if_held(lease, {{"GET", "first"}, words_of(text)}));
+    EXPECT_TRUE(has_option ? reply.kind == RawReply::Kind::array : contains(reply.text, "command 2,")) << reply.text;
+  }
 }
 
 TEST_F(IfHeld, LongestCommandRuns) {
@@ -284,6 +291,7 @@ TEST_F(IfHeld, MistakesAreRefusedWithAdvice) {
   EXPECT_TRUE(is_refused(lease, {{"DEL", "count", "app:a"}}, "another name"));
   EXPECT_TRUE(is_refused(lease, {{"DEL", meta_key_of("app:a")}}, "another name"));
   EXPECT_NO_THROW((void)if_held(lease, {{"SET", "a", "app:a"}}));
+  EXPECT_TRUE(is_refused(lease, {{"select", "1"}, {"INCR", "count"}}, "the lease's database"));
   EXPECT_TRUE(is_refused(client.acquire(shared_lease("c"), patient), {{"INCR", "count"}}, "exclusive lease"));
   EXPECT_TRUE(
       is_refused(client.acquire<Lease>(semaphore("c", {.limit = 1}), patient), {{"INCR", "count"}}, "exclusive lease"));
@@ -388,6 +396,8 @@ TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
     // The script asks Redis 6 about every command, so it does not matter that some have fewer options there.
     const bool may_differ = !entry.has_fixed_size || data.info("redis_version").starts_with("6.");
     EXPECT_TRUE(may_differ || ours->words > 0) << entry.name;
+    EXPECT_TRUE(entry.has_fixed_size || ours->lenient() < 0 || data.info("redis_version").starts_with("6."))
+        << entry.name;
     ++known;
   }
   EXPECT_GT(known, 140);

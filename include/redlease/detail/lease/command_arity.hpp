@@ -19,9 +19,12 @@ namespace redlease::inline v0::detail {
 struct Arity {
   std::size_t min_words() const noexcept { return static_cast<std::size_t>(std::abs(words)); }
   bool allows(std::size_t count) const noexcept { return words < 0 ? count >= min_words() : count == min_words(); }
+  // Returns an arity that refuses nothing which any known server accepts.
+  int lenient() const noexcept { return has_later_option ? -words : words; }
 
   std::string_view name;
   int words;
+  bool has_later_option{false};  // the arity is fixed in Redis 7.0, but a later server accepts more words
 };
 
 // Returns the name by which a server's COMMAND INFO knows the command, such as "SET" or "XGROUP|CREATE".
@@ -67,9 +70,9 @@ inline const Arity* arity_of(const Keyword& full_name) noexcept {
       {"XTRIM", -4}, {"ZADD", -4}, {"ZCARD", 2}, {"ZCOUNT", 4}, {"ZDIFF", -3}, {"ZDIFFSTORE", -4}, {"ZINCRBY", 4},
       {"ZINTER", -3}, {"ZINTERCARD", -3}, {"ZINTERSTORE", -4}, {"ZLEXCOUNT", 4}, {"ZMPOP", -4}, {"ZMSCORE", -3},
       {"ZPOPMAX", -2}, {"ZPOPMIN", -2}, {"ZRANDMEMBER", -2}, {"ZRANGE", -4}, {"ZRANGEBYLEX", -4}, {"ZRANGEBYSCORE", -4},
-      {"ZRANGESTORE", -5}, {"ZRANK", 3}, {"ZREM", -3}, {"ZREMRANGEBYLEX", 4}, {"ZREMRANGEBYRANK", 4},
-      {"ZREMRANGEBYSCORE", 4}, {"ZREVRANGE", -4}, {"ZREVRANGEBYLEX", -4}, {"ZREVRANGEBYSCORE", -4}, {"ZREVRANK", 3},
-      {"ZSCAN", -3}, {"ZSCORE", 3}, {"ZUNION", -3}, {"ZUNIONSTORE", -4},
+      {"ZRANGESTORE", -5}, {"ZRANK", 3, true}, {"ZREM", -3}, {"ZREMRANGEBYLEX", 4}, {"ZREMRANGEBYRANK", 4},
+      {"ZREMRANGEBYSCORE", 4}, {"ZREVRANGE", -4}, {"ZREVRANGEBYLEX", -4}, {"ZREVRANGEBYSCORE", -4},
+      {"ZREVRANK", 3, true}, {"ZSCAN", -3}, {"ZSCORE", 3}, {"ZUNION", -3}, {"ZUNIONSTORE", -4},
   };
   // clang-format on
   static_assert(std::ranges::is_sorted(table, {}, &Arity::name));

@@ -125,6 +125,12 @@ class GuardedCommandBuilder {
     if (command.empty() || command.front().empty())
       refuse(R"(a command is empty. Write each as its name and its arguments, as in {{"SET", "key", "value"}})");
     const Keyword name = full_name_of(command);
+    // The script would record a later command's failure in the other database, where no repeat finds it.
+    if (name.is("SELECT")) {
+      refuse(
+          "SELECT cannot be guarded, since the data must be in the lease's database. Take the lease in the data's "
+          "database, as with the URL redis://host/1, and select that on your own connection");
+    }
     const Arity* const arity = arity_of(name);
     check_size(command, arity);
     for (const std::string_view key : keys_in(command)) {
@@ -140,7 +146,7 @@ class GuardedCommandBuilder {
     const bool is_right = arity != nullptr && arity->allows(command.size());
     arguments_.push_back(
         is_right ? std::to_string(command.size())
-                 : fmt::format("{} {} {}", command.size(), arity != nullptr ? arity->words : -1, name.text()));
+                 : fmt::format("{} {} {}", command.size(), arity != nullptr ? arity->lenient() : -1, name.text()));
     arguments_.insert(arguments_.end(), command.begin(), command.end());
   }
 
