@@ -66,6 +66,13 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
     for (RedisServer* server : all) {
       WallClock clock(server->dir());
       clock.set_ahead(clock.ahead() + by);
+      // Valkey 9.1 may show its former time for a moment.
+      RawClient raw(server->unix_url());
+      const auto shows_new_time = [&] {
+        const std::chrono::seconds time(std::stoll(raw.command({"TIME"}).elements.at(0).text));
+        return std::chrono::abs(std::chrono::system_clock::now().time_since_epoch() + clock.ahead() - time) < 2s;
+      };
+      ASSERT_TRUE(eventually(shows_new_time, 20s));
     }
   }
   bool nothing_left() const { return servers.count_empty() == servers.size(); }
