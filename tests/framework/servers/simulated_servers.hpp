@@ -34,11 +34,17 @@ inline std::string topology_name(const ::testing::TestParamInfo<sim::Topology>& 
   return std::array{"single", "sentinel", "cluster", "quorum"}[static_cast<std::size_t>(test.param)];
 }
 
+/// Returns whether the guard's next renewal succeeds within the limit.
+inline bool await_renewal(const LeaseGuard& guard, Millis limit = 15s) {
+  const Deadline before = guard.deadline();
+  return eventually([&] { return guard.deadline() > before; }, limit) && guard.held();
+}
+
 /// Returns whether a guard with the default ttl is renewed again. It waits until a regular renewal has been due too.
 inline bool renewed_again(const LeaseGuard& guard) {
   const Deadline before = guard.deadline();
   std::this_thread::sleep_for(11s);
-  return eventually([&] { return guard.deadline() > before; }, 4s) && guard.held();
+  return guard.deadline() > before ? guard.held() : await_renewal(guard, 4s);
 }
 
 }  // namespace redlease::testing_support

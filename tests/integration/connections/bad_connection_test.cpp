@@ -285,12 +285,12 @@ TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
   RawClient raw(servers[0].unix_url());
   Client client(fmt::format("quorum:{},{},{}", proxy.url(), servers[1].url(), servers[2].url()), {.quarantine = 0ms});
   raw.set("job", "rival");  // A renewal may restore the key only at a server that has not confirmed the lease.
-  LeaseGuard guard(client, "job", {.ttl = 3s});
-  ASSERT_TRUE(renewed_again(guard));
+  LeaseGuard guard(client, "job", {.ttl = 3s, .renew_interval = 1s});
+  ASSERT_TRUE(await_renewal(guard));
   sleep_for(100ms);
   proxy.on_newest({.up = {.withhold = true}});
   raw.del("job");
-  ASSERT_TRUE(renewed_again(guard));
+  ASSERT_TRUE(await_renewal(guard));
   ASSERT_EQ(guard.release(), ReleaseOutcome::released);
   sleep_for(10ms);
   // The release has marked the token as revoked in the helper key, which would make the server refuse the delayed

@@ -56,7 +56,8 @@ class ExactlyOnce : public ::testing::Test {
         connection->send({write.begin(), write.end()});
         const RawReply reply = connection->receive(50ms);
         const std::string word = reply.text.substr(0, reply.text.find(' '));
-        if (word != "MOVED" && word != "ASK" && word != "TRYAGAIN") {
+        // A node answers CLUSTERDOWN while it has heard that the slot has left one node, but not where it has gone.
+        if (word != "MOVED" && word != "ASK" && word != "TRYAGAIN" && word != "CLUSTERDOWN") {
           EXPECT_TRUE(reply.kind == RawReply::Kind::array || word == "ALREADYDONE") << reply.text;
           return true;
         }

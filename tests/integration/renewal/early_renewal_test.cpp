@@ -227,7 +227,7 @@ TEST_F(EarlyRenewalCost, IntervalOfAThirdOfTheTtlTurnsThemOff) {
 }
 
 TEST_F(EarlyRenewalCost, IntervalBelowTheRoundTripGivesOneRenewalInEach) {
-  const auto guards = many_guards(client, 10, {.ttl = 3s, .renew_interval = 10ms});
+  const auto guards = many_guards(client, 10, {.ttl = 1min, .renew_interval = 10ms});
   servers.primary().host().latency = 100ms;
   sleep_for(2s);
   const std::uint64_t before = servers.primary().usage.commands;

@@ -118,7 +118,9 @@ TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
   ASSERT_GE(arrivals.outcomes[AcquireOutcome::unknown], 30);
   const std::uint64_t handshakes = 6 * (usage().connections - before.connections);
   EXPECT_LE(usage().commands - before.commands, 2UL * 40 + handshakes);
-  EXPECT_LE(usage().eval_commands, before.eval_commands + 1) << "one text serves all withdrawals";
+  // A connection sends the text again once it has been idle, which may happen between a quorum's two rounds.
+  EXPECT_LE(usage().eval_commands, before.eval_commands + (GetParam() == sim::Topology::quorum ? 2 : 1))
+      << "one text serves all withdrawals";
   EXPECT_EQ(leases_left(), 0U);
 }
 

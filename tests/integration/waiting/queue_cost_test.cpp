@@ -2,9 +2,9 @@
 // reports about waiters.
 #include <algorithm>
 
-#include "framework/fixtures/queue_scripts.hpp"
 #include "framework/servers/script_result.hpp"
 #include "framework/servers/scripted_server.hpp"
+#include "quick_hand_over.hpp"
 #include "redlease/leader.hpp"
 
 namespace redlease {
@@ -13,7 +13,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueCost : public QueueTest {
+class QueueCost : public QuickHandOverTest {
  protected:
   QueueCost() {
     listener.command({"SUBSCRIBE", "redlease:notify:listener"});

@@ -1,7 +1,7 @@
 // Tests the hand-over of a released lease: which waiter gets it, what message that waiter receives, and in which order
 // the script writes.
-#include "framework/fixtures/queue_scripts.hpp"
 #include "framework/servers/grant_message.hpp"
+#include "quick_hand_over.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -9,7 +9,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueHandOver : public QueueTest {
+class QueueHandOver : public QuickHandOverTest {
  protected:
   static std::vector<MonitorLine> by_script(Monitor& monitor) {
     std::vector<MonitorLine> lines;

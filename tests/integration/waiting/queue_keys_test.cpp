@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "framework/fixtures/queue_scripts.hpp"
+#include "quick_hand_over.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueKeys : public QueueTest {
+class QueueKeys : public QuickHandOverTest {
  protected:
   // Takes one queue through all its operations, so that a test can check the commands that the scripts have run.
   void life_cycle() {

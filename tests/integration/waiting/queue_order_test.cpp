@@ -1,5 +1,5 @@
 // Tests that the queue's scripts keep waiters in the order of their arrival, and that nobody overtakes them.
-#include "framework/fixtures/queue_scripts.hpp"
+#include "quick_hand_over.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueOrder : public QueueTest {};
+class QueueOrder : public QuickHandOverTest {};
 
 TEST_F(QueueOrder, WaitersAreOrderedByFirstRequest) {
   hold();
