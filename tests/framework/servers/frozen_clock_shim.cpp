@@ -1,5 +1,6 @@
 // This library is loaded into the server of a FrozenClockServer with LD_PRELOAD. It freezes the server's wall clock,
-// and makes nanosleep() move that clock instead of sleeping.
+// and makes nanosleep() move that clock instead of sleeping. With the variable CLOCK_CREEPS, each reading also moves it
+// a little.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -8,12 +9,17 @@
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <string_view>
 
 namespace {
 
 constexpr std::int64_t second{1'000'000};
 std::atomic<std::int64_t> shown{1'800'000'000 * second};  // the time that the clock shows, in microseconds
+
+const std::int64_t step = std::getenv("CLOCK_CREEPS") != nullptr ? 10 : 0;
+
+std::int64_t read_clock() noexcept { return shown += step; }
 
 }  // namespace
 
@@ -23,19 +29,19 @@ REPLACES_LIBC int clock_gettime(clockid_t clock, timespec* time) noexcept {
   if (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE) {
     return static_cast<int>(::syscall(SYS_clock_gettime, clock, time));
   }
-  const std::int64_t now = shown;
+  const std::int64_t now = read_clock();
   *time = {now / second, now % second * 1'000};
   return 0;
 }
 
 REPLACES_LIBC int gettimeofday(timeval* __restrict time, void* __restrict) noexcept {
-  const std::int64_t now = shown;
+  const std::int64_t now = read_clock();
   *time = {now / second, now % second};
   return 0;
 }
 
 REPLACES_LIBC time_t time(time_t* also) noexcept {
-  const time_t now = shown / second;
+  const time_t now = read_clock() / second;
   if (also != nullptr) *also = now;
   return now;
 }
