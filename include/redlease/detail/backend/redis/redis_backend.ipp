@@ -176,6 +176,7 @@ void RedisBackend::on_early_renewal(std::string_view key, const Execution& execu
                                     Renewal& renewal) {
   renewal.lacks_connection = execution.lacks_connection;
   renewal.is_unconfirmed = config_.acks > 0;
+  if (renewal.is_unconfirmed) renewal.kept_meta = false;  // a failover could undo that too
   if (execution.node == nullptr) return;
   Node& node = *execution.node;
   renewal.is_connecting = node.commands.is_connecting();
