@@ -332,7 +332,9 @@ waits 'a waiter with a position asks no sooner after a timeout' '/if (until_expi
 waits 'the backoff after timeouts grows' 's/2 \* timeout_backoff_/timeout_backoff_/' OtherWaitersBackOffToAHeartbeatAfterTimeouts
 waits 'a request that was not sent needs no withdrawal' 's/failure.maybe_executed && //' RequestThatWasNotSentLeavesNoQueueEntry
 waits 'a reservation is claimed at once' '/::on_reservation/,/^}/s/on_hint(now);//' ReservationIsClaimedAtOnce
-waits 'a waiter that has missed its reservation asks for a longer one' 's/ || missed_reservation_) return/) return/' \
-  WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait
-waits 'a waiter that has missed its reservation polls' 's/ || missed_reservation_ || position/ || position/' \
-  WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait
+waits 'a waiter that has missed two reservations asks for more' 's/ || claims_too_slowly()) return/) return/' \
+  WaiterThatHasMissedTwoReservationsPollsForTheRestOfItsWait
+waits 'a missed reservation counts once' 's/std::exchange(has_reservation_, false)/has_reservation_/' \
+  WaiterThatHasMissedOneReservationIsStillWoken
+waits 'a waiter that has missed two reservations polls' 's/ || claims_too_slowly() || position/ || position/' \
+  WaiterThatHasMissedTwoReservationsPollsForTheRestOfItsWait

@@ -226,10 +226,23 @@ TEST(WaitPlan, ReservationIsClaimedAtOnce) {
   EXPECT_EQ(next_step_of(plan, start + 1ms), "to ask for a place");
 }
 
-TEST(WaitPlan, WaiterThatHasMissedItsReservationPollsForTheRestOfItsWait) {
+TEST(WaitPlan, WaiterThatHasMissedOneReservationIsStillWoken) {
   WaitPlan plan = queued_plan(long_wait());
   plan.on_reservation(start);
   for (Deadline now = start + 2s; now < start + 10min;) {
+    plan.on_queued(now, position_at(now - start));
+    ASSERT_GT(listen_time(plan, now), WaitPlan::max_interval);
+    now += listen_time(plan, now);
+    ASSERT_EQ(next_step_of(plan, now), "to ask for a place");
+  }
+}
+
+TEST(WaitPlan, WaiterThatHasMissedTwoReservationsPollsForTheRestOfItsWait) {
+  WaitPlan plan = queued_plan(long_wait());
+  plan.on_reservation(start);
+  plan.on_queued(start + 2s, position_at(2s));
+  plan.on_reservation(start + 3s);
+  for (Deadline now = start + 5s; now < start + 10min;) {
     plan.on_queued(now, position_at(now - start));
     ASSERT_LE(listen_time(plan, now), WaitPlan::max_interval);
     now += listen_time(plan, now);

@@ -113,6 +113,8 @@ class WaitPlan {
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
   LeaseClock::duration next_backoff() noexcept;
   LeaseClock::duration after_timeout(Deadline now) noexcept;
+  // A pause or an outage explains one missed reservation. A waiter that misses two might never get its turn.
+  [[nodiscard]] bool claims_too_slowly() const noexcept { return missed_reservations_ >= 2; }
 
   enum class SubscriptionState : std::uint8_t {
     none,     // The waiter has not subscribed yet, or has lost its subscription.
@@ -146,10 +148,10 @@ class WaitPlan {
   bool in_queue_{false};
   bool asked_{false};  // The waiter has sent its first request.
   bool had_subscription_{false};
-  bool had_reservation_{false};     // The waiter was told of a reservation.
-  bool missed_reservation_{false};  // A later reply has shown that the lease is not reserved for it any more.
-  bool over_{false};                // The wait has ended, and the last request has its result.
-  bool outage_{false};              // The most recent request failed.
+  bool has_reservation_{false};          // The waiter was told of a reservation, and has had no reply since.
+  std::uint8_t missed_reservations_{0};  // how many reservations were over when the waiter claimed them, up to 2
+  bool over_{false};                     // The wait has ended, and the last request has its result.
+  bool outage_{false};                   // The most recent request failed.
 };
 
 }  // namespace redlease::inline v0::detail

@@ -57,7 +57,7 @@ QueueMode WaitPlan::how() const noexcept {
   const bool has_time_to_wait = config_.give_up > config_.start;
   if (!config_.queue || !has_time_to_wait) return QueueMode::once;
   if (!contended_ && !in_queue_) return subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once;
-  if (subscription_ == SubscriptionState::refused || missed_reservation_) return QueueMode::reserve;
+  if (subscription_ == SubscriptionState::refused || claims_too_slowly()) return QueueMode::reserve;
   return had_subscription_ ? QueueMode::queue : QueueMode::once;
 }
 
@@ -127,7 +127,7 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
   // A request that was sent before the end of the wait is followed by the last one, which leaves the queue.
   over_ = position.sent >= config_.give_up;
   on_reply(now);
-  missed_reservation_ = had_reservation_;
+  if (std::exchange(has_reservation_, false) && !claims_too_slowly()) ++missed_reservations_;
   if (subscription_ == SubscriptionState::up && !position.subscribed) {
     on_subscriber_missing(now);
     return;
@@ -151,7 +151,7 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
   }
   // A holder that uses another library knows nothing of the queue and wakes nobody, so the waiter has to poll.
   if (position.foreign) no_later((ahead + 1) * (Millis(20) + jitter(Millis(80))));
-  if (subscription_ == SubscriptionState::refused || missed_reservation_ || position.must_poll) {
+  if (subscription_ == SubscriptionState::refused || claims_too_slowly() || position.must_poll) {
     no_later(std::max<LeaseClock::duration>(next_backoff(), ahead * poll_per_position));
   } else if (subscription_ != SubscriptionState::none) {
     // The backoff is reset only while the subscription is open. Without one, it must keep growing, because it also
@@ -231,7 +231,7 @@ void WaitPlan::on_hint(Deadline at) noexcept {
 
 void WaitPlan::on_reservation(Deadline now) noexcept {
   on_hint(now);
-  had_reservation_ = true;
+  has_reservation_ = true;
 }
 
 std::optional<Deadline> WaitPlan::on_grant(Deadline now, std::int64_t server_time) noexcept {
