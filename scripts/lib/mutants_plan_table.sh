@@ -7,8 +7,7 @@ rounds() { mutant "quorum: $1" include/redlease/detail/plan/quorum_round.ipp "$2
 waits() { mutant "waiting: $1" include/redlease/detail/plan/wait_plan.ipp "$2" "WaitPlan.$3"; }
 
 plan 'a renewal counts from the time before its request was sent' \
-  's/deadline_after(counted_from, term_), cap_/deadline_after(now, term_), cap_/' \
-  RenewalCountsFromRequestTimeMinusMargin
+  '/::on_renewed(/,/^}/s/extend(counted_from)/extend(now)/' RenewalCountsFromRequestTimeMinusMargin
 plan 'the deadline is earlier than the end of the ttl by the margin' \
   's/term_(config.ttl - config.margin)/term_(config.ttl)/' RenewalCountsFromRequestTimeMinusMargin
 plan 'a renewal that is answered after the deadline does not count' '/::on_renewed(/,/^}/s/ || now >= deadline_//' \
