@@ -30,14 +30,14 @@ class AtomicLoss {
   }
   void store(LossCause cause) noexcept {
     value_.store(static_cast<std::uint8_t>(cause));
-    ++stores_;
+    ++stores;
   }
   // Counts the losses of all leases of the process. While it is unchanged, a guard need not look at each of its names.
-  static std::uint64_t count() noexcept { return stores_.load(); }
+  static std::uint64_t count() noexcept { return stores.load(); }
 
  private:
   static constexpr std::uint8_t none = 0xff;
-  static constinit inline std::atomic<std::uint64_t> stores_{0};
+  static constinit inline std::atomic<std::uint64_t> stores{0};
   std::atomic<std::uint8_t> value_{none};
 };
 

@@ -53,7 +53,6 @@ std::system_error no_thread(const char* name, std::error_code code) {
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
 #include <cerrno>
 
