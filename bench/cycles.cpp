@@ -23,7 +23,10 @@ void take_leases(const redlease::Client& client, bool fenced, int count) {
 void take_permits(const redlease::Client& client, int holders, int count) {
   const redlease::SemaphoreOptions one_of_many{.limit = 1'000};
   std::vector<redlease::SemaphoreGuard> others;
-  while (std::ssize(others) + 1 < holders) others.emplace_back(client, "gpu", one_of_many, patient);
+  // Early renewals of the other holders would make the count depend on how long the run takes.
+  redlease::LeaseOptions quiet = patient;
+  quiet.renew_interval = patient.ttl / 3;
+  while (std::ssize(others) + 1 < holders) others.emplace_back(client, "gpu", one_of_many, quiet);
   for (int i = 0; i < count; ++i) const redlease::SemaphoreGuard permit(client, "gpu", one_of_many, patient);
 }
 
