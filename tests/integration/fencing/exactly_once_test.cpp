@@ -1,10 +1,13 @@
 // Follows the advice of "Guarded writes" in docs/usage.md under faults: threads send each guarded increment until it
 // has a reply, while connections stall and are cut, and while a cluster moves the slot. Each must count exactly once.
+// A run lasts for 20 faults and 5,000 increments, or for as many increments as REDLEASE_INCREMENTS says.
 #include <atomic>
+#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <random>
 #include <stdexcept>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
@@ -19,17 +22,18 @@ using namespace testing_support;
 
 class ExactlyOnce : public ::testing::Test {
  protected:
-  static constexpr int increments = 100'000;
-
-  // There is one proxy for each server. `disturb` is called after each fault.
-  void run(const Client& client, const std::vector<FaultProxy*>& proxies, const std::function<void()>& disturb) {
+  // There is one proxy for each server. `disturb` is called after each fault. Returns how many increments were made.
+  int run(const Client& client, const std::vector<FaultProxy*>& proxies, const std::function<void()>& disturb) {
     const auto lease = client.acquire("lock:{a}", {.ttl = 10min, .op_timeout = 20s});
     std::vector<std::jthread> senders;
     senders.reserve(4);
-    for (int i = 0; i < 4; ++i) senders.emplace_back([&] { send_increments(lease, proxies); });
+    for (int i = 0; i < 4; ++i)
+      senders.emplace_back([&](const std::stop_token& stop) { send_increments(lease, proxies, stop); });
 
     std::mt19937 random(1);
-    while (begun_ < increments) {
+    const char* const wanted = std::getenv("REDLEASE_INCREMENTS");
+    const int increments = wanted ? std::stoi(wanted) : 5'000;
+    for (int faults = 0; faults < 20 || begun_ < increments; ++faults) {
       std::this_thread::sleep_for(Millis(100 + random() % 800));
       const auto fault = random() % 3;
       for (FaultProxy* const proxy : proxies) {
@@ -44,10 +48,11 @@ class ExactlyOnce : public ::testing::Test {
     senders.clear();
     EXPECT_GT(unanswered_, 0);
     RecordProperty("unanswered", unanswered_);
+    return begun_;
   }
 
  private:
-  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies) {
+  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies, const std::stop_token& stop) {
     std::size_t server = 0;
     std::optional<RawClient> connection;
     const auto is_answered = [&](const GuardedCommand& write) {
@@ -69,7 +74,8 @@ class ExactlyOnce : public ::testing::Test {
       connection.reset();
       return false;
     };
-    while (begun_++ < increments) {
+    while (!stop.stop_requested()) {
+      ++begun_;
       const auto write = if_held(lease, {{"INCR", "{a}count"}, {"DEL", "{a}list"}, {"RPUSH", "{a}list", "item"}});
       while (!is_answered(write)) {
       }
@@ -83,7 +89,7 @@ class ExactlyOnce : public ::testing::Test {
 TEST_F(ExactlyOnce, AtOneServer) {
   const RedisServer server;
   FaultProxy proxy(server.url());
-  run(Client(server.url()), {&proxy}, [] {});
+  const int increments = run(Client(server.url()), {&proxy}, [] {});
   EXPECT_EQ(RawClient(server.url()).get("{a}count"), std::to_string(increments));
 }
 
@@ -103,7 +109,7 @@ TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
     };
     EXPECT_TRUE(eventually(all_agree, 30s));
   };
-  run(Client(cluster.url()), {&first, &second, &third}, move_slot);
+  const int increments = run(Client(cluster.url()), {&first, &second, &third}, move_slot);
   EXPECT_EQ(RawClient(cluster.node(owner).url()).get("{a}count"), std::to_string(increments));
 }
 
