@@ -87,8 +87,8 @@ class WaitPlan {
   // request is then due at the time `at`.
   void on_hint(Deadline at) noexcept;
   // Records a notification that the server has reserved the lease for this waiter, which must claim it at once. A
-  // waiter that comes too late, because it is far away or throttled, might do so in each of its turns. So it polls for
-  // the rest of its wait, since the server reserves the lease for longer if a waiter polls.
+  // waiter that is far away or throttled might come too late in each of its turns. So after two missed reservations it
+  // polls for the rest of its wait, since the server reserves the lease for longer if a waiter polls.
   void on_reservation(Deadline now) noexcept;
   // Records a message which says that the lease was handed over to this waiter at `server_time`, in microseconds.
   // Returns the local time from which the lease's ttl counts. Returns nothing if that time cannot be trusted, or if too
