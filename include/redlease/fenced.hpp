@@ -23,7 +23,8 @@ namespace redlease::inline v0 {
 /// stay. The writes of different processes with one fence have no order.
 ///
 /// After an unanswered write, neither a refused repeat nor a lost lease shows that the first attempt has failed. If you
-/// redo the work, it may therefore count twice; "Applying an update only once" in docs/errors.md gives the remedy.
+/// redo the work, it may therefore count twice; "Applying an update only once" in docs/protecting-data.md gives the
+/// remedy.
 ///
 /// Stores a hash that never expires, since it is your data; docs/protocol.md lists its fields. A key that holds
 /// anything else is left alone, and the call fails with Errc::not_a_lease. ClientOptions::acks does not apply, so a

@@ -21,8 +21,8 @@ namespace redlease::inline v0 {
 ///
 /// That fence orders the leaders, but not the writes of one leader (see FencingToken). After a write has timed out,
 /// end the term with `throw LeaseLost({Errc::lost, "a write timed out"})`, and read with the new fence when `work` is
-/// called again. The write may have been stored, so see "Applying an update only once" in docs/errors.md before you
-/// redo it.
+/// called again. The write may have been stored, so see "Applying an update only once" in docs/protecting-data.md
+/// before you redo it.
 ///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
 /// Here its default of zero means no limit. LeaseOptions::long_lived is always set. To have a leader replaced when its

@@ -77,7 +77,8 @@ class REDLEASE_EXPORT OwnerToken {
 ///
 /// A fence orders holders, but not the writes of one holder: a write that has timed out may still run after the next
 /// ones. So after a timeout, acquire again, and read with the new fence. Only fenced_set() keeps that order itself.
-/// Before you redo such a write, see "Applying an update only once" in docs/errors.md, since it may have been stored.
+/// Before you redo such a write, see "Applying an update only once" in docs/protecting-data.md, since it may have been
+/// stored.
 enum class FencingToken : std::uint64_t {};
 
 /// The fence of a reader, or of one holder of a semaphore. It comes from the same counter as the name's FencingToken,

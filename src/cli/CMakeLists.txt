@@ -110,7 +110,7 @@ if(REDLEASE_INSTALL)
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
   install(FILES completions/_redlease DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions COMPONENT tool)
   # The tool's messages point to these pages, so an operator needs them even without the development files.
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/incidents.md ${PROJECT_SOURCE_DIR}/docs/limits.md
+  install(FILES ${PROJECT_SOURCE_DIR}/docs/incidents.md ${PROJECT_SOURCE_DIR}/docs/server.md
     DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs COMPONENT tool)
 
   find_program(REDLEASE_LOWDOWN lowdown)

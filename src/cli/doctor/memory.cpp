@@ -27,7 +27,7 @@ Verdict policy(Probe& probe) {
             "have two holders"
           : "when memory is full, the server evicts any key: an evicted lease can have two holders",
       "if this server is a cache, or its policy cannot be changed, move the leases as \"Moving to a new server\" in "
-      "redlease's docs/limits.md says. Only if you accept that all writes fail when memory is full: " +
+      "redlease's docs/server.md says. Only if you accept that all writes fail when memory is full: " +
           probe.advise_settings({"maxmemory-policy noeviction"}));
 }
 

@@ -87,7 +87,7 @@ Verdict replicas(Probe& probe) {
           probe.advise_settings({"min-replicas-to-write 1", "min-replicas-max-lag 10"}), acks));
 }
 
-// A value of a setting that endangers leases at a replica or in a failover. "Replication" in docs/limits.md lists them.
+// A value of a setting that endangers leases at a replica or in a failover. "Replication" in docs/server.md lists them.
 struct UnsafeSetting {
   std::string_view name;
   std::string_view value;

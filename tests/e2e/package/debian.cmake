@@ -31,7 +31,7 @@ foreach(package ${library} libredlease-dev redlease)
   endforeach()
 endforeach()
 foreach(file man/man1/redlease.1.gz bash-completion/completions/redlease zsh/vendor-completions/_redlease
-    doc/redlease/docs/incidents.md doc/redlease/docs/limits.md)
+    doc/redlease/docs/incidents.md doc/redlease/docs/server.md)
   if(NOT EXISTS ${root}/usr/share/${file})
     message(FATAL_ERROR "/usr/share/${file} is missing")
   endif()
