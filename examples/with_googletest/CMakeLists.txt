@@ -9,3 +9,10 @@ target_link_libraries(invoices_test PRIVATE redlease::redlease redlease::testing
 enable_testing()
 include(GoogleTest)
 gtest_discover_tests(invoices_test)
+
+add_executable(bank bank.cpp)
+target_link_libraries(bank PRIVATE redlease::redlease hiredis)
+
+add_executable(bank_test bank_test.cpp)
+target_link_libraries(bank_test PRIVATE redlease::redlease redlease::testing hiredis GTest::gtest_main)
+gtest_discover_tests(bank_test)

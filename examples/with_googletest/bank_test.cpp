@@ -1,0 +1,53 @@
+// Tests the transfer in bank.hpp against a real server, also with lost replies and lost leases.
+#include "bank.hpp"
+
+#include <gtest/gtest.h>
+
+#include <redlease/testing/fault_proxy.hpp>
+#include <redlease/testing/redis_server.hpp>
+
+struct Bank : testing::Test {
+  void SetUp() override { data.send({"HSET", "balances", "a", "100"}); }
+
+  redlease::RedisServer server;  // is declared first, so that it outlives its clients
+  const redlease::Client redis{server.url()};
+  Data data{server.url()};
+};
+
+TEST_F(Bank, MoneyMovesOnceForEachId) {
+  EXPECT_TRUE(transfer(redis, data, "t1", "a", "b", 70));
+  EXPECT_TRUE(transfer(redis, data, "t1", "a", "b", 70));
+  EXPECT_FALSE(transfer(redis, data, "t2", "a", "b", 70));
+  EXPECT_EQ(data.send({"HGET", "balances", "b"}), "70");
+}
+
+TEST_F(Bank, WriteIsRefusedAfterALoss) {
+  const auto both = redis.acquire(redlease::multi_lease("lock:a", "lock:b"));
+  const auto write = redlease::if_held(both, {{"HSET", "balances", "a", "0"}});
+  ASSERT_TRUE(redis.break_lease("lock:b").value());
+  EXPECT_THROW(data.send(write), redlease::LeaseLost);
+  EXPECT_EQ(data.send({"HGET", "balances", "a"}), "100");
+}
+
+TEST_F(Bank, WriteRunsOnceIfItsReplyIsLost) {
+  redlease::FaultProxy proxy{server.url()};
+  Data unreliable{proxy.url()};
+  unreliable.send({"PING"});  // opens the connection
+  proxy.withhold_replies();
+  const auto lease = redis.acquire("lock:a");
+  unreliable.send(redlease::if_held(lease, {{"HINCRBY", "balances", "a", "5"}}));  // times out, and is repeated
+  EXPECT_EQ(data.send({"HGET", "balances", "a"}), "105");
+}
+
+TEST_F(Bank, TransfersInOppositeDirectionsLoseNoMoney) {
+  data.send({"HSET", "balances", "b", "100"});
+  const auto repeat = [this](const std::string& from, const std::string& to, int amount) {
+    Data own{server.url()};
+    for (int i = 0; i < 20; ++i) EXPECT_TRUE(transfer(redis, own, from + std::to_string(i), from, to, amount));
+  };
+  std::thread forth{repeat, "a", "b", 3};
+  repeat("b", "a", 1);
+  forth.join();
+  EXPECT_EQ(data.send({"HGET", "balances", "a"}), "60");
+  EXPECT_EQ(data.send({"HGET", "balances", "b"}), "140");
+}
