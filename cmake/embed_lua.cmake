@@ -3,10 +3,9 @@
 # changed.
 #
 # The server gets a script exactly as it is in its file, except that a line "-- include lib/NAME.lua" is replaced by that
-# file, and that if_held.lua is minified. `cmake -Dwhole=FOLDER -P embed_lua.cmake` also writes these complete scripts
-# into a folder, for luacheck and for the mutants.
+# file, and that if_held.lua loses its comments and indentation. `cmake -Dwhole=FOLDER -P embed_lua.cmake` also writes these
+# complete scripts into a folder, for luacheck and for the mutants.
 cmake_minimum_required(VERSION 3.22...3.25)
-include(${CMAKE_CURRENT_LIST_DIR}/minify_lua.cmake)
 set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/lua)
 set(lua_header ${CMAKE_CURRENT_LIST_DIR}/../include/redlease/detail/backend/redis/lua_text.hpp)
 file(GLOB_RECURSE scripts RELATIVE ${lua_source} ${lua_source}/*.lua)
@@ -49,7 +48,8 @@ foreach(script IN LISTS scripts)
   file(READ ${lua_source}/${script} text)
   # Applications send this script with each write, and the server hashes all its text each time.
   if(script STREQUAL "if_held.lua")
-    minify_lua("${text}" text)
+    string(REGEX REPLACE " *--[^\n]*" "" text "${text}")
+    string(REGEX REPLACE "\n +" "\n" text "${text}")
   endif()
   set(literal "R\"lua(${text})lua\"")
   string(REGEX MATCHALL "-- include lib/[a-z_]+\\.lua" include_lines "${text}")

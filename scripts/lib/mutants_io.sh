@@ -69,7 +69,7 @@ run() { # DIR PROGRAM FILTER
 # A script is text inside the programs, next to its digest. Both are replaced there, so nothing is compiled.
 change_script() { # RULE SOURCE CHANGE PROGRAM
   mkdir -p "$dir/cmake" "$dir/src"
-  cp cmake/{embed,minify}_lua.cmake "$dir/cmake"
+  cp cmake/embed_lua.cmake "$dir/cmake"
   cp -r src/lua "$dir/src"
   change_line "$1" "src/$2" "$3" "$dir/src/$2" || return
   cmake -Dwhole="$dir/lua" -P "$dir/cmake/embed_lua.cmake"

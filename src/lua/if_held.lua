@@ -1,5 +1,5 @@
 -- Runs an application's commands at most once, and only if it still holds its leases. The application sends this script
--- itself, with each write. The server hashes the text of each EVAL, so cmake/minify_lua.cmake makes that text short.
+-- itself, with each write. The server hashes the text of each EVAL, so cmake/embed_lua.cmake removes the comments.
 --
 -- Redis runs one script at a time, so no lease can pass to somebody else between the comparisons and the commands.
 --
@@ -9,7 +9,7 @@
 --
 -- ARGV has the five values below, the owner token and the fence of each lease, and then each command as its number of
 -- words, followed by those words.
-local keys, args, try = KEYS, ARGV, redis.pcall  -- as locals, these get short names
+local keys, args, try = KEYS, ARGV, redis.pcall
 local window_key = keys[#keys - 1]
 local writer = args[1]        -- the Lease or guard that has built the command. Several can share an owner token
 local sequence = args[2] + 0  -- the command's number among those of its writer, from 1

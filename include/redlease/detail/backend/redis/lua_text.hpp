@@ -1341,8 +1341,196 @@ return {'written', fence, request_id}
 )lua";
 inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
 
-inline constexpr std::string_view if_held_script = R"lua(local a,b,c=KEYS,ARGV,redis.pcall local d=a[#a-1]local e=b[1]local f=b[2]+0 local g=b[3]+0 local h=b[4]local i=b[5]+0 local j=6+2*i local k=i>0 and b[6]or''local function l(m)return{err=m..', so this attempt has written nothing'}end local function n(m,o)return{err=m..' (command '..o..' has failed, and those before it have run)'}end local p,q,r,s,t,u,v,w,x,y=cmsgpack.unpack(redis.call('GET',d)or'')if p~=1 or q~=k then r,s,t,u,v,w,x,y=0,0,'',e,0,0,0,''end if u~=e then t=t..u..' '..v..' '..w..' '..x..y..'\n'v,w,x,y=0,0,0,''local z,A=t:find(e,1,true)if z then v,w,x,y,A=t:match('(%d+) (%d+) (%d+)(.-)\n()',A+1)v,w,x=v+0,w+0,x+0 t=t:sub(1,z-1)..t:sub(A)else s=s+1 end end local B,C=math.ceil(f/46),2^(f%46)local function D(E,F)return E>F and''or' '..F..'>'..E end if B>x then y,x=y..D(x+1,B),B end local G,H,I,J=' '..B local K=y:find(G..'=',1,true)if K then H,I,J=y:sub(1,K-1),y:match('=(%d+)()',K)J=y:sub(J)else for z,F,E,A in y:gmatch('() (%d+)>(%d+)()')do E,F=E+0,F+0 if E<=B and B<=F then H,I,J=y:sub(1,z-1)..D(E,B-1),0,D(B+1,F)..y:sub(A)end end end local L=I and I/C%2<1 if not L and B>w then local o=y:match('!'..b[2]..'!(%d+)')if o then return n('ERR this was sent before',o)end return{err='ALREADYDONE an earlier attempt has done this write'}end if not L or g<=r then return l('TOOOLD it is no longer known whether this was done')end I=I+C y=H..(I<2^46-1 and G..'='..I or'')..J for M=1,i do local N,O=a[2*M-1],b[2*M+5]local P=redis.call('GET',a[2*M])local Q=c('GET',N)==b[2*M+4]local R=not P or O=='none'or P:match('^v1 (%d+) %S+ %d+ ')==O if not(Q and R)then return l('LEASELOST the lease '..N..' is not held here')end end local S=redis.acl_check_cmd local T={}K=j while b[K]do local U,V,W=tonumber(b[K]),-1,b[K+1]local X,Y=not U,nil if X then U,V,Y=b[K]:match('(%d+) (%S+) (.*)')end if K>j then local Z,a1=true,true if X or not S then local b1=c('COMMAND','INFO',S and Y or W)[1]Z,U,V=b1~=false,U+0,b1 and b1[2]or V+0 if U<-V or V>0 and U~=V then return l('ERR wrong number of words for '..W)end end if S then Z,a1=pcall(S,unpack(b,K+1,K+U))end if not Z then return l('ERR unknown command '..W)end if not a1 then return l('NOPERM this user may not run this '..W)end end K=K+U+1 T[#T+1]=K end while#y>2048 do local F,c1=y:match('(%d+)%S+()')if#y<=60000 and x-F<2200 then break end y,w=y:sub(c1),math.max(w,F)end while s>200 or#t>65536 do local d1,c1=t:match(' (%d+).-\n()')t,s,r=t:sub(c1),s-1,math.max(r,d1)end if g>v then v=g end local e1=h if i>0 then local f1=c('PTTL',a[1])if type(f1)=='table'then return l('NOPERM if_held needs +get +set +pttl')end e1=math.max(f1+h,c('PTTL',a[2]))end local function g1()local h1=cmsgpack.pack(1,k,r,s,t,e,v,w,x,y)return c('SET',d,h1,'PX',e1).err end local i1=g1()if i1 and not i1:find('OOM ')then return l(i1..' (if_held runs SET, which needs +set)')end local function j1(k1,W)if type(k1)=='table'then for M=1,#k1 do k1[M]=j1(k1[M],'')end elseif type(k1)=='number'and math.abs(k1)>=2^53 then W=W:upper()if W=='HINCRBY'then k1=c('HGET',b[K+2],b[K+3])end if W:find('^[DI][EN]CRB?Y?$')then k1=c('GET',b[K+2])end if type(k1)~='string'then return{err='INEXACT this has run, but Lua has rounded its reply'}end end return k1 end local l1={}K=j for o=1,#T do if i1 and b[K+1]:upper():find('^S?PUBLISH$')then i1=g1()if i1 then return l(i1)end end local k1=c(unpack(b,K+1,T[o]-1))if type(k1)=='table'and k1.err then y=y..G..'!'..b[2]..'!'..o if g1()and i1 then return l(k1.err)end return n(k1.err,o..', '..b[K+1]..',')end l1[o]=j1(k1,b[K+1])K=T[o]end if i1 then g1()end return l1        )lua";
-inline constexpr std::string_view if_held_sha = "a7619d70f684539af0807a010d621303bc746a61";
+inline constexpr std::string_view if_held_script = R"lua(
+
+
+
+
+
+
+
+
+
+
+local keys, args, try = KEYS, ARGV, redis.pcall
+local window_key = keys[#keys - 1]
+local writer = args[1]
+local sequence = args[2] + 0
+local built_ms = args[3] + 0
+local retention_ms = args[4]
+local lease_count = args[5] + 0
+local first_command = 6 + 2 * lease_count
+local owner_token = lease_count > 0 and args[6] or ''
+
+local function refusal(reason)
+return {err = reason .. ', so this attempt has written nothing'}
+end
+
+local function failure(reason, position)
+return {err = reason .. ' (command ' .. position .. ' has failed, and those before it have run)'}
+end
+
+
+
+local version, stored_token, horizon_ms, writers, others, last_writer, last_ms, forgotten, highest, gaps =
+cmsgpack.unpack(redis.call('GET', window_key) or '')
+if version ~= 1 or stored_token ~= owner_token then
+horizon_ms, writers, others, last_writer, last_ms, forgotten, highest, gaps = 0, 0, '', writer, 0, 0, 0, ''
+end
+
+
+if last_writer ~= writer then
+others = others .. last_writer .. ' ' .. last_ms .. ' ' .. forgotten .. ' ' .. highest .. gaps .. '\n'
+last_ms, forgotten, highest, gaps = 0, 0, 0, ''
+local from, to = others:find(writer, 1, true)
+if from then
+last_ms, forgotten, highest, gaps, to = others:match('(%d+) (%d+) (%d+)(.-)\n()', to + 1)
+last_ms, forgotten, highest = last_ms + 0, forgotten + 0, highest + 0
+others = others:sub(1, from - 1) .. others:sub(to)
+else
+writers = writers + 1
+end
+end
+
+
+
+local block, own_bit = math.ceil(sequence / 46), 2 ^ (sequence % 46)
+local function gap(first, last)
+return first > last and '' or ' ' .. last .. '>' .. first
+end
+if block > highest then gaps, highest = gaps .. gap(highest + 1, block), block end
+
+
+local label, before, bitmap, after = ' ' .. block
+local at = gaps:find(label .. '=', 1, true)
+if at then
+before, bitmap, after = gaps:sub(1, at - 1), gaps:match('=(%d+)()', at)
+after = gaps:sub(after)
+else
+for from, last, first, to in gaps:gmatch('() (%d+)>(%d+)()') do
+first, last = first + 0, last + 0
+if first <= block and block <= last then
+before, bitmap, after = gaps:sub(1, from - 1) .. gap(first, block - 1), 0, gap(block + 1, last) .. gaps:sub(to)
+end
+end
+end
+
+local is_new = bitmap and bitmap / own_bit % 2 < 1
+if not is_new and block > forgotten then
+local position = gaps:match('!' .. args[2] .. '!(%d+)')
+if position then return failure('ERR this was sent before', position) end
+return {err = 'ALREADYDONE an earlier attempt has done this write'}
+end
+if not is_new or built_ms <= horizon_ms then return refusal('TOOOLD it is no longer known whether this was done') end
+
+
+bitmap = bitmap + own_bit
+gaps = before .. (bitmap < 2^46 - 1 and label .. '=' .. bitmap or '') .. after
+
+for i = 1, lease_count do
+local key, fence = keys[2 * i - 1], args[2 * i + 5]
+local meta = redis.call('GET', keys[2 * i])
+
+local has_token = try('GET', key) == args[2 * i + 4]
+
+
+local has_fence = not meta or fence == 'none' or meta:match('^v1 (%d+) %S+ %d+ ') == fence
+if not (has_token and has_fence) then return refusal('LEASELOST the lease ' .. key .. ' is not held here') end
+end
+
+
+
+
+local may_run = redis.acl_check_cmd
+local ends = {}
+at = first_command
+while args[at] do
+local count, arity, name = tonumber(args[at]), -1, args[at + 1]
+local is_in_doubt, full_name = not count, nil
+if is_in_doubt then count, arity, full_name = args[at]:match('(%d+) (%S+) (.*)') end
+if at > first_command then
+local is_known, is_allowed = true, true
+if is_in_doubt or not may_run then
+local info = try('COMMAND', 'INFO', may_run and full_name or name)[1]
+is_known, count, arity = info ~= false, count + 0, info and info[2] or arity + 0
+if count < -arity or arity > 0 and count ~= arity then
+return refusal('ERR wrong number of words for ' .. name)
+end
+end
+if may_run then is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count)) end
+if not is_known then return refusal('ERR unknown command ' .. name) end
+if not is_allowed then return refusal('NOPERM this user may not run this ' .. name) end
+end
+at = at + count + 1
+ends[#ends + 1] = at
+end
+
+
+
+while #gaps > 2048 do
+local last, rest = gaps:match('(%d+)%S+()')
+if #gaps <= 60000 and highest - last < 2200 then break end
+gaps, forgotten = gaps:sub(rest), math.max(forgotten, last)
+end
+while writers > 200 or #others > 65536 do
+local ms, rest = others:match(' (%d+).-\n()')
+others, writers, horizon_ms = others:sub(rest), writers - 1, math.max(horizon_ms, ms)
+end
+if built_ms > last_ms then last_ms = built_ms end
+
+
+
+local window_ms = retention_ms
+if lease_count > 0 then
+local remaining_ms = try('PTTL', keys[1])
+if type(remaining_ms) == 'table' then return refusal('NOPERM if_held needs +get +set +pttl') end
+window_ms = math.max(remaining_ms + retention_ms, try('PTTL', keys[2]))
+end
+local function store_window()
+local window = cmsgpack.pack(1, owner_token, horizon_ms, writers, others, writer, last_ms, forgotten, highest, gaps)
+return try('SET', window_key, window, 'PX', window_ms).err
+end
+
+
+
+local refused = store_window()
+if refused and not refused:find('OOM ') then return refusal(refused .. ' (if_held runs SET, which needs +set)') end
+
+
+local function exact(reply, name)
+if type(reply) == 'table' then
+for i = 1, #reply do reply[i] = exact(reply[i], '') end
+elseif type(reply) == 'number' and math.abs(reply) >= 2^53 then
+name = name:upper()
+if name == 'HINCRBY' then reply = try('HGET', args[at + 2], args[at + 3]) end
+if name:find('^[DI][EN]CRB?Y?$') then reply = try('GET', args[at + 2]) end
+if type(reply) ~= 'string' then return {err = 'INEXACT this has run, but Lua has rounded its reply'} end
+end
+return reply
+end
+
+local replies = {}
+at = first_command
+for position = 1, #ends do
+
+if refused and args[at + 1]:upper():find('^S?PUBLISH$') then
+refused = store_window()
+if refused then return refusal(refused) end
+end
+local reply = try(unpack(args, at + 1, ends[position] - 1))
+if type(reply) == 'table' and reply.err then
+
+gaps = gaps .. label .. '!' .. args[2] .. '!' .. position
+if store_window() and refused then return refusal(reply.err) end
+return failure(reply.err, position .. ', ' .. args[at + 1] .. ',')
+end
+replies[position] = exact(reply, args[at + 1])
+at = ends[position]
+end
+if refused then store_window() end
+return replies
+)lua";
+inline constexpr std::string_view if_held_sha = "939df0b70202d37afc021a7d493adde384beb1d2";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
