@@ -1,6 +1,6 @@
 """Measures the drivers in peers/ for scripts/bench peers. Each driver times itself: see peers/README.md.
 
-The results go into README, docs/performance.md and docs/images/peers.svg, but only if all libraries were measured.
+The results go into docs/performance.md and docs/images/peers.svg, but only if all libraries were measured.
 """
 import argparse
 import math
@@ -22,8 +22,7 @@ WITH_PAUSES, WITHOUT_PAUSES = 10_000_000, 0
 PAUSES = f"0 to {WITH_PAUSES / 1e6:g} ms"
 THREADS = 16, 64
 THREADS_NS = 500_000_000
-# Selections of the drivers, by their short names in main().
-IN_SUMMARY = "fenced", "unfenced", "try_lock", "lock"
+# A selection of the drivers, by their short names in main().
 WITH_THREADS = "fenced", "unfenced", "unawaited", "try_lock"
 
 
@@ -204,18 +203,6 @@ def tables(comparison):
         turns_table(f"{CLIENTS} clients that ask again at once", libraries, WITHOUT_PAUSES)])
 
 
-def summary(near, far):
-    """The table that README shows, and with which docs/performance.md opens."""
-    rows = []
-    for name in IN_SUMMARY:
-        library = near.libraries[name]
-        turns = library.turns[WITH_PAUSES]
-        rows.append([library.name, duration(turns.median_wait()), duration(turns.longest_wait()), number(turns.rate()),
-                     duration(library.mean_cycle()), duration(far.libraries[name].mean_cycle())])
-    return table(["library", "median wait", "longest wait", "turns a second", "free lock",
-                  f"free lock, {far.round_trip * 1e3:.1f} ms away"], rows)
-
-
 def threads_table(comparison):
     """The ratios to redis-plus-plus are computed within each round."""
     *ours, theirs = (comparison.libraries[name] for name in WITH_THREADS)
@@ -293,8 +280,6 @@ def main():
 
     replace_section("performance.md", "peers", text)
     replace_section("performance.md", "far", f"{tables(far)}\n\n{threads_table(threaded)}")
-    for page in "performance.md", "../README.md":
-        replace_section(page, "summary", summary(near, far))
     draw_picture(near)
 
 

@@ -26,7 +26,7 @@ jobs:
           build/default/tests/robustness/safety/safety_test
           build/default/tests/robustness/safety/quorum/safety_quorum_test
 
-  # The tool and the tests need Linux, so this job builds the library and runs the README's program with it.
+  # The tool and the tests need Linux, so this job builds the library and runs examples/report with it.
   macos:
     runs-on: macos-15
     timeout-minutes: 30

@@ -1,5 +1,5 @@
 # Sets the scene for the checks of vcpkg and Conan, and goes to $work. That folder then holds `redlease`, a copy of the checkout,
-# and `report`, a project with README's program. A server is running. Sourced.
+# and `report`, a project with examples/report. A server is running. Sourced.
 . scripts/lib/checks.sh
 cd "$work"
 

@@ -56,7 +56,7 @@ build_report() { # options of conan install
 
 cd report
 from_guide ini >conanfile.txt
-check "README's program builds" build_report
+check "examples/report builds" build_report
 for package in fmt hiredis OpenSSL; do
   check "the library was built with Conan's $package, not the system's" \
     grep -r --include CMakeCache.txt "^${package}_DIR:PATH=$CONAN_HOME/" "$CONAN_HOME"

@@ -57,7 +57,7 @@ links() { # regular expression
 cd report
 from_guide json >vcpkg.json
 check "make_port.cmake writes the port" make_port
-check "README's program builds for Release" build_report Release
+check "examples/report builds for Release" build_report Release
 check "it links the release build of fmt" links 'linux/lib/libfmt\.a'
 check_with_tls build/report
 

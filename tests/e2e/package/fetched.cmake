@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# Builds, installs and runs the README's program with the FetchContent block from docs/install.md. The sources of fmt and hiredis
+# Builds, installs and runs examples/report with the FetchContent block from docs/install.md. The sources of fmt and hiredis
 # come from Debian's source packages instead of their repositories. If KIND is shared, the project builds shared libraries, and
 # lets FetchContent answer find_package(hiredis).
 file(REMOVE_RECURSE ${WORK})

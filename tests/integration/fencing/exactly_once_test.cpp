@@ -1,6 +1,6 @@
-// Follows the advice of "Guarded writes" in docs/usage.md under faults: threads send each guarded increment until it
-// has a reply, while connections stall and are cut, and while a cluster moves the slot. Each must count exactly once.
-// A run lasts for 20 faults and 5,000 increments, or for as many increments as REDLEASE_INCREMENTS says.
+// Follows the advice of "Guarded writes" in docs/protecting-data.md under faults: threads send each guarded increment
+// until it has a reply, while connections stall and are cut, and while a cluster moves the slot. Each must count
+// exactly once. A run lasts for 20 faults and 5,000 increments, or for as many increments as REDLEASE_INCREMENTS says.
 #include <atomic>
 #include <cstdlib>
 #include <functional>

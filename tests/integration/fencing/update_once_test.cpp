@@ -1,5 +1,6 @@
-// Follows "Applying an update only once" in docs/errors.md. A worker's write gets no reply in an outage that outlasts
-// its lease, and another holder comes. The worker cannot tell whether its write was stored, yet it must count once.
+// Follows "Applying an update only once" in docs/protecting-data.md. A worker's write gets no reply in an outage that
+// outlasts its lease, and another holder comes. The worker cannot tell whether its write was stored, yet it must count
+// once.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -1,5 +1,5 @@
 // Tests quorums whose servers are unequally far away, so that the fastest majority can split its votes while a distant
-// server's vote is still on its way. The tests of races print the figures that docs/quorum.md quotes.
+// server's vote is still on its way. The tests of races print how often nobody wins.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>

@@ -71,7 +71,7 @@ TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
   const ReleaseOutcome released = given.release();
   const Error error = given.last_error();
   raw.config_set("min-replicas-to-write", "0");
-  // Redis 6 does not apply min-replicas-to-write to scripts, as docs/limits.md explains.
+  // Redis 6 does not apply min-replicas-to-write to scripts, as docs/server.md explains.
   if (raw.info("redis_version").starts_with("6.")) {
     EXPECT_EQ(refused.outcome(), AcquireOutcome::acquired) << describe(refused);
     EXPECT_EQ(renewed, RenewOutcome::renewed);
