@@ -799,6 +799,15 @@ early 'they open no connection while the calls have one' background/renewer_earl
   EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
 early 'they connect if the Client has no connection' background/renewer_early.ipp '/backend_.connect_early(/d' \
   $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
+over_tls=EarlyRenewalOverTls.OnlyAGuardWithAnIntervalConnectsAgain
+mutant 'early renewals: they cause no TLS handshake' backend/redis/redis_backend.ipp 's/ || !may_connect_early(request, \*node)//' \
+  tls_test $over_tls/server
+mutant 'early renewals: they cause no TLS handshake at a quorum' backend/quorum/quorum_renew.ipp \
+  's/if (may_connect_early(request, node)) //' tls_test $over_tls/quorum
+mutant 'early renewals: they start no search over TLS' backend/redis/redis_backend.ipp 's/ && may_connect_early(request, node)//' \
+  tls_test EarlyRenewalInTlsCluster.HungNodeStartsNoSearch
+mutant 'early renewals: those of an interval connect over TLS' background/renewer_requests.ipp '/request.has_interval = /d' \
+  tls_test $over_tls/server
 early 'a busy Client connects for its calls' backend/redis/redis_backend.ipp '/  acquired_at_ = /d' \
   EarlyRenewalAtServer.BusyClientOpensOnlyTheConnectionOfItsCalls
 early 'they connect ever more seldom to a server that refuses' resp/link_connect.ipp '/early_pace_.on_server_reached/d' \
@@ -820,7 +829,7 @@ early 'a timeout does not make the connection count as stalled' backend/redis/ex
   $in_outage.CallKeepsTheConnectionOnWhichAnEarlyRenewalHasTimedOut/server
 early 'they do not pile up at a hung server' backend/redis/execute.ipp 's/ && connection->silence() < timeout//' \
   $in_outage.HungServerGetsOnlyAFewOfThem/server
-early 'the failover of a hung node is found' backend/redis/redis_backend.ipp '/min_failure_to_search) router_/d' \
+early 'the failover of a hung node is found' backend/redis/redis_backend.ipp '/if (keeps_failing && /d' \
   EarlyRenewalInFailover.ReplicaOfAHungPrimaryLacksTheLease/cluster
 early 'the failover of a dead node is found' backend/redis/redis_backend.ipp '/has_started && has_failed_before/d' \
   EarlyRenewalInFailover.ReplicaOfADeadPrimaryLacksTheLease/cluster

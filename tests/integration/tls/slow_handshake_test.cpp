@@ -12,30 +12,13 @@
 #include "framework/servers/certificates.hpp"
 #include "framework/servers/test_cluster.hpp"
 #include "framework/test_kit.hpp"
+#include "proxied_server.hpp"
 
 namespace redlease::testing_support::slow_handshake {
 namespace {
 
 // TLS and the login each take one round trip, so a handshake takes 3 s.
 void slow_down_new_connections(FaultProxy& proxy) { proxy.on_new({.down = {.delay = 1'500ms}}); }
-
-// A server with TLS, behind a proxy that counts and delays its connections.
-struct ProxiedServer {
-  ProxiedServer(const TestCertificate& certificate, RedisServerOptions options)
-      : server(with_tls(certificate, std::move(options))) {}
-
-  RedisServerOptions with_tls(const TestCertificate& certificate, RedisServerOptions options) const {
-    options.config.insert(
-        options.config.end(),
-        {fmt::format("tls-port {}", port), "tls-cert-file " + certificate.cert_file,
-         "tls-key-file " + certificate.key_file, "tls-ca-cert-file " + certificate.cert_file, "tls-auth-clients no"});
-    return options;
-  }
-
-  const std::uint16_t port{free_port()};
-  FaultProxy proxy{fmt::format("rediss://127.0.0.1:{}", port)};
-  RedisServer server;
-};
 
 class SlowHandshake : public ::testing::Test {
  protected:
@@ -51,13 +34,6 @@ class SlowHandshake : public ::testing::Test {
   static bool has_run_script(const RedisServer& server) {
     return RawClient(server.unix_url()).command({"INFO", "commandstats"}).text.find("cmdstat_eval") !=
            std::string::npos;
-  }
-  static RedisServerOptions sentinel_of(std::uint16_t port) {
-    return {.config = {fmt::format("sentinel monitor mymaster 127.0.0.1 {} 9", port), "tls-replication yes"},
-            .arguments = {"--sentinel"}};
-  }
-  static std::string url_of(const ProxiedServer& sentinel) {
-    return fmt::format("rediss+sentinel://127.0.0.1:{}/mymaster", sentinel.proxy.port());
   }
 
   const TempDir dir;

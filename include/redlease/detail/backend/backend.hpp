@@ -47,8 +47,8 @@ class Backend {
   // queue. The server drops it from the queue again unless it sends another request within `lifetime`.
   virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) = 0;
   virtual Task<Renewal> renew(const RenewRequest&, const Cancellation&) = 0;
-  // Starts to connect to the key's servers, because an early renewal has found that the Client has no connection.
-  virtual void connect_early(std::string_view /*key*/) {}
+  // Starts to connect to the key's servers, because this early renewal has found that the Client has no connection.
+  virtual void connect_early(const RenewRequest&) {}
   virtual Task<Released> release(const ReleaseRequest&, const Cancellation&) = 0;
   // Returns whether a release at the key's server has recently kept its caller waiting and then failed, and the server
   // has not replied since. A lease's destructor then leaves its release to the background. Otherwise a program with

@@ -110,7 +110,7 @@ Task<Renewal> Renewer::renew_on_open_connection(const RenewRequest& request, con
   if (!renewal.lacks_connection) co_return std::move(renewal);
   renewal = co_await renew_on_call_loop(request, cancellation);
   renewal.used_regular_connection = false;
-  if (renewal.lacks_connection && !renewal.is_connecting) backend_.connect_early(request.key);
+  if (renewal.lacks_connection && !renewal.is_connecting) backend_.connect_early(request);
   co_return std::move(renewal);
 }
 

@@ -41,10 +41,13 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{
-            key_, token_, request.ttl, request.adopt, request.late_until, {}, request.beyond_meta, request.is_early},
+        request_(request),
         cancellation_(std::move(cancellation)),
-        result_(std::move(result)) {}
+        result_(std::move(result)) {
+    request_.key = key_;
+    request_.token = token_;
+    request_.on_majority = {};
+  }
 
   Task<void> run(Dispatcher&) override {
     Renewal renewal = co_await backend_.renew(request_, cancellation_);
@@ -55,7 +58,7 @@ class RenewOperation final : public Dispatcher::Operation {
  private:
   Backend& backend_;
   const std::string key_, token_;
-  const RenewRequest request_;
+  RenewRequest request_;
   const Cancellation cancellation_;
   const std::shared_ptr<Future<Renewal>> result_;
 };
@@ -168,6 +171,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   request.beyond_meta = entry.meta.exceeded_by(now + request.ttl);
   request.is_early = in_flight.is_early;
   if (request.is_early) {
+    request.has_interval = entry.plan.has_interval();
     const Renewal renewal = co_await renew_on_open_connection(request, cancellation);
     on_result(renewal);
     co_return;

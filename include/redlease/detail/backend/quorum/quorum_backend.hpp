@@ -35,7 +35,7 @@ class QuorumBackend final : public Backend {
 
   Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
   Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
-  void connect_early(std::string_view key) override;
+  void connect_early(const RenewRequest&) override;
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, InspectScope, const Cancellation&) override;
   struct Inspection {

@@ -104,8 +104,11 @@ class QuorumBackend::RenewalInFlight {
   const ServerSet& restoring_;  // the servers whose request may recreate the key
 };
 
-void QuorumBackend::connect_early(std::string_view) {
-  for (std::size_t i = 0; i < servers_.size(); ++i) (void)servers_[i].node.commands.connect_early();
+void QuorumBackend::connect_early(const RenewRequest& request) {
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    Node& node = servers_[i].node;
+    if (may_connect_early(request, node)) (void)node.commands.connect_early();
+  }
 }
 
 Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {

@@ -10,6 +10,7 @@
 
 #include "redlease/detail/backend/redis/ack_group.hpp"
 #include "redlease/detail/backend/redis/subscriber.hpp"
+#include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::inline v0::detail {
@@ -59,6 +60,12 @@ struct Node {
   // When the first of the early renewals was sent that this node has left unanswered or refused, or else max().
   Deadline failing_since{Deadline::max()};
 };
+
+// Returns whether this early renewal may cause a connection to be opened. A TLS handshake costs a server milliseconds,
+// and those of a thousand Clients would keep a restarted one loading several times as long.
+inline bool may_connect_early(const RenewRequest& request, const Node& node) noexcept {
+  return request.has_interval || node.commands.endpoint().kind != ServerConfig::Kind::tls;
+}
 
 // Chooses the node to which a command goes. The default implementations suit a single server.
 class Router {

@@ -19,7 +19,7 @@ class RedisBackend final : public Backend {
       : Backend(router->loop(), server), router_(std::move(router)), config_(router_->config()) {}
 
   Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
-  void connect_early(std::string_view key) override;
+  void connect_early(const RenewRequest&) override;
   Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
   bool has_slots() const noexcept override { return router_->has_slots(); }
   ServerId server_of(std::string_view key) override { return router_->node_for(key); }
@@ -62,7 +62,7 @@ class RedisBackend final : public Backend {
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
   Task<void> send_acquire(Attempt&, const AcquireRequest&, InDoubtRequests&, const Cancellation&);
-  void on_early_renewal(std::string_view key, const Execution&, Deadline begun, Renewal&);
+  void on_early_renewal(const RenewRequest&, const Execution&, Deadline begun, Renewal&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&);
   // Tells the observer, only once, that waiters have to poll because the server cannot notify them.

@@ -154,7 +154,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   recycle_reply(execution);
 
   if (request.is_early) {
-    on_early_renewal(request.key, execution, begun, renewal);
+    on_early_renewal(request, execution, begun, renewal);
   } else if (config_.acks > 0 && renewal.outcome == RenewOutcome::renewed) {
     // If too few replicas confirm the renewal, its outcome is `unknown`, and the lease keeps its old deadline.
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
@@ -172,7 +172,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
 }
 
 // Completes the result of an early renewal, and keeps track of how long its node has been failing.
-void RedisBackend::on_early_renewal(std::string_view key, const Execution& execution, Deadline begun,
+void RedisBackend::on_early_renewal(const RenewRequest& request, const Execution& execution, Deadline begun,
                                     Renewal& renewal) {
   renewal.lacks_connection = execution.lacks_connection;
   renewal.is_unconfirmed = config_.acks > 0;
@@ -184,17 +184,18 @@ void RedisBackend::on_early_renewal(std::string_view key, const Execution& execu
     // A busy program will soon need this connection for its calls. If the renewals opened their own at the same time, a
     // new primary would get twice as many handshakes at once.
     renewal.is_connecting = acquired_at_ > loop().cached_now() - busy_after_acquire;
-    if (renewal.is_connecting) connect_early(key);
+    if (renewal.is_connecting) connect_early(request);
     return;
   }
   renewal.used_regular_connection = node.commands.has_regular_connection();
   node.failing_since = renewal.error.code ? std::min(node.failing_since, begun) : Deadline::max();
-  if (node.failing_since <= loop().cached_now() - min_failure_to_search) router_->on_early_failure();
+  const bool keeps_failing = node.failing_since <= loop().cached_now() - min_failure_to_search;
+  if (keeps_failing && may_connect_early(request, node)) router_->on_early_failure();
 }
 
-void RedisBackend::connect_early(std::string_view key) {
-  Node* const node = router_->node_for(key);
-  if (node == nullptr) return;
+void RedisBackend::connect_early(const RenewRequest& request) {
+  Node* const node = router_->node_for(request.key);
+  if (node == nullptr || !may_connect_early(request, *node)) return;
   const bool has_failed_before = static_cast<bool>(node->commands.last_error().code);
   const bool has_started = node->commands.connect_early();
   if (has_started && has_failed_before) router_->on_early_failure();

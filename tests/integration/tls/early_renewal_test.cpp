@@ -1,0 +1,111 @@
+// Tests that early renewals cause no TLS handshake, unless the guard has a renew_interval. After a restart, the
+// handshakes of a large fleet would slow down the server's loading.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <deque>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "framework/servers/certificates.hpp"
+#include "framework/servers/raw_client.hpp"
+#include "framework/servers/test_cluster.hpp"
+#include "framework/test_kit.hpp"
+#include "proxied_server.hpp"
+#include "redlease/redlease.hpp"
+
+namespace redlease::testing_support::early_renewal {
+namespace {
+
+using namespace std::chrono_literals;
+
+// No regular renewal is due during a test.
+const LeaseOptions plain{.ttl = 1h, .wait = 30s};
+const LeaseOptions frequent{.ttl = 1h, .wait = 30s, .renew_interval = 500ms};
+
+struct WithCertificate {
+  Client client_of(const std::string& url) const {
+    return Client(url, {.quarantine = 0ms, .tls = {.ca_file = certificate.cert_file}});
+  }
+  static void await_renewal(const LeaseGuard& guard) {
+    const Deadline before = guard.deadline();
+    ASSERT_TRUE(eventually([&] { return guard.deadline() > before; }, 30s));
+  }
+
+  const TempDir dir;
+  const TestCertificate certificate{dir.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"}};
+};
+
+struct EarlyRenewalOverTls : ::testing::TestWithParam<std::string>, WithCertificate {
+  void SetUp() override {
+    if (GetParam() == "cluster") {
+      cluster.emplace(1, /*replicas=*/false, &certificate, std::vector<std::string>{"cluster-announce-ip 127.0.0.1"});
+      primaries.push_back(&cluster->node(0));
+      url = fmt::format("rediss+cluster://127.0.0.1:{}", cluster->port(0));
+    } else if (GetParam() == "sentinel") {
+      start_primary();
+      url = url_of(servers.emplace_back(certificate, sentinel_of(servers.front().port)));
+    } else if (GetParam() == "quorum") {
+      url = fmt::format("quorum:{},{},{}", start_primary(), start_primary(), start_primary());
+    } else {
+      url = start_primary();
+    }
+  }
+  std::string start_primary() {
+    ProxiedServer& started = servers.emplace_back(certificate, RedisServerOptions{});
+    primaries.push_back(&started.server);
+    return fmt::format("rediss://127.0.0.1:{}", started.port);
+  }
+  void disconnect_and_flush() const {
+    for (const RedisServer* const primary : primaries)
+      RawClient(primary->unix_url()).command({"CLIENT", "KILL", "TYPE", "normal"});
+    for (const RedisServer* const primary : primaries) RawClient(primary->unix_url()).flushall();
+  }
+
+  std::deque<ProxiedServer> servers;
+  std::optional<TestCluster> cluster;
+  std::vector<const RedisServer*> primaries;
+  std::string url;
+};
+INSTANTIATE_TEST_SUITE_P(, EarlyRenewalOverTls, ::testing::Values("server", "sentinel", "cluster", "quorum"),
+                         [](const auto& topology) { return topology.param; });
+
+TEST_P(EarlyRenewalOverTls, OnlyAGuardWithAnIntervalConnectsAgain) {
+  const Client client = client_of(url);
+  const LeaseGuard guard = client.acquire("job", plain);
+  const LeaseGuard with_interval = client_of(url).acquire("other", frequent);
+  await_renewal(guard);
+  await_renewal(with_interval);
+
+  disconnect_and_flush();
+  EXPECT_TRUE(eventually([&] { return !with_interval.held(); }, 30s));
+  std::this_thread::sleep_for(1500ms);
+  EXPECT_TRUE(guard.held()) << "it has connected, and so has seen the loss";
+
+  // The connection that a call opens is used.
+  const auto notices_after_a_call = [&] { return client.ping().has_value() && !guard.held(); };
+  EXPECT_TRUE(eventually(notices_after_a_call, 30s));
+}
+
+struct EarlyRenewalInTlsCluster : ::testing::Test, WithCertificate {};
+
+TEST_F(EarlyRenewalInTlsCluster, HungNodeStartsNoSearch) {
+  TestCluster cluster(2, /*replicas=*/false, &certificate,
+                      {"cluster-announce-ip 127.0.0.1", "cluster-node-timeout 60000"});
+  const Client client = client_of(fmt::format("rediss+cluster://127.0.0.1:{}", cluster.port(0)));
+  const LeaseGuard guard = client.acquire(cluster.key_at(0), plain);
+  await_renewal(guard);
+  RawClient other_node(cluster.node(1).unix_url());
+  const std::string before = other_node.info("total_connections_received");
+
+  cluster.node(0).pause();
+  std::this_thread::sleep_for(6s);
+  EXPECT_EQ(other_node.info("total_connections_received"), before);
+  cluster.node(0).resume();
+}
+
+}  // namespace
+}  // namespace redlease::testing_support::early_renewal
