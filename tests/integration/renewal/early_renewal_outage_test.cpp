@@ -106,15 +106,22 @@ TEST_P(EarlyRenewalInOutage, LoadingServerGetsFewConnections) {
   }
 }
 
-using EarlyRenewalInFailover = EachBackend;
+struct EarlyRenewalInFailover : EachBackend {
+  // Acquires the lease "job" while the replica is cut off, and lets its early renewals begin.
+  LeaseGuard acquire_unreplicated() {
+    sim::block(servers.primary(shard).host(), replica.host());
+    LeaseGuard guard = client.acquire("job", plain);
+    sleep_for(2s);
+    return guard;
+  }
+
+  const std::size_t shard = servers.shard_of("job");
+  sim::Node& replica = *servers.replicas(shard).front();
+};
 INSTANTIATE_TEST_SUITE_P(, EarlyRenewalInFailover, ::testing::Values("sentinel", "cluster"), backend_name);
 
 TEST_P(EarlyRenewalInFailover, ReplicaOfAHungPrimaryLacksTheLease) {
-  const std::size_t shard = servers.shard_of("job");
-  sim::Node& replica = *servers.replicas(shard).front();
-  sim::block(servers.primary(shard).host(), replica.host());
-  const auto guard = client.acquire("job", plain);
-  sleep_for(2s);
+  const auto guard = acquire_unreplicated();
   servers.primary(shard).host().pause();
   sleep_for(20s);
   servers.promote(replica);
@@ -123,11 +130,7 @@ TEST_P(EarlyRenewalInFailover, ReplicaOfAHungPrimaryLacksTheLease) {
 }
 
 TEST_P(EarlyRenewalInFailover, ReplicaOfADeadPrimaryLacksTheLease) {
-  const std::size_t shard = servers.shard_of("job");
-  sim::Node& replica = *servers.replicas(shard).front();
-  sim::block(servers.primary(shard).host(), replica.host());
-  const auto guard = client.acquire("job", plain);
-  sleep_for(2s);
+  const auto guard = acquire_unreplicated();
   const std::uint64_t before = connections_to(servers);
   servers.primary(shard).kill();
   sleep_for(30s);
@@ -143,7 +146,7 @@ TEST_P(EarlyRenewalInFailover, BreakIsNoticedWhileTheReplicasConfirmNothing) {
   const auto guard = acked.acquire("job", {.ttl = 30s, .op_timeout = 5s, .renew_interval = 100ms});
   sleep_for(25s);
   EXPECT_GT(guard.deadline(), LeaseClock::now() + 18s);
-  servers.replicas(servers.shard_of("job")).front()->host().pause();
+  replica.host().pause();
   const Deadline confirmed = guard.deadline();
   sleep_for(std::chrono::floor<Millis>(confirmed - 18s - LeaseClock::now()));
   EXPECT_EQ(guard.deadline(), confirmed);
