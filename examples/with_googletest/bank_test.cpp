@@ -10,7 +10,7 @@ struct Bank : testing::Test {
   void SetUp() override { data.send({"HSET", "balances", "a", "100"}); }
 
   redlease::RedisServer server;  // is declared first, so that it outlives its clients
-  const redlease::Client redis{server.url()};
+  const redlease::Client redis{server.url(), {.call_timeout = 10s}};
   Data data{server.url()};
 };
 
@@ -22,7 +22,7 @@ TEST_F(Bank, MoneyMovesOnceForEachId) {
 }
 
 TEST_F(Bank, WriteIsRefusedAfterALoss) {
-  const auto both = redis.acquire(redlease::multi_lease("lock:a", "lock:b"));
+  const auto both = redis.acquire(redlease::multi_lease("lock:a", "lock:b"), {.wait = 10s});
   const auto write = redlease::if_held(both, {{"HSET", "balances", "a", "0"}});
   ASSERT_TRUE(redis.break_lease("lock:b").value());
   EXPECT_THROW(data.send(write), redlease::LeaseLost);
@@ -34,7 +34,7 @@ TEST_F(Bank, WriteRunsOnceIfItsReplyIsLost) {
   Data unreliable{proxy.url()};
   unreliable.send({"PING"});  // opens the connection
   proxy.withhold_replies();
-  const auto lease = redis.acquire("lock:a");
+  const auto lease = redis.acquire("lock:a", {.wait = 10s});
   unreliable.send(redlease::if_held(lease, {{"HINCRBY", "balances", "a", "5"}}));  // times out, and is repeated
   EXPECT_EQ(data.send({"HGET", "balances", "a"}), "105");
 }
