@@ -144,6 +144,8 @@ TEST_F(StoredValues, WaiterInTheQueueGetsTheLease) {
   raw.command({"ZADD", "job:{job}lease:queue", "1700000000733204",
                "v1 " + other_token + " 60000 120000 0 fc11c5143fb633a8.1 web-2:77 second"});
   raw.command({"HSET", "job:{job}lease:seen", other_token, "4102444800000"});
+  RawClient listener{server.url()};
+  listener.command({"SUBSCRIBE", "redlease:notify:fc11c5143fb633a8.1"});
 
   const LeaseInfo info = client.inspect("job").value();
   ASSERT_EQ(info.waiting.size(), 1U);
@@ -151,8 +153,9 @@ TEST_F(StoredValues, WaiterInTheQueueGetsTheLease) {
   EXPECT_EQ(info.waiting[0].label, "second");
 
   EXPECT_EQ(client.adopt("job", OwnerToken(token), one_try).release(), ReleaseOutcome::released);
-  EXPECT_EQ(raw.get("job"), other_token);
-  EXPECT_EQ(client.inspect("job").value().fence, next_fence);
+  EXPECT_EQ(listener.receive(20s).elements.at(0).text, "message");
+  const std::string meta = raw.get("job:{job}lease:meta").value();
+  EXPECT_TRUE(meta.starts_with("v1 4301725158604801 " + other_token)) << meta;
 }
 
 TEST_F(StoredValues, RecordOfAFailedRunCountsAsAnAttempt) {
