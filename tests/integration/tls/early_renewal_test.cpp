@@ -77,7 +77,8 @@ TEST_P(EarlyRenewalOverTls, OnlyAGuardWithAnIntervalConnectsAgain) {
   const Client client = client_of(url);
   const LeaseGuard guard = client.acquire("job", plain);
   const LeaseGuard with_interval = client_of(url).acquire("other", frequent);
-  await_renewal(guard);
+  // If a quorum's grant was partial, the first renewals are regular ones, which restore the key.
+  for (int i = 0; i < 4; ++i) await_renewal(guard);
   await_renewal(with_interval);
 
   disconnect_and_flush();
