@@ -129,7 +129,7 @@ class OlderRelease : public ::testing::Test {
 TEST_F(OlderRelease, GuardedWritesOfBothVersionsTakeTurns) {
   RawClient data(server.url());
   for (int round = 0; round < 2; ++round) {
-    Lease lease = client.acquire<Lease>("job", one_try);
+    auto lease = client.acquire<Lease>("job", one_try);
     const auto write = if_held(lease, {{"INCR", "count"}});
     EXPECT_EQ(data.command({write.begin(), write.end()}).kind, RawReply::Kind::array);
     EXPECT_FALSE(old.increments_if_held());

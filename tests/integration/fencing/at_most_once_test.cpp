@@ -58,7 +58,7 @@ TEST_F(AtMostOnce, RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten) {
 }
 
 TEST_F(AtMostOnce, GuardGoesOnWithTheNumbersOfItsLease) {
-  Lease lease = client.acquire<Lease>("lock", patient);
+  auto lease = client.acquire<Lease>("lock", patient);
   const auto write = increment(lease);
   EXPECT_EQ(send(write), "ran");
   const LeaseGuard guard(client, std::move(lease));
@@ -74,7 +74,7 @@ TEST_F(AtMostOnce, LeaseInMemoryHasAWindowToo) {
 }
 
 TEST_F(AtMostOnce, CommandsRunInAnyOrderWhoeverSharesTheToken) {
-  const Lease first = client.acquire<Lease>("lock", patient);
+  const auto first = client.acquire<Lease>("lock", patient);
   const Lease second = adopt(first);
   std::vector<GuardedCommand> commands;
   commands.reserve(300);
@@ -159,7 +159,7 @@ TEST_F(AtMostOnceWithGaps, OldOnesAreDroppedOnlyIfThereAreMany) {
 }
 
 TEST_F(AtMostOnce, ForgottenAdopterRepeatsNothingButGoesOnWriting) {
-  const Lease lease = client.acquire<Lease>("lock", patient);
+  const auto lease = client.acquire<Lease>("lock", patient);
   const auto write = increment(lease);
   EXPECT_EQ(send(write), "ran");
   for (int i = 1; i <= 300; ++i) {
@@ -178,7 +178,7 @@ TEST_F(AtMostOnce, RenewalsExtendTheWindow) {
   const Client forgetful(server.unix_url(), {.fence_retention = 1s});
   for (const LeaseOptions& options : {LeaseOptions{.op_timeout = 5s}, LeaseOptions{.op_timeout = 5s, .fenced = false},
                                       LeaseOptions{.op_timeout = 5s, .min_hold = 1ms}}) {
-    Lease lease = forgetful.acquire<Lease>("lock", options);
+    auto lease = forgetful.acquire<Lease>("lock", options);
     Lease adopted = forgetful.adopt("lock", lease.token(), options);
     ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
     ASSERT_EQ(send(increment(adopted)), "ran");
@@ -190,14 +190,14 @@ TEST_F(AtMostOnce, RenewalsExtendTheWindow) {
 }
 
 TEST_F(AtMostOnce, WindowOfALeaseWithoutAFenceOutlastsIt) {
-  const Lease lease = client.acquire<Lease>("lock", {.ttl = 1h, .op_timeout = 10s, .fenced = false});
+  const auto lease = client.acquire<Lease>("lock", {.ttl = 1h, .op_timeout = 10s, .fenced = false});
   ASSERT_EQ(send(increment(lease)), "ran");
   EXPECT_GT(data.pttl(window), data.pttl("lock"));
 }
 
 TEST_F(AtMostOnce, WindowLastsUntilTheRenewerExtendsItWhoeverHasWritten) {
   const Client forgetful(server.unix_url(), {.fence_retention = 1s});
-  const Lease lease = client.acquire<Lease>("lock", patient);
+  const auto lease = client.acquire<Lease>("lock", patient);
   Lease adopted = forgetful.adopt("lock", lease.token(), patient);
   ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
   ASSERT_EQ(send(increment(adopted)), "ran");
@@ -208,7 +208,7 @@ TEST_F(AtMostOnce, WindowLastsUntilTheRenewerExtendsItWhoeverHasWritten) {
 TEST_F(AtMostOnce, FailureIsRecordedAfterAFlushOrASwap) {
   for (const std::vector<std::string>& command :
        {std::vector<std::string>{"FLUSHDB"}, {"FLUSHALL"}, {"SWAPDB", "0", "1"}}) {
-    const Lease lease = client.acquire<Lease>("lock", patient);
+    const auto lease = client.acquire<Lease>("lock", patient);
     const auto write = if_held(lease, {command, {"INCR", "count"}, {"LPOP", "count"}});
     EXPECT_EQ(send(write), "WRONGTYPE");
     EXPECT_TRUE(contains(data.command({write.begin(), write.end()}).text, "command 3 has failed"));

@@ -43,7 +43,7 @@ INSTANTIATE_TEST_SUITE_P(, BreakFaults, ::testing::Values(1, 3));
 TEST_P(BreakFaults, BreakThatHasTimedOutDoesNotRunLater) {
   const Client hasty = client_of(proxies, 500ms);
   ASSERT_TRUE(eventually([&] { return hasty.break_lease("lock").has_value(); }, 20s));  // so the script is cached
-  const Lease lease = client_of(servers).acquire<Lease>("lock", patient);
+  const auto lease = client_of(servers).acquire<Lease>("lock", patient);
   for (FaultProxy& proxy : proxies) proxy.stall();
   ASSERT_FALSE(hasty.break_lease("lock").has_value());
   for (FaultProxy& proxy : proxies) proxy.heal();
@@ -54,7 +54,7 @@ TEST_P(BreakFaults, BreakThatHasTimedOutDoesNotRunLater) {
 
 TEST_P(BreakFaults, FullServersRecordABreak) {
   const Client client = client_of(servers);
-  Lease lease = client.acquire<Lease>("lock", patient);
+  auto lease = client.acquire<Lease>("lock", patient);
   at_each({"CONFIG", "SET", "maxmemory", "1"});
   ASSERT_TRUE(client.break_lease("lock").value());
   at_each({"CONFIG", "SET", "maxmemory", "0"});

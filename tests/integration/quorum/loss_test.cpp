@@ -103,7 +103,7 @@ TEST_P(QuorumWithMinorityDown, ReleaseSucceedsIfOnlyTheSlowestServerHasTheKey) {
 }
 
 TEST_P(QuorumWithMinorityDown, AdoptedLeaseIsFoundLost) {
-  Lease lease = other.acquire<Lease>("job");
+  auto lease = other.acquire<Lease>("job");
   delete_keys();
   EXPECT_EQ(client.adopt("job", lease.token()).renew(), RenewOutcome::lost);
 }
@@ -151,7 +151,7 @@ struct QuorumLateRenewal : ::testing::Test, ProxiedQuorum {
 
 // A server remembers only the token that was revoked last, so the former holder's release replaces that of the guard.
 TEST_F(QuorumLateRenewal, ReleasedLeaseStaysFreeAfterTheReleaseOfAFormerHolder) {
-  Lease former = other.acquire<Lease>("job");
+  auto former = other.acquire<Lease>("job");
   ASSERT_EQ(former.renew(), RenewOutcome::renewed);
   ASSERT_TRUE(other.break_lease("job").value());
   release_ahead_of_renewal(5s);
