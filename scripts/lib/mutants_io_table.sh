@@ -117,7 +117,7 @@ script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_tt
 mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/if (!granted.handed_over) lease.meta/lease.meta/' \
   leases_virtual_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
 mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
-  waiting_virtual_test PausedWaiter.LongTtlDoesNotBlockTheName/server
+  waiting_virtual_test PausedWaiter.LongTtlIsClaimedAfterAQuickHandOver/server
 mutant 'a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d' \
   guards_virtual_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
@@ -845,7 +845,7 @@ early 'a regular renewal replaces a provisional connection' resp/link_connect.ip
   EarlyRenewalBehindOneName.RegularRenewalLeavesTheConnectionThatAnEarlyOneHasOpened
 early 'a regular renewal does not wait out a recovering server' backend/redis/execute.ipp \
   's/command_.priority == Link::Priority::renewal || !is_recovering/!is_recovering/' \
-  EarlyRenewalBehindOneName.RegularRenewalDoesNotWaitOutALoadingServer
+  EarlyRenewalBehindOneName.RegularRenewalLeavesAServerThatHasJustBegunToLoad
 early 'at a quorum, they postpone no renewal while a server is missing' backend/quorum/quorum_renew.ipp \
   's/servers_.count_links(&Link::has_regular_connection) == servers_.size()/true/' EarlyRenewalAtQuorum.ServerThatComesBackGetsTheLeaseAgain
 
@@ -863,7 +863,8 @@ frozen 'a quick hand-over reserves nothing' lua/lib/hand_over.lua 's/return math
   OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
 frozen 'a fence ahead of the clock is not recent' lua/lib/hand_over.lua 's/math.abs//' FenceAheadOfTheClockIsNoSignOfAShortHold
 frozen 'the hold of the released share counts' lua/lib/admit.lua 's/own_fence or //' HoldOfThePermitThatIsReleasedCounts
-frozen 'a waiter learns that it has missed its reservation' lease/wait.ipp 's/plan.on_reservation(at)/plan.on_hint(at)/' DistantWaiterDoesNotStarve
+frozen 'a waiter learns that it has missed its reservation' lease/wait.ipp 's/plan.on_reservation(at)/plan.on_hint(at)/' \
+  WaiterGetsMoreTimeAfterTwoMissedReservations
 frozen 'a stop during the claim withdraws it' lease/wait.ipp 's/had_place = .*/had_place = false;/' StopDuringTheClaimIsAnOrdinaryCancellation
 
 # --- Overload and sick connections ---

@@ -1,6 +1,7 @@
 // Tests early renewals in outages. They must show soon that a server has come back without the lease, and must not make
 // the outage worse.
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "framework/sim/kernel/network.hpp"
@@ -260,6 +261,16 @@ TEST_F(EarlyRenewalBehindOneName, RegularRenewalDoesNotWaitOutALoadingServer) {
   sleep_for(5s);
   turn_to_next();
   expect_told_within(6'600ms, guard);
+}
+
+// A call would wait out the first seconds of the loading.
+TEST_F(EarlyRenewalBehindOneName, RegularRenewalLeavesAServerThatHasJustBegunToLoad) {
+  const auto metrics = std::make_shared<Metrics>();
+  const auto guard = Client("redis://primary.test", {.observer = metrics}).acquire("job", {.ttl = 9s});
+  former.restart(sim::Node::Data::kept, 1min);
+  ASSERT_TRUE(eventually([&] { return metrics->snapshot().renew_failed > 0; }, 4s));
+  turn_to_next();
+  expect_told_within(2s, guard);
 }
 
 TEST_F(EarlyRenewalBehindOneName, GuardWithAnIntervalLeavesOnceTheFormerPrimaryHasLoaded) {

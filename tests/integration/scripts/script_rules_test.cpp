@@ -201,6 +201,7 @@ TEST_F(ScriptRules, UnannouncedTurnReportsItsReservationTime) {
   constexpr std::string_view opening = "[busy, [held, ";
   ASSERT_TRUE(busy.starts_with(opening)) << busy;
   EXPECT_LE(std::stoi(busy.substr(opening.size())), 10'000);
+  EXPECT_GT(std::stoi(busy.substr(opening.size())), 1'500) << "a waiter that was not told needs time to ask";
   EXPECT_LE(raw.pttl(key), 10'000);
 }
 

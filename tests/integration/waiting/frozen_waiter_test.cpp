@@ -161,6 +161,25 @@ TEST_F(FrozenWaiter, StopDuringTheClaimIsAnOrdinaryCancellation) {
 }
 
 // The message and the claim together take longer than a reservation lasts.
+TEST_F(FrozenWaiter, WaiterGetsMoreTimeAfterTwoMissedReservations) {
+  std::optional<LeaseGuard> holder{client.acquire(key)};
+  const std::jthread waiter = spawn_waiter(exclusive(), wait_options(30s, 10min));
+  const auto hand_over_while_frozen = [&] {
+    sleep_for(1s);
+    process.pause();
+    holder.reset();
+    return client.inspect(key).value().remaining;
+  };
+  for (int missed = 0; missed < 2; ++missed) {
+    EXPECT_LE(hand_over_while_frozen(), 1'500ms);
+    sleep_for(2s);
+    holder.emplace(client.acquire(key));
+    process.resume();
+  }
+  EXPECT_GT(hand_over_while_frozen(), 5s);
+  process.resume();
+}
+
 TEST_F(FrozenWaiter, DistantWaiterDoesNotStarve) {
   work_time = 10s;
   const WorkerThreads rivals(2, [&](int) { (void)take_turn(client, wait_options(30s, 10min)); });

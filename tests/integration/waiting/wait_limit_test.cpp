@@ -106,6 +106,18 @@ struct PausedWaiter : EachBackend {
 };
 INSTANTIATE_TEST_SUITE_P(, PausedWaiter, ::testing::Values("server", "sentinel", "cluster"), backend_name);
 
+TEST_P(PausedWaiter, LongTtlIsClaimedAfterAQuickHandOver) {
+  LeaseGuard holder{other, "job"};
+  const std::jthread waiter = process.spawn([&] {
+    const Client own(url);
+    const LeaseGuard guard = own.acquire("job", {.ttl = 10min, .wait = 1min});
+    EXPECT_GT(own.inspect("job").value().remaining, 9min);
+  });
+  sleep_for(50ms);
+  EXPECT_EQ(info("job").waiters, 1U);
+  holder.release();
+}
+
 TEST_P(PausedWaiter, LongTtlDoesNotBlockTheName) {
   const Target<Guard> name = "job";
   const Target<Guard> permit = semaphore("job", {.limit = 1});
@@ -119,7 +131,8 @@ TEST_P(PausedWaiter, LongTtlDoesNotBlockTheName) {
       EXPECT_GT(own.inspect("job").value().remaining, 9min) << "it claims its whole ttl when it is told";
       guard.cancel();
     });
-    sleep_for(1s);
+    sleep_for(50ms);  // After a longer hold, a waiter with any ttl would get only a reservation.
+    EXPECT_EQ(info("job").waiters, 1U);
     process.pause();
     holder.release();
     const auto next = client.try_acquire("job", {.wait = 8s});
