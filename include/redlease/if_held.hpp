@@ -64,7 +64,7 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
 /// The commands run at most once, however often the result is sent. So if it gets no reply, send it again until it gets
 /// one. If an earlier attempt has run them, the reply is an error that begins with `ALREADYDONE`, even after the lease
 /// has ended, unless a later holder has written since. To run the commands again, call this function again. "Guarded
-/// writes" in docs/protecting-data.md lists all replies, and the permissions that your client's user needs.
+/// writes" in docs/protecting-data.md lists all replies, and docs/acl.md the permissions that your client needs.
 ///
 /// If a command is unknown or has the wrong number of words, none runs. From Redis 7 on, that holds for a forbidden
 /// command too. If a command fails while it runs, the reply is its error, with its position. Those before it have run,
