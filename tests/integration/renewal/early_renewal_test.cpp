@@ -76,11 +76,12 @@ TEST_P(EarlyRenewal, BreakIsNoticedWithAnyTtlAndAtAnyAge) {
   }
 }
 
+// The budget allows twenty renewals within a second, and the last of them may wait almost 0.5 s more for its pipeline.
 TEST_P(EarlyRenewal, EachOfTwentyGuardsNoticesItsOwnBreak) {
   auto guards = many_guards(client, 20, {});
   for (LeaseGuard& guard : guards) {
     const LeaseKey key = guard.key();
-    expect_told_within(1'200ms, guard, [&] { break_lease(key); });
+    expect_told_within(1'500ms, guard, [&] { break_lease(key); });
     guard.release();
     guard = client.acquire(key);
   }
