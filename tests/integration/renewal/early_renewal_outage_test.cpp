@@ -132,6 +132,7 @@ TEST_P(EarlyRenewalInFailover, ReplicaOfAHungPrimaryLacksTheLease) {
 
 TEST_P(EarlyRenewalInFailover, ReplicaOfADeadPrimaryLacksTheLease) {
   const auto guard = acquire_unreplicated();
+  sleep_for(1s);  // Shortly after an acquire, the Client would look for a failover on behalf of its calls too.
   const std::uint64_t before = connections_to(servers);
   servers.primary(shard).kill();
   sleep_for(30s);
