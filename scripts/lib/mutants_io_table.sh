@@ -936,7 +936,7 @@ mutant 'a server that lacks the key no longer counts as confirmed' backend/quoru
   's/if (!Ballot::is_failure(vote))/if (vote == Ballot::Vote::yes)/' \
   quorum_virtual_test QuorumWithMinorityDown.KeyThatOneServerHasLostIsRestored/3
 mutant 'a server whose reply is not read no longer counts as confirmed' backend/quorum/quorum_grants.ipp 's/confirmed = servers;/confirmed |= servers;/' \
-  quorum_virtual_test QuorumRepairByHand.OneRenewalRestoresTheKeyAtAnyServer
+  quorum_virtual_test QuorumLateRenewal.KeyIsRestoredAtAServerWhoseRepliesAreLost
 mutant 'a second request restores a key that a confirmed server has lost' backend/quorum/quorum_renew.ipp \
   's/std::max(fence, to_fence(other_fence))/to_fence(other_fence)/' \
   quorum_virtual_test QuorumRepairByHand.OneRenewalRestoresTheKeyAtAnyServer
@@ -1153,7 +1153,7 @@ mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutc
 
 # --- Deadlines, which the simulation compares with the servers' expiries ---
 mutant 'a renewal does not count from its reply' plan/renewal_plan.ipp \
-  's/min(deadline_after(counted_from, term_)/min(deadline_after(now, term_)/' simulate ci
+  's/^  extend(counted_from);/  extend(now);/' simulate ci 2
 mutant 'a published grant does not count from its arrival' plan/wait_plan.ipp 's/return from;/return now;/' simulate single
 
 # --- Former bugs, which random seeds of the simulation must find ---

@@ -133,8 +133,10 @@ TEST_F(ReplacedNodes, IdleConnectionToANodeThatHasLeftIsGivenUp) {
 }
 
 // The URL leads nowhere, so the Client can recognize its cluster only by the IDs that it has learned along the way.
+// Early renewals would learn them too, so the guard of a second Client has none.
 TEST_F(ReplacedNodes, NewNodeIdsAreLearned) {
   const LeaseGuard guard(client, key);
+  const LeaseGuard seldom_renewed(Client(url), fmt::format("{{{}}}:2", key), {.renew_interval = 10s});
   ASSERT_TRUE(renewed_again(guard));
   sim::dns("cluster.test").ip.clear();
   replace(0);
@@ -143,6 +145,7 @@ TEST_F(ReplacedNodes, NewNodeIdsAreLearned) {
   std::this_thread::sleep_for(1s);
   replace(2);
   replace(0);
+  EXPECT_TRUE(renewed_again(seldom_renewed));
   EXPECT_TRUE(renewed_again(guard));
 }
 

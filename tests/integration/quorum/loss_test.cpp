@@ -196,6 +196,17 @@ TEST_F(QuorumLateRenewal, RestoredKeyDoesNotConfirmTheLease) {
   EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::gone; }, 1s));
 }
 
+// No reply tells the Client that the key is gone, so the renewals themselves must restore it.
+TEST_F(QuorumLateRenewal, KeyIsRestoredAtAServerWhoseRepliesAreLost) {
+  const LeaseGuard guard(client, "job", {.ttl = 30s, .op_timeout = 5s, .renew_interval = 100ms});
+  sleep_for(250ms);
+  proxies[2].withhold_replies();
+  sleep_for(250ms);
+  raw(2).del("job");
+  sleep_for(250ms);
+  EXPECT_EQ(servers.holding("job", guard.token().str()), 3U);
+}
+
 // A Lease's renewal returns before the slowest server has replied.
 struct QuorumRepairByHand : QuorumLateRenewal {
   void SetUp() override {

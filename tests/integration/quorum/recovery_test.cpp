@@ -39,12 +39,13 @@ QuorumServers servers_with_own_clocks() {
   return QuorumServers(3);
 }
 
+// The pause puts the slow Client's estimate of the servers' clocks ahead. A ping would correct that again.
 TEST(QuorumFence, FenceGrowsAfterDataLossDespiteSlowConnect) {
   QuorumServers servers(3);
   for (const char* pause : {"5", "30", "80", "80", "300"}) {
     Client slow(servers.url(), without_quarantine()), fast(servers.url(), without_quarantine());
     send_to_all(servers, {"CLIENT", "PAUSE", pause});
-    EXPECT_TRUE(eventually([&] { return slow.ping().has_value(); }));
+    EXPECT_TRUE(eventually([&] { return slow.inspect("job").has_value(); }));
     const FencingToken first = next_fence(slow);
     send_to_all(servers, {"FLUSHALL"});
     EXPECT_GT(next_fence(fast), first) << "after a pause of " << pause << " ms";

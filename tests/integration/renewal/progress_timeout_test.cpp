@@ -144,12 +144,16 @@ TEST_F(ProgressAtServer, MaxHoldEndsWorkThatReportsAndTheTimeoutWorkThatHangs) {
 }
 
 // While the Renewer withholds a renewal, it looks for new reports every twentieth of the ttl, here every 30 s. A report
-// must count even if its timeout of 10 s has run out again by the next look.
+// must count even if its timeout of 10 s has run out again by the next look. Early renewals would see it in time, so
+// half of the guards have none.
 TEST_F(ProgressAtServer, NoReportIsOverlookedHoweverShortTheTimeout) {
   std::vector<LeaseGuard> guards;
-  guards.reserve(20);
-  for (int i = 0; i < 20; ++i)
-    guards.push_back(client.acquire(std::to_string(i), {.ttl = 10min, .progress_timeout = 10s}));
+  guards.reserve(40);
+  for (int i = 0; i < 40; ++i) {
+    LeaseOptions options{.ttl = 10min, .progress_timeout = 10s};
+    if (i % 2 == 0) options.renew_interval = 200s;
+    guards.push_back(client.acquire(std::to_string(i), options));
+  }
   for (int report = 0; report < 30; ++report) {
     sleep_for(2min);
     for (const LeaseGuard& guard : guards) guard.report_progress();
