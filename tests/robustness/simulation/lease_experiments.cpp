@@ -17,7 +17,7 @@ struct LongHold {
   void wait_for_release() const {
     LeaseGuard before(other, call.key, options);
     const std::jthread ending([&] {
-      sleep_for(300ms);
+      sleep_for(one_in(2) ? 60ms : 300ms);  // A quick hand-over grants the lease, and a later one only reserves it.
       (void)before.release();
     });
     keep(wait());
@@ -141,7 +141,8 @@ void broken_lease(const Experiment& experiment) {
   std::deque<LeaseGuard> guards;
   for (auto count = 1 + dice().one_of(20); count > 0; --count) {
     const Call call = experiment.begin(experiment.new_name(dice().one_of(experiment.world.servers.shards())));
-    guards.emplace_back(experiment.client, call.key, LeaseOptions{.ttl = millis_between(1s, 3s)});
+    // From about 5 s on, the regular renewals alone would be too late.
+    guards.emplace_back(experiment.client, call.key, LeaseOptions{.ttl = millis_between(1s, 15s)});
   }
   sleep_for(dice().up_to(2s));
   const LeaseGuard& victim = guards[dice().one_of(guards.size())];
