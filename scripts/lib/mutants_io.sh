@@ -26,7 +26,8 @@ done
 rules=()
 # SOURCE: below include/redlease/detail, or for Lua below src. CHANGE: a command of sed that takes the rule away. The TEST of the PROGRAM must notice.
 # For the program `simulate`, TEST is `ci`: one of the seeds that CI simulates must notice. For a bug that few seeds
-# reveal, it is a topology instead, and the seeds from --seed on have five minutes.
+# reveal, it is a topology instead, and one of 1,000 seeds from --seed on must notice. A limit in seconds would make the
+# verdict depend on the machine's load.
 mutant() { # RULE SOURCE CHANGE PROGRAM TEST [LINES]
   if [[ "$1 $2 $4" == *"$only"* ]]; then rules+=("$(printf '%s\t' "$@")"); fi
 }
@@ -101,7 +102,7 @@ change_source() { # RULE SOURCE CHANGE
 
 # Prints the first violation, and how long it took to find.
 search() { # PROGRAM TEST
-  local began=$SECONDS check found command=(timeout 300 "$1" --topology "$2" --seed "$seed" --runs 1000000)
+  local began=$SECONDS check found command=("$1" --topology "$2" --seed "$seed" --runs 1000)
   if [ "$2" = ci ]; then command=("$1" --seed 1 --runs 100); fi
   LD_LIBRARY_PATH="$dir" "${command[@]}" >"$dir/log" 2>&1 || true
   check=$(sed -n '/VIOLATION/ { s/.*VIOLATION *//p; q }' "$dir/log")
