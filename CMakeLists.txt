@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...3.25)  # the tests need 3.25
+cmake_minimum_required(VERSION 4.4)
 
 # Without a build type, nothing would be optimized. project() takes this default only if neither the cache nor the environment has
 # a type, and never with a multi-config generator. An empty type in the cache counts as a choice too.
@@ -12,6 +12,10 @@ project(redlease VERSION ${version} LANGUAGES CXX DESCRIPTION "Leases on Redis a
 if(NOT UNIX)
   message(FATAL_ERROR "redlease needs a POSIX system, and this is ${CMAKE_SYSTEM_NAME}.")
 endif()
+# redlease has no modules. A scan for them takes time, and a source that is scanned cannot be compiled in a group.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+include(cmake/check_compiler.cmake)
+
 # Only the library is portable. The tool and the test kit need Linux, and so does all that uses them.
 set(top_level_on_linux OFF)
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
@@ -87,7 +91,6 @@ if(REDLEASE_ASSERTIONS)
   add_compile_definitions(REDLEASE_ASSERTIONS)
 endif()
 
-include(cmake/check_stop_token.cmake)
 include(cmake/embed_lua.cmake)
 
 add_library(redlease)
@@ -97,7 +100,7 @@ target_sources(redlease PRIVATE
   src/lease.cpp src/resp.cpp src/redis.cpp src/quorum.cpp src/base.cpp src/route.cpp src/background.cpp src/backend.cpp
   src/io.cpp src/plan.cpp src/os.cpp)
 target_include_directories(redlease PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
-target_compile_features(redlease PUBLIC cxx_std_20)
+target_compile_features(redlease PUBLIC cxx_std_23)
 # hiredis comes first, because the include folder of fmt or OpenSSL may have the headers of another hiredis.
 target_link_libraries(redlease PRIVATE hiredis::hiredis)
 # cmake/redlease-config.cmake.in defines redlease::fmt.
@@ -126,7 +129,7 @@ endif()
 add_library(redlease_source STATIC EXCLUDE_FROM_ALL include/redlease/src.cpp)
 add_library(redlease::source ALIAS redlease_source)
 target_include_directories(redlease_source PUBLIC include)
-target_compile_features(redlease_source PUBLIC cxx_std_20)
+target_compile_features(redlease_source PUBLIC cxx_std_23)
 target_compile_definitions(redlease_source PUBLIC ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
 target_link_libraries(redlease_source PUBLIC hiredis::hiredis fmt::fmt ${tls_libraries} Threads::Threads)
 set_target_properties(redlease_source PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)

@@ -68,7 +68,7 @@ struct Snapshot {
   std::int64_t offered, acquired;
 };
 
-double per_second(std::int64_t Snapshot::*count, const Snapshot& from, const Snapshot& to) {
+double per_second(std::int64_t Snapshot::* count, const Snapshot& from, const Snapshot& to) {
   return static_cast<double>(to.*count - from.*count) / in_seconds(to.time - from.time);
 }
 

@@ -5,7 +5,7 @@
 # The server gets a script exactly as it is in its file, except that a line "-- include lib/NAME.lua" is replaced by that
 # file, and that if_held.lua loses its comments and indentation. `cmake -Dwhole=FOLDER -P embed_lua.cmake` also writes these
 # complete scripts into a folder, for luacheck and for the mutants.
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/lua)
 set(lua_header ${CMAKE_CURRENT_LIST_DIR}/../include/redlease/detail/backend/redis/lua_text.hpp)
 file(GLOB_RECURSE scripts RELATIVE ${lua_source} ${lua_source}/*.lua)

@@ -1,5 +1,5 @@
 # Converts docs/tool.md into the man page. A script: takes LOWDOWN, INPUT, OUTPUT, VERSION and DATE.
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 file(READ ${INPUT} text)
 
 # A man page has a NAME section instead of a title, and its sections are top-level and in capitals.

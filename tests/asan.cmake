@@ -1,6 +1,6 @@
-# Links the test programs below, which cover every topology, with a copy of the library that is built with AddressSanitizer. g++
-# 12 miscompiles some coroutines into a double free, and a sanitizer build with clang++ cannot reveal that. Only the library is
-# compiled twice. The tests' own sources get no sanitizer, so `sanitized` in framework/process/sanitized.hpp is false in them.
+# Links the test programs below, which cover every topology, with a copy of the library that is built with AddressSanitizer, so that
+# every change is checked for mistakes with memory. Only the library is compiled twice. The tests' own sources get no sanitizer, so
+# `sanitized` in framework/process/sanitized.hpp is false in them.
 set(asan_programs
   async_test async_virtual_test async_asio_test async_asio_boost_test async_contract_test
   cluster_nodes_test cluster_virtual_test compatibility_test compatibility_virtual_test
@@ -16,7 +16,7 @@ list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(redlease_asan STATIC ${sources})
 target_include_directories(redlease_asan PRIVATE ${PROJECT_SOURCE_DIR}/include)
 set_target_properties(redlease_asan PROPERTIES UNITY_BUILD ON)
-target_compile_features(redlease_asan PRIVATE cxx_std_20)
+target_compile_features(redlease_asan PRIVATE cxx_std_23)
 target_compile_options(redlease_asan PRIVATE -fsanitize=address -fno-omit-frame-pointer)
 target_link_libraries(redlease_asan PRIVATE fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
 # The linker keeps the first copy of an inline function that it sees. Link options come before a program's object files, so naming

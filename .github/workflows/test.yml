@@ -12,9 +12,15 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-24.04
+    container:
+      image: debian:forky  # for g++ 16
+      options: --init
     timeout-minutes: 30
     steps:
+      - name: Install Git and the authorities
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git unzip
       - uses: actions/checkout@v4
+      - uses: lukka/get-cmake@latest
       - name: Build and test the library and the tool
         run: scripts/test
       # scripts/test has built these programs, but has skipped their long tests. Its option --all would run them too, but would
@@ -33,7 +39,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - name: Install the dependencies
-        run: brew install llvm hiredis fmt openssl@3 valkey
+        run: brew install cmake llvm hiredis fmt openssl@3 valkey
       # The library needs std::stop_token, which libc++ has from version 20 on. Xcode 16 comes with an older one.
       - name: Use Homebrew's LLVM
         run: |
@@ -51,7 +57,7 @@ jobs:
       - name: Build a program against the installation
         run: |
           cat >examples/report/CMakeLists.txt <<'END'
-          cmake_minimum_required(VERSION 3.22)
+          cmake_minimum_required(VERSION 4.4)
           project(report LANGUAGES CXX)
           find_package(redlease 0.1 REQUIRED)
           add_executable(report report.cpp)

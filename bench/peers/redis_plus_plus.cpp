@@ -68,8 +68,7 @@ void run(Way way, const std::string& port, const std::string& key, std::chrono::
     });
   };
   const auto turns = [&](std::istream& words) {
-    return bench::take_turns(
-        words, [&] { acquire(key); }, [&] { mutex->unlock(); });
+    return bench::take_turns(words, [&] { acquire(key); }, [&] { mutex->unlock(); });
   };
   bench::drive(name_and_version() + (way == Way::plain_lock ? ", plain `lock()`" : ", `try_lock()` first"),
                {{"cycles", cycles}, {"threads", threads}, {"turns", turns}});

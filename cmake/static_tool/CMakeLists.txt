@@ -1,6 +1,6 @@
 # The tool as one static binary with TLS, for `scripts/package static`. This project surrounds redlease's own and gives it static
 # dependencies. It needs glibc 2.34 or newer, which resolves host names without loading a module.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(redlease_static_tool LANGUAGES CXX)
 
 set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
@@ -12,6 +12,7 @@ add_library(fmt::fmt INTERFACE IMPORTED)
 target_include_directories(fmt::fmt INTERFACE ${fmt_INCLUDE_DIR})
 target_compile_definitions(fmt::fmt INTERFACE FMT_HEADER_ONLY)
 
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

@@ -4,7 +4,7 @@
 # consecutive lines of the file, in order. A line with only `// ...` or `# ...` separates two runs. Indentation does not count.
 #
 # Pages and programs are never treated as CMake lists here, because their semicolons and brackets would be misread.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 get_filename_component(top ${CMAKE_CURRENT_LIST_DIR}/../.. ABSOLUTE)
 
 # Reads a file without its indentation, and with a line break before and after each line.

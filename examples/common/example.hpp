@@ -2,9 +2,11 @@
 // Helpers that several examples share: they find the server's URL, check a condition, and start a second process.
 #include <spawn.h>
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
+#include <print>
 #include <string>
 #include <vector>
 
@@ -15,7 +17,7 @@ inline std::string server_url() {
 
 inline void expect(bool truth, const char* what) {
   if (truth) return;
-  std::fprintf(stderr, "not as it should be: %s\n", what);
+  std::println(stderr, "not as it should be: {}", what);
   std::exit(1);
 }
 

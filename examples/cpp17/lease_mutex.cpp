@@ -1,4 +1,4 @@
-// This is the only file of the program that includes redlease, and so the only one that needs C++20.
+// This is the only file of the program that includes redlease, and so the only one that needs C++23.
 #include "lease_mutex.hpp"
 
 #include <algorithm>

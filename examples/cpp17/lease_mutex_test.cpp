@@ -32,9 +32,7 @@ bool another_thread_can_lock(LeaseMutex& mutex) {
 
 // std::scoped_lock and std::lock need this member for two mutexes.
 template <class Mutex>
-concept HasTryLock = requires(Mutex mutex) {
-  mutex.try_lock();
-};
+concept HasTryLock = requires(Mutex mutex) { mutex.try_lock(); };
 static_assert(HasTryLock<std::mutex&> && !HasTryLock<LeaseMutex&>);
 
 template <class Duration>

@@ -1,7 +1,7 @@
 // Shows how to protect data that is stored in Redis itself. fenced_set checks the fencing token and writes the value in
 // one step on the server, so it refuses a holder whose lease has passed to a later writer.
 #include <chrono>
-#include <cstdio>
+#include <print>
 #include <redlease/redlease.hpp>
 
 #include "example.hpp"
@@ -28,8 +28,7 @@ int main() {
   const redlease::Error refusal = write("four", old_fence).error();
   expect(refusal.code == redlease::Errc::lost, "the stale writer is refused");
   expect(refusal.highest_fence == new_fence, "and learns why");
-  std::printf("fence %llu is refused, %llu has been seen\n", static_cast<unsigned long long>(old_fence),
-              static_cast<unsigned long long>(new_fence));
+  std::println("fence {} is refused, {} has been seen", old_fence, new_fence);
 
   // After the server has lost its data, a resource may have seen a higher fence than the server would issue next.
   // Passing that fence as fence_floor makes the server issue a higher one.

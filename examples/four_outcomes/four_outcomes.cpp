@@ -1,7 +1,7 @@
 // Provokes each of the four outcomes of try_acquire. A call of match() compiles only if it handles all four.
 #include <chrono>
 #include <csignal>
-#include <cstdio>
+#include <print>
 #include <redlease/redlease.hpp>
 
 #include "example.hpp"
@@ -14,25 +14,25 @@ namespace {
 pid_t server_pid() {
   const char* pid = std::getenv("REDLEASE_SERVER_PID");
   expect(pid != nullptr, "run by examples/common/with_server, with a server that it may stop");
-  return std::atoi(pid);
+  return std::stoi(pid);
 }
 
 AcquireOutcome report(redlease::AcquireResult result) {
   return std::move(result).match(
       [](redlease::LeaseGuard lease) {
-        std::printf("acquired: %s is ours\n", lease.key().str().c_str());
+        std::println("acquired: {} is ours", lease.key().str());
         return AcquireOutcome::acquired;
       },
       [](redlease::Busy busy) {
-        std::printf("busy: %s holds it\n", busy.holder.c_str());
+        std::println("busy: {} holds it", busy.holder);
         return AcquireOutcome::busy;
       },
       [](redlease::Unknown unknown) {
-        std::printf("unknown: %s\n", unknown.error.detail.c_str());
+        std::println("unknown: {}", unknown.error.detail);
         return AcquireOutcome::unknown;
       },
       [](redlease::Unavailable unavailable) {
-        std::printf("unavailable: %s\n", unavailable.error.detail.c_str());
+        std::println("unavailable: {}", unavailable.error.detail);
         return AcquireOutcome::unavailable;
       });
 }

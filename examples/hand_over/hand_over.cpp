@@ -3,7 +3,7 @@
 #include <sys/wait.h>
 
 #include <chrono>
-#include <cstdio>
+#include <print>
 #include <redlease/redlease.hpp>
 
 #include "example.hpp"
@@ -19,7 +19,7 @@ int take_over(const std::string& token) {
   redlease::Lease lease = redis.adopt(key, redlease::OwnerToken(token), {.ttl = 30s, .label = "importer"});
   expect(!lease.held(), "before the server has confirmed it, an adopted lease is not held");
   expect(lease.renew() == redlease::RenewOutcome::renewed, "the server confirms it");
-  std::printf("importer:  holds it for another %lld ms\n", static_cast<long long>(lease.remaining().count()));
+  std::println("importer:  holds it for another {} ms", lease.remaining().count());
   expect(lease.fencing_token().has_value(), "the fence came along");
   return lease.release() == redlease::ReleaseOutcome::released ? 0 : 1;
 }
@@ -31,7 +31,7 @@ int main(int argc, char** argv) {
 
   redlease::Client redis{server_url()};
   auto lease = redis.acquire<redlease::Lease>(key, {.ttl = 30s, .wait = 5s, .label = "scheduler"});
-  std::puts("scheduler: has the lease and hands it over");
+  std::println("scheduler: has the lease and hands it over");
 
   const std::string token = lease.token().str();
   lease.abandon();  // From here on, this process neither renews nor releases the lease.
@@ -42,5 +42,5 @@ int main(int argc, char** argv) {
   int status = -1;
   expect(::waitpid(importer, &status, 0) == importer && status == 0, "the importer did its work");
   expect(!redis.inspect(key).value().held, "and released the lease");
-  std::puts("scheduler: the importer is done and the lease is free");
+  std::println("scheduler: the importer is done and the lease is free");
 }

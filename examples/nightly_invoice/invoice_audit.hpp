@@ -1,6 +1,8 @@
 #pragma once
 // Checks the ledger after the last night. Each invoice must have been posted exactly once in each night of posting,
 // even though workers were killed and paused.
+#include <print>
+
 #include "invoice_shift.hpp"
 #include "ledger.hpp"
 
@@ -16,22 +18,21 @@ inline void audit_night(Ledger& ledger, std::int64_t night, std::int64_t min_lea
   expect(ledger.lines(night) == count, "no invoice is posted twice");
   expect(ledger.cents(night) == total, "the sum is right");
   expect(leases >= min_leases, "as many leases were needed as the night tells of");
-  std::printf("  night %d  %d invoices, each posted once, %lld.%02lld in all, under %d lease%s\n",
-              static_cast<int>(night), static_cast<int>(count), static_cast<long long>(total / 100),
-              static_cast<long long>(total % 100), static_cast<int>(leases), leases == 1 ? "" : "s");
+  std::println("  night {}  {} invoices, each posted once, {}.{:02} in all, under {} lease{}", night, count,
+               total / 100, total % 100, leases, leases == 1 ? "" : "s");
 }
 
 inline void audit(const std::string& file) {
-  std::puts("\nWhat the ledger and the server say:");
+  std::println("\nWhat the ledger and the server say:");
   Ledger ledger(file);
   audit_night(ledger, 1, 1);
   audit_night(ledger, 2, 2);
   audit_night(ledger, 3, 2);
   expect(ledger.summaries(4) == 1, "the summary was mailed once");
-  std::puts("  night 4  one summary, mailed once");
+  std::println("  night 4  one summary, mailed once");
   expect(ledger.stale_lines() == 0, "nothing was posted with a fence older than one before");
   redlease::Client redis{server_url()};
   const auto info = redis.inspect(nightly_lease).value();
   expect(!info.held, "nobody holds the lease");
-  std::puts("  nothing was posted with a stale fence; nobody holds the lease");
+  std::println("  nothing was posted with a stale fence; nobody holds the lease");
 }

@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <map>
+#include <print>
 #include <utility>
 
 #include "invoice_process.hpp"
@@ -49,7 +50,7 @@ inline Tally await_workers(std::map<pid_t, Shift> at_work) {
 }
 
 inline Tally run_night(Shift shift, int workers, const char* headline) {
-  std::printf("\nNight %d: %s\n", static_cast<int>(shift.night), headline);
+  std::println("\nNight {}: {}", shift.night, headline);
   shift.two_oclock = redlease::deadline_in(std::chrono::milliseconds(300));
   return await_workers(start_workers(shift, workers));
 }

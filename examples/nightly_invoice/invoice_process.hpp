@@ -23,7 +23,7 @@ inline ExitCode be_worker(char** argv) {
                .night = std::stoll(argv[3]),
                .two_oclock = two_oclock,
                .wait = redlease::Millis(std::stoll(argv[5])),
-               .accident = std::atoi(argv[6]),
+               .accident = std::stoi(argv[6]),
                .late = redlease::Millis(std::stoll(argv[7])),
-               .mails_summary = std::atoi(argv[8]) != 0});
+               .mails_summary = std::stoi(argv[8]) != 0});
 }

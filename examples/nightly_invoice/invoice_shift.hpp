@@ -3,7 +3,7 @@
 #include <redlease/redlease.hpp>
 
 #include <chrono>
-#include <cstdio>
+#include <print>
 #include <string>
 
 constexpr const char* nightly_lease = "example:nightly-invoices";
@@ -23,8 +23,7 @@ struct Shift {
   // Prints a line with the worker's name and the pretended time of night.
   void log(const std::string& text) const {
     const auto ms = std::chrono::duration_cast<redlease::Millis>(redlease::LeaseClock::now() - two_oclock).count();
-    std::printf("  02:00:%02d.%03d  %-8s  %s\n", static_cast<int>(ms / 1000), static_cast<int>(ms % 1000),
-                worker.c_str(), text.c_str());
+    std::println("  02:00:{:02}.{:03}  {:8}  {}", ms / 1000, ms % 1000, worker, text);
   }
 };
 

@@ -15,7 +15,7 @@ void four_nights(const std::string& ledger) {
       run_night({.ledger = ledger, .night = 1}, 4, "four workers start at 02:00; one does the work, the others skip.");
   // A worker that comes late may find the lease free again, and nothing left to do.
   const bool nothing_else =
-      std::all_of(first.begin(), first.end(), [](auto& t) { return t.first == finished || t.first == skipped; });
+      std::ranges::all_of(first, [](auto& t) { return t.first == finished || t.first == skipped; });
   expect(first.contains(finished) && nothing_else, "on the first night one finishes and the others skip");
 
   const Tally second = run_night({.ledger = ledger, .night = 2, .wait = 20s, .accident = SIGKILL}, 2,

@@ -3,7 +3,7 @@
 #include <sys/types.h>
 
 #include <chrono>
-#include <cstdio>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <sstream>
 #include <thread>
@@ -31,25 +31,23 @@ std::vector<pid_t> server_processes() {
   return all;
 }
 
-unsigned long long number(redlease::FencingToken fence) { return static_cast<unsigned long long>(fence); }
-
 redlease::FencingToken pay_everybody(const std::vector<pid_t>& servers) {
   redlease::Client quorum{server_url(), fresh_servers};
   const auto lease = quorum.acquire(key, {.ttl = ttl, .label = "first worker"});
-  std::printf("first worker:  has the lease, with fence %llu\n", number(lease.fencing_token()));
+  std::println("first worker:  has the lease, with fence {}", lease.fencing_token());
 
   // The work takes longer than the ttl. So the lease lasts only if the remaining servers renew it.
   constexpr int batches = 10;
   for (int batch = 1; batch <= batches; ++batch) {
     lease.ensure_held();  // throws if the lease was lost
-    std::printf("first worker:  pays batch %d of %d\n", batch, batches);
+    std::println("first worker:  pays batch {} of {}", batch, batches);
     std::this_thread::sleep_for(ttl / 6);
     if (batch != 2) continue;
     for (const pid_t server : {servers[0], servers[3]}) expect(::kill(server, SIGKILL) == 0, "a server is killed");
-    std::puts("               two of the five servers are killed; three are still a majority");
+    std::println("               two of the five servers are killed; three are still a majority");
   }
   expect(lease.held(), "the lease outlasts two of its five servers");
-  std::puts("first worker:  is done and releases the lease");
+  std::println("first worker:  is done and releases the lease");
   return lease.fencing_token();
 }
 
@@ -60,7 +58,7 @@ int main() {
 
   redlease::Client quorum{server_url(), fresh_servers};
   const auto lease = quorum.acquire(key, {.ttl = ttl, .wait = 10s, .label = "second worker"});
-  std::printf("second worker: has the lease, with fence %llu\n", number(lease.fencing_token()));
+  std::println("second worker: has the lease, with fence {}", lease.fencing_token());
   expect(lease.fencing_token() > first, "the next holder has a higher fence");
-  std::puts("               its fence is higher, so a database can refuse what the first may still send");
+  std::println("               its fence is higher, so a database can refuse what the first may still send");
 }

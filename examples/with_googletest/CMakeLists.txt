@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(invoices CXX)
 find_package(redlease 0.1 REQUIRED COMPONENTS testing)
 find_package(GTest REQUIRED)

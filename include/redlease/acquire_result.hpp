@@ -139,7 +139,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   /// optional in a variable, because the lease is released when the optional is destroyed. Testing a temporary optional
   /// gives a warning.
   detail::OptionalHolder<Holder> lease() && noexcept {
-    Holder* const holder = std::get_if<Holder>(&value_);
+    auto* const holder = std::get_if<Holder>(&value_);
     if (holder == nullptr) return std::nullopt;
     return std::move(*holder);
   }
@@ -211,7 +211,7 @@ struct detail::Access {
   // Converts the plain Guard in a result to the guard type `Kind`. The caller knows that it holds that kind of lease.
   template <class Kind, class Plain>
   static BasicAcquireResult<Kind> of_kind(BasicAcquireResult<Plain>&& result) noexcept {
-    if (Plain* const guard = std::get_if<Plain>(&result.value_)) return Kind(OfKind{}, std::move(*guard));
+    if (auto* const guard = std::get_if<Plain>(&result.value_)) return Kind(OfKind{}, std::move(*guard));
     return refused<Kind>(std::move(*std::get_if<AcquireFailure>(&result.value_)));
   }
 

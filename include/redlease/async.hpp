@@ -95,9 +95,7 @@ class REDLEASE_EXPORT AsyncClient {
  private:
   template <class Result, class Handler>
   detail::Continuation<Result> callback(Handler handler) const {
-    // The receiver is made first: if it threw inside the braces below, g++ 11 would leak the copy of `scheduler_`.
-    auto receiver = std::make_shared<detail::CallbackReceiver<Result, Handler>>(std::move(handler));
-    return {scheduler_, std::move(receiver)};
+    return {scheduler_, std::make_shared<detail::CallbackReceiver<Result, Handler>>(std::move(handler))};
   }
 
   std::shared_ptr<detail::Scheduler> scheduler_;

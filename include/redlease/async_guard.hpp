@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <optional>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "redlease/acquire_result.hpp"
@@ -17,7 +16,7 @@ namespace redlease::inline v0 {
 namespace detail {
 
 // The type of AsyncOptions::label. It keeps a copy of the text, so that a label which was put together from temporaries
-// does not dangle. Unlike std::string, it needs no destructor for that.
+// does not dangle. Unlike std::string, it never allocates, and a std::string_view converts to it.
 class InlineLabel {
  public:
   InlineLabel() noexcept = default;
@@ -39,8 +38,6 @@ class InlineLabel {
 /// LeaseOptions for asynchronous calls, with the same meanings and bounds. LeaseOptions convert to them. There is no
 /// on_lost, so use the guard's stop_token(). There is no await_release either, because an asynchronous guard only
 /// queues its release.
-///
-/// This type exists because it has no destructor: g++ 12 would run a destructor twice in `co_await f({.ttl = 5s})`.
 struct AsyncOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h.
   Millis ttl{30'000};
@@ -70,7 +67,6 @@ struct AsyncOptions {
   /// copy.
   detail::InlineLabel label{};
 };
-static_assert(std::is_trivially_destructible_v<AsyncOptions>);
 
 /// The guard of an asynchronous acquire. It is the guard `Kind`, without the members that wait for the server. So work
 /// that takes a `const LeaseGuard&` or a `const Guard&` accepts blocking and asynchronous guards alike. The Client

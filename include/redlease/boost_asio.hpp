@@ -2,7 +2,7 @@
 // AsioClient for Boost 1.81 or newer.
 #include <utility>  // some versions of Asio use this header without including it
 //
-#include "redlease/export.hpp"  // comes before Asio, so that a missing -std=c++20 gives a clear error
+#include "redlease/export.hpp"  // comes before Asio, so that a missing -std=c++23 gives a clear error
 //
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>

@@ -97,8 +97,8 @@ class [[nodiscard]] Result {
  public:
   /// Makes a result that holds a value.
   template <class U>
-  requires std::same_as<std::remove_cvref_t<U>, T> Result(U&& value)
-      : v_(std::in_place_index<0>, std::forward<U>(value)) {}
+    requires std::same_as<std::remove_cvref_t<U>, T>
+  Result(U&& value) : v_(std::in_place_index<0>, std::forward<U>(value)) {}
   /// Makes a result that holds an error.
   Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
 

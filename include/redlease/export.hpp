@@ -1,8 +1,7 @@
 #pragma once
 // Every public header includes this one before it declares anything.
-#if __cplusplus < 202002L
-#error \
-    "redlease needs C++20: compile with -std=c++20, and g++ 11 or clang++ 14 or newer. For C++17, see docs/cookbook/cpp17.md"
+#if __cplusplus < 202302L || (defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 16)
+#error "redlease needs C++23: compile with -std=c++23, and g++ 16 or clang++ 22. For C++17, see docs/cookbook/cpp17.md"
 #endif
 
 #include <cstddef>  // defines __GLIBCXX__ if the standard library is libstdc++

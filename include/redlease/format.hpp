@@ -1,13 +1,9 @@
 #pragma once
 // Lets streams, fmt and std::format print the library's enums and fences. It includes neither fmt nor <ostream>.
 #include <cstdint>
+#include <format>
 #include <iosfwd>
 #include <string_view>
-#include <version>
-
-#ifdef __cpp_lib_format
-#include <format>
-#endif
 
 #include "redlease/export.hpp"
 
@@ -37,8 +33,10 @@ constexpr auto format_as(Enum value) noexcept {
 
 /// The name of an enumerator. fmt before 10 finds this function, since it takes only numbers from format_as().
 template <class Enum>
-requires detail::is_named_enum<Enum> std::string_view to_string_view(Enum value)
-noexcept { return to_string(value); }
+  requires detail::is_named_enum<Enum>
+std::string_view to_string_view(Enum value) noexcept {
+  return to_string(value);
+}
 
 /// Prints the name of an enumerator, or the number of a fence.
 template <class Traits, detail::Printable Enum>
@@ -48,14 +46,14 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
 
 }  // namespace redlease::inline v0
 
-#ifdef __cpp_lib_format
-/// Formats an enumerator as a string, and a fence as an integer.
+/// @cond
+// Formats an enumerator as a string, and a fence as an integer.
 template <redlease::detail::Printable Enum>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification): the concept admits only our own types
 struct std::formatter<Enum, char> : std::formatter<decltype(redlease::format_as(Enum{})), char> {
-  /// Writes the value, as std::format asks of a formatter.
   template <class Context>
   auto format(Enum value, Context& context) const {
     return std::formatter<decltype(redlease::format_as(value)), char>::format(redlease::format_as(value), context);
   }
 };
-#endif
+/// @endcond

@@ -162,8 +162,8 @@ int exit_code_of(Work& work, const LeaseGuard& guard, const RunRecord& run) {
 
 // A pointer to a function can be empty, and so can a wrapper with an explicit operator bool, such as std::function.
 template <class Work>
-concept CanBeEmpty = std::is_pointer_v<Work> ||
-    (std::is_constructible_v<bool, Work&> && !std::is_convertible_v<Work&, bool>);
+concept CanBeEmpty =
+    std::is_pointer_v<Work> || (std::is_constructible_v<bool, Work&> && !std::is_convertible_v<Work&, bool>);
 
 }  // namespace detail
 

@@ -22,15 +22,6 @@ class Observer;
 struct AsyncOptions;
 struct Endpoint;
 
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-#define REDLEASE_UNSAFE_IN_CO_AWAIT                                                                              \
-  [[deprecated(                                                                                                  \
-      "inside co_await, this compiler destroys a temporary LeaseOptions twice. Keep it in a variable, or write " \
-      "only the braces: {.ttl = 5s}")]]
-#else
-#define REDLEASE_UNSAFE_IN_CO_AWAIT
-#endif
-
 namespace detail {
 
 inline constexpr std::size_t max_label_size = 256;
@@ -53,10 +44,7 @@ struct REDLEASE_EXPORT LeaseOptions {
 
   /// Converts the options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument
   /// if on_lost is set, since an asynchronous guard has only its stop_token().
-  operator AsyncOptions() const&;
-  /// Converts temporary options for an asynchronous call. g++ 11 and 12 get a warning here, since they would corrupt
-  /// memory inside `co_await`.
-  REDLEASE_UNSAFE_IN_CO_AWAIT operator AsyncOptions() const&&;
+  operator AsyncOptions() const;
 
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
   /// (ClientOptions::drift).
@@ -220,15 +208,11 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// h.
   Millis call_timeout{1'000};
 
-  // tls must stay the last member. If a program writes `.tls = {.ca_file = ...}` and the initializer of a later member
-  // throws, g++ 12 to 15 destroy the nested aggregate twice, so the program aborts instead of getting the exception.
   TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
 };
 
 /// Checks the options, and returns a description of the first mistake, or nothing if they are valid. The text lives as
 /// long as the program.
 [[nodiscard]] REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
-
-#undef REDLEASE_UNSAFE_IN_CO_AWAIT
 
 }  // namespace redlease::inline v0

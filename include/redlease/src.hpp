@@ -3,7 +3,7 @@
 // src.cpp beside it does, and <redlease/redlease.hpp> wherever leases are used. Link hiredis, fmt and, unless
 // REDLEASE_NO_TLS is defined, OpenSSL:
 //
-//   g++ -std=c++20 -I include main.cpp include/redlease/src.cpp -lhiredis -lfmt -lssl -lcrypto
+//   g++ -std=c++23 -I include main.cpp include/redlease/src.cpp -lhiredis -lfmt -lssl -lcrypto
 #ifdef REDLEASE_LIBRARY
 #error "This program links redlease's library, which has all that src.hpp defines. Use only one of the two."
 #endif

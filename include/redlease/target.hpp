@@ -30,7 +30,7 @@ struct TargetView {
 // A Guard can hold every kind of target. A Lease can hold only the kinds that always have a single name.
 template <class Holder, class Kind>
 concept CanHold = std::same_as<Holder, Kind> || std::same_as<Holder, Guard> ||
-    (std::same_as<Holder, Lease> && !std::same_as<Kind, MultiLeaseGuard> && !std::same_as<Kind, Guard>);
+                  (std::same_as<Holder, Lease> && !std::same_as<Kind, MultiLeaseGuard> && !std::same_as<Kind, Guard>);
 
 }  // namespace detail
 
@@ -51,11 +51,12 @@ class Target {
  public:
   /// The exclusive lease of a name.
   template <std::convertible_to<LeaseKey> Name>
-  requires detail::CanHold<Holder, LeaseGuard> Target(const Name& name) : keys_{LeaseKey(name)} {}
+    requires detail::CanHold<Holder, LeaseGuard>
+  Target(const Name& name) : keys_{LeaseKey(name)} {}
   /// Converts a target, so that acquiring it gives a plain Guard or a Lease.
   template <class Kind>
-  requires detail::CanHold<Holder, Kind> Target(const Target<Kind>& other)
-      : keys_(other.keys()), share_(other.share()) {}
+    requires detail::CanHold<Holder, Kind>
+  Target(const Target<Kind>& other) : keys_(other.keys()), share_(other.share()) {}
 
   const std::vector<LeaseKey>& keys() const noexcept { return keys_; }  ///< the names, sorted
   const Share& share() const noexcept { return share_; }                ///< the kind of lock, and the permits

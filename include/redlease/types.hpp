@@ -107,11 +107,11 @@ enum class LossCause : std::uint8_t {
 };
 
 /// What is known after an acquire.
-enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
-    acquired,     ///< the lease is held from now on
-    busy,         ///< somebody else holds the lease
-    unknown,      ///< the request was sent and no reply came; while the Client exists, it tries to withdraw it
-    unavailable,  ///< nothing is left on the server: the request was not executed, or was undone
+enum class [[nodiscard]] AcquireOutcome : std::uint8_t {
+  acquired,     ///< the lease is held from now on
+  busy,         ///< somebody else holds the lease
+  unknown,      ///< the request was sent and no reply came; while the Client exists, it tries to withdraw it
+  unavailable,  ///< nothing is left on the server: the request was not executed, or was undone
 };
 
 /// What is known after a renewal.

@@ -71,7 +71,7 @@ struct Url {
       const auto at = part.find(separator);
       return at == part.npos ? std::nullopt : std::optional(part.substr(at + 1));
     };
-    if (text.find("://") == text.npos) return std::nullopt;
+    if (!text.contains("://")) return std::nullopt;
     Url url;
     url.scheme = take(text.find("://"), 3);
     if (const auto at = text.rfind('@', text.find('/')); at != text.npos) {
@@ -134,7 +134,7 @@ struct Url {
       const auto byte = static_cast<unsigned char>(c);
       const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
       const bool is_digit = c >= '0' && c <= '9';
-      if (is_letter || is_digit || keep.find(c) != keep.npos) {
+      if (is_letter || is_digit || keep.contains(c)) {
         out += c;
       } else {
         out.append({'%', digits[byte / 16U], digits[byte % 16U]});

@@ -1,6 +1,6 @@
 """The Conan 2 recipe of the redlease library. It packages the checkout that it is in:
 
-    conan create packaging/conan -s compiler.cppstd=20 --build=missing
+    conan create packaging/conan -s compiler.cppstd=23 --build=missing
 """
 import os
 import re
@@ -48,7 +48,7 @@ class Redlease(ConanFile):
     def validate(self):
         if self.settings.os == "Windows":
             raise ConanInvalidConfiguration("redlease needs a POSIX system.")
-        check_min_cppstd(self, 20)
+        check_min_cppstd(self, 23)
 
     def layout(self):
         cmake_layout(self)

@@ -4,7 +4,7 @@
 #
 # The port carries an archive of the sources, because vcpkg looks only at a port's own files to decide whether a cached binary is
 # still valid. A port that pointed at the checkout would go on installing the old library after the checkout was updated.
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 if(NOT PORTS)
   message(FATAL_ERROR "Name your folder of overlay ports: cmake -DPORTS=FOLDER -P ${CMAKE_CURRENT_LIST_FILE}")
 endif()

@@ -1,8 +1,8 @@
 # One way to build and test for all scripts. Sourced, with the current directory at the top of the project.
 
 # An older CMake does not understand the presets, and does not say why.
-if command -v cmake >/dev/null && ! { echo 3.25; cmake --version | sed -n 's/^cmake version //p'; } | sort -VC; then
-  echo "redlease's scripts need CMake 3.25 or newer, as in Debian 12 and Ubuntu 24.04. This machine has $(cmake --version | head -n 1)." >&2
+if command -v cmake >/dev/null && ! { echo 4.4; cmake --version | sed -n 's/^cmake version //p'; } | sort -VC; then
+  echo "redlease needs CMake 4.4 or newer, and this machine has $(cmake --version | head -n 1). Get it from cmake.org or conda-forge." >&2
   exit 1
 fi
 if command -v ninja >/dev/null; then export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"; fi

@@ -17,13 +17,13 @@ optional_test_packages="$asio_packages $peer_packages $packaging_packages $examp
   libbenchmark-dev:- libspdlog-dev:- prometheus:prometheus prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 # The static OpenSSL of Debian 13 needs zlib and zstd, which CMake learns from pkg-config.
 static_packages="pkg-config:pkg-config zlib1g-dev:- libzstd-dev:-"
-arm64_packages="g++-aarch64-linux-gnu:aarch64-linux-gnu-g++ openssl:openssl"
+arm64_packages="patchelf:patchelf openssl:openssl"
 musl_packages="musl-tools:musl-gcc make:make perl:- xz-utils:xz openssl:openssl"
 count_packages="valgrind:valgrind strace:strace"
 docs_packages="doxygen:doxygen universal-ctags:ctags-universal"
-coverage_packages="llvm:llvm-cov"
-clang_packages="clang:clang++ libclang-rt-dev:-"
-lint_packages="clang:clang++ clang-tidy:clang-tidy clang-format:clang-format lua-check:luacheck"
+coverage_packages="llvm-22:llvm-cov-22"
+clang_packages="clang-22:clang++-22 libclang-rt-22-dev:-"
+lint_packages="clang-22:clang++-22 clang-tidy-22:clang-tidy-22 clang-format-22:clang-format-22 lua-check:luacheck"
 
 installed() { # package command
   if [ "$2" != - ] && command -v "$2" >/dev/null; then return 0; fi
@@ -47,7 +47,7 @@ install_without_services() { # package...
   for service in redis-server prometheus postgresql; do
     systemctl cat "$service" >/dev/null 2>&1 || new+=" $service"
   done
-  # Without Pattern-Only, apt-get reads an unknown name such as g++-11 as a regular expression, and installs all that matches.
+  # Without Pattern-Only, apt-get reads an unknown name such as g++-16 as a regular expression, and installs all that matches.
   apt-get update -qq && apt-get install -y -qq --no-install-recommends -o APT::Cmd::Pattern-Only=true "$@" >/dev/null || return
   for service in $new; do
     if systemctl cat "$service" >/dev/null 2>&1; then systemctl disable -q "$service"; fi

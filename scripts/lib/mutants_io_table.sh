@@ -1024,7 +1024,7 @@ mutant 'replaced nodes: new node IDs are learned' backend/redis/cluster_router.i
   '/has_unknown_primary(/d' \
   cluster_virtual_test ReplacedNodes.NewNodeIdsAreLearned
 mutant 'replaced nodes: known node IDs cause no refresh' route/cluster/cluster_topology.ipp \
-  's/ && !known.contains(range.primary_id)//' \
+  's/ && !map_.nodes.contains(range.primary_id)//' \
   cluster_virtual_test ReplacedNodes.RedirectionToAnotherNodeReplacesNoConnection
 mutant 'replaced nodes: silent nodes that the URL outvotes get only one more pass' route/cluster/slot_refresher.ipp \
   's/has_rival = !first_map/has_rival = false/' \
@@ -1356,7 +1356,7 @@ simulated 'expiry: a waiter that claims its reservation gets the whole ttl' lua/
 simulated 'expiry: a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp \
   's/ || needs_reservation(waiter.request)//'
 simulated 'expiry: a renewal does not shorten the key' lua/renew.lua '/^if remaining_ms > /d'
-simulated 'expiry: all acks are needed' backend/redis/replica_acks.ipp 's/if (reply.integer >= /if (reply.integer + 1 >= /'
+simulated 'expiry: all acks are needed' backend/redis/replica_acks.ipp 's/(reply.integer, acks)/(reply.integer + 1, acks)/'
 simulated 'expiry: a renewal needs its acks' backend/redis/redis_backend.ipp 's/if (config_.acks > 0 && renewal/if (false \&\& renewal/'
 simulated 'expiry: a renewal needs a majority' backend/quorum/quorum_renew.ipp \
   's/if (!votes.ballot().has_majority())/if (votes.ballot().count(Ballot::Vote::yes) == 0)/'

@@ -15,13 +15,13 @@ from_conda_forge() { # folder, packages
   touch "$1/complete"
 }
 
-# Installs the smallest system of this machine's release into a folder. It needs root and debootstrap.
-make_bare_system() { # folder
+# Installs the smallest system into a folder. It needs root and debootstrap.
+make_bare_system() { # folder, and a suite of Debian unless this machine's release is wanted
   local release mirror components=main
   release=$(. /etc/os-release && echo "$VERSION_CODENAME")
   mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" "Component: main" "Created-By: Packages" | head -n 1)
   if [ "$(. /etc/os-release && echo "$ID")" = ubuntu ]; then components=main,universe; fi
-  debootstrap --variant=minbase --components="$components" "$release" "$1" "$mirror"
+  debootstrap --variant=minbase --components="$components" "${2:-$release}" "$1" "$mirror" ${2:+sid} # the script sid fits all
 }
 
 # Copies the package sources of this release into a folder, with the other suite instead of this release's.
@@ -102,7 +102,7 @@ download_sources() ( # folder suite package...
 # Sets what unpacked programs need to run with the libc of their own suite: $loader and $libraries.
 find_libc() { # folder
   local libc
-  libc=$(dirname "$(find "$1/" -path '*-linux-gnu*/libc.so.6')")
+  libc=$(dirname "$(find "$1/" -path "*/$(uname -m)-linux-gnu/libc.so.6")")
   loader=$(find "$libc" -name 'ld-linux*.so.*')
   libraries=$1/usr/lib/${libc##*/}:$1/lib/${libc##*/}
 }

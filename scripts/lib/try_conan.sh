@@ -8,6 +8,7 @@ export CONAN_HOME=$work/conan
 
 check "$(conan --version) detects a profile" conan profile detect
 conan remote disable '*' >/dev/null
+echo 'compiler: {gcc: {version: ["16"]}}' >conan/settings_user.yml # Conan 2.26 does not know it yet
 # Optimization would take three times as long, and prove nothing about the recipe.
 cat >>conan/global.conf <<END
 tools.build:jobs=$3
@@ -49,7 +50,7 @@ add_package openssl OpenSSL '{"ssl": "OpenSSL::SSL", "crypto": "OpenSSL::Crypto"
 build_report() { # options of conan install
   rm -rf build
   conan export ../redlease/packaging/conan &&
-    conan install . -s compiler.cppstd=20 --build=missing --output-folder=build "$@" &&
+    conan install . -s compiler.cppstd=23 --build=missing --output-folder=build "$@" &&
     cmake -B build -DCMAKE_BUILD_TYPE=Release --toolchain conan_toolchain.cmake &&
     cmake --build build
 }

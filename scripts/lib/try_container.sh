@@ -1,5 +1,5 @@
 # The checks of `scripts/package try-container`. They build the Containerfile with Podman, and run the CronJob's command in the
-# image, with the CronJob's restrictions. No image is pulled: a bare system of this machine's release is the base of all.
+# image, with the CronJob's restrictions. No image is pulled: a bare Debian forky is the base of all.
 # The argument is the number of jobs.
 set -euo pipefail
 . scripts/lib/checks.sh
@@ -43,8 +43,13 @@ skips_job() { # options of podman run
   [[ $output != *"sent by"* ]]
 }
 
-check "debootstrap makes a bare system" make_bare_system system
-check "that becomes the image to build in" import_image system localhost/bare
+check "debootstrap makes a bare system" make_bare_system system forky
+# Behind a proxy, conda-forge is reached only with the authorities that were added to this machine.
+mkdir -p system/usr/local/share/ca-certificates micromamba/bin
+cp -rL /usr/local/share/ca-certificates system/usr/local/share
+cp "$(command -v micromamba)" micromamba/bin
+check "this machine's micromamba becomes an image" import_image micromamba localhost/micromamba
+check "the bare system becomes the image to build in" import_image system localhost/bare
 cat >system/usr/local/bin/send-invoices <<'END'
 #!/bin/sh
 touch /tmp/file 2>&1 | grep -q 'Read-only file system' || exit 1
@@ -55,9 +60,9 @@ check "with send-invoices, it becomes the job's image" import_image system local
 
 check "the Containerfile builds" podman build -f "$top/packaging/container/Containerfile" -t "$image" \
   --build-arg JOB_IMAGE=localhost/invoices:1 --build-arg BUILD_IMAGE=localhost/bare --build-arg "REDLEASE_JOBS=$jobs" \
-  --pull-never --isolation chroot --network host --layers=false "$top"
+  --build-arg MICROMAMBA_IMAGE=localhost/micromamba --pull-never --isolation chroot --network host --layers=false "$top"
 
-# The build needed this machine's network for apt. The server and the job get a network of their own, which `sleep` keeps alive.
+# The build needed this machine's network for apt and micromamba. The server and the job get a network of their own, which `sleep` keeps alive.
 unshare --net sleep infinity &
 network=/proc/$!/ns/net
 eventually [ ! "$network" -ef /proc/self/ns/net ]

@@ -75,7 +75,7 @@ with_others() {
   export REDLEASE_URL=unix:///tmp/redis/socket
   for _ in {1..100}; do [ ! -S /tmp/redis/socket ] || break; sleep 0.1; done
   redlease doctor || [ $? = 1 ] # a warning: the server has just started
-  g++ -std=c++20 /usr/share/doc/libredlease-dev/examples/report/report.cpp $(pkg-config --cflags --libs redlease) -o /tmp/report
+  g++ -std=c++23 /usr/share/doc/libredlease-dev/examples/report/report.cpp $(pkg-config --cflags --libs redlease) -o /tmp/report
   [ "$(/tmp/report "$REDLEASE_URL" | grep -c 'with fence')" = 3 ]
   kill %1
   wait %1

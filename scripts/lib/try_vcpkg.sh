@@ -36,7 +36,7 @@ vcpkg_fixup_pkgconfig()
 END
 }
 add_port_from_archive fmt "$archives"/fmtlib_*.orig.tar.* -DFMT_DOC=OFF -DFMT_TEST=OFF
-add_port_from_archive hiredis "$archives"/hiredis_*.orig.tar.* -DDISABLE_TESTS=ON
+add_port_from_archive hiredis "$archives"/hiredis_*.orig.tar.* -DDISABLE_TESTS=ON -DCMAKE_POLICY_VERSION_MINIMUM=3.10
 add_port openssl <<<'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' # CMake then finds the system's
 
 make_port() { cmake -DPORTS=ports -P ../redlease/packaging/vcpkg/make_port.cmake; }

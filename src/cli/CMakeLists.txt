@@ -1,8 +1,6 @@
-# The tests also use the targets that these packages import, so make them global. A variable does that, because the
-# option GLOBAL of find_package is an error before CMake 3.24.
-set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
-find_package(CLI11 2.1 QUIET)
-find_package(nlohmann_json 3.10 QUIET)
+# GLOBAL, because the tests also use the targets that these packages import.
+find_package(CLI11 2.1 QUIET GLOBAL)
+find_package(nlohmann_json 3.10 QUIET GLOBAL)
 if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
   set(needs "it needs CLI11 2.1 and nlohmann_json 3.10. Debian and Ubuntu have them as "
     "libcli11-dev and nlohmann-json3-dev.")

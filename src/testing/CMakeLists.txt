@@ -14,7 +14,7 @@ add_library(redlease_testing STATIC
 set_source_files_properties(redis_server.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_library(redlease::testing ALIAS redlease_testing)
 target_include_directories(redlease_testing PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
-target_compile_features(redlease_testing PUBLIC cxx_std_20)
+target_compile_features(redlease_testing PUBLIC cxx_std_23)
 target_link_libraries(redlease_testing PUBLIC Threads::Threads)
 set_target_properties(redlease_testing PROPERTIES
   EXPORT_NAME testing

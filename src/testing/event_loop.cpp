@@ -48,7 +48,7 @@ void EventLoop::run(std::function<void()> task) {
   });
   auto result = done->get_future();
   {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     tasks_.emplace_back([done] { (*done)(); });
   }
   wake();
@@ -80,7 +80,7 @@ void EventLoop::loop(const std::stop_token& stop) {
     handle_();
     std::vector<std::function<void()>> tasks;
     {
-      const std::lock_guard lock(mutex_);
+      const std::scoped_lock lock(mutex_);
       tasks.swap(tasks_);
     }
     for (const auto& task : tasks) task();

@@ -124,8 +124,8 @@ RedisServer::Process::Process(RedisServerOptions options) : options_(std::move(o
         return;
       } catch (const std::runtime_error&) {
         const std::string why = log();
-        const bool collision = !chosen && why.find("Address already in use") != std::string::npos;
-        const bool old = why.find("'shutdown-on-sigterm") != std::string::npos;
+        const bool collision = !chosen && why.contains("Address already in use");
+        const bool old = why.contains("'shutdown-on-sigterm");
         if ((!collision && !old) || attempt == 5) throw;
         if (old) on_sigterm = old_on_sigterm;
         std::filesystem::remove(dir() + "/server.log");

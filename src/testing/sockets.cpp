@@ -110,7 +110,7 @@ ServerAddress::ServerAddress(const std::string& url) {
 
 std::string ServerAddress::text() const {
   if (!path.empty()) return Url::encoded(path, "/-._~");
-  const bool is_ipv6 = host.find(':') != std::string::npos;
+  const bool is_ipv6 = host.contains(':');
   return (is_ipv6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
 }
 

@@ -35,7 +35,7 @@ function(redlease_server_shim name source)
   if(CMAKE_CROSSCOMPILING)  # the servers run on the build host, so the shim needs the host's compiler
     set(shim ${CMAKE_CURRENT_BINARY_DIR}/lib${name}.so)
     add_custom_command(OUTPUT ${shim} DEPENDS ${source} DEPFILE ${shim}.d VERBATIM
-      COMMAND c++ -std=c++20 -shared -fPIC -fno-exceptions -Wl,--as-needed -MD -MF ${shim}.d
+      COMMAND c++ -std=c++23 -shared -fPIC -fno-exceptions -Wl,--as-needed -MD -MF ${shim}.d
         ${CMAKE_CURRENT_SOURCE_DIR}/${source} -o ${shim})
     add_custom_target(${name}_for_host DEPENDS ${shim})
     add_library(${name} MODULE IMPORTED GLOBAL)
@@ -44,7 +44,7 @@ function(redlease_server_shim name source)
     return()
   endif()
   add_library(${name} MODULE ${source})
-  target_compile_features(${name} PRIVATE cxx_std_20)
+  target_compile_features(${name} PRIVATE cxx_std_23)
   target_compile_options(${name} PRIVATE -fno-exceptions -fno-sanitize=all)
   target_link_options(${name} PRIVATE -fno-sanitize=all LINKER:--as-needed)
 endfunction()

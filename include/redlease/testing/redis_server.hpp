@@ -42,7 +42,7 @@ class RedisServer {
  public:
   explicit RedisServer(const RedisServerOptions& = {});  ///< starts the server, and waits until it replies
   /// Starts the server with these lines added to redis.conf: `RedisServer server{{"requirepass secret"}}`.
-  template <std::size_t count>  // takes an array, since g++ 12 would also convert {.config = …} to a vector
+  template <std::size_t count>  // takes an array, since `{}` would convert to a vector as well as to the options
   explicit RedisServer(const std::string (&config)[count])
       : RedisServer(RedisServerOptions{.config = {config, config + count}}) {}
   /// Starts the server with the lines of this vector added to redis.conf.

@@ -15,7 +15,7 @@ bool is_errc(const std::error_code& code) noexcept { return code.category() == m
 // The tool's first request must also connect, which at a distant server can use up the default timeout each time.
 std::string message_with_timeout_advice(const Error& error) {
   std::string message = user_message(error);
-  const bool has_advice = message.find("--op-timeout") != message.npos;
+  const bool has_advice = message.contains("--op-timeout");
   if (has_advice) return message;
   if (error.code == Errc::timed_out) return with_sentence(message, "If the server is far away, raise --op-timeout");
   const bool may_be_timeout = error.code == Errc::unknown_outcome || error.code == Errc::no_quorum;

@@ -50,7 +50,7 @@ bool one_matches(std::string_view& pattern, char c) noexcept {
 std::string head_of(std::string_view& pattern) {
   std::string head;
   while (!pattern.empty()) {
-    if (special.find(pattern.front()) != special.npos) {
+    if (special.contains(pattern.front())) {
       if (pattern.front() != '\\') break;
       if (pattern.size() > 1) pattern.remove_prefix(1);
     }
@@ -96,7 +96,7 @@ std::optional<std::string> glob_literal(std::string_view pattern) {
 std::string glob_escaped(std::string_view text) {
   std::string out;
   for (const char c : text) {
-    if (special.find(c) != special.npos || c == ']') out += '\\';
+    if (special.contains(c) || c == ']') out += '\\';
     out += c;
   }
   return out;

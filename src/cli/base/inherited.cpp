@@ -11,7 +11,7 @@ namespace redlease::cli {
 namespace {
 
 void set(int signal, void (*handler)(int), struct sigaction& before) {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = handler;
   ::sigaction(signal, &action, &before);
 }
@@ -39,7 +39,7 @@ Inherited::Inherited(int argc, char** argv)
 }
 
 bool ignored(int signal) {
-  struct sigaction action {};
+  struct sigaction action{};
   return ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 

@@ -27,8 +27,8 @@ class Inherited {
  private:
   char* const arguments_;  // the strings of argv, which the kernel stores one after the other
   const std::size_t size_;
-  struct sigaction pipe_ {};
-  struct sigaction child_ {};
+  struct sigaction pipe_{};
+  struct sigaction child_{};
 };
 
 /// Whether the signal was ignored when the tool started, as under nohup. It then stays ignored, whether blocked or not.

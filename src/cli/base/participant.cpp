@@ -13,7 +13,7 @@ std::string participant(std::string_view host_and_pid, std::string_view label) {
 std::string participant(std::string_view text) {
   const auto space = text.find(' ');  // host names have no spaces, so the first space ends "host:pid"
   const std::string_view first = text.substr(0, space);
-  const bool has_label = space != text.npos && first.find(':') != first.npos;
+  const bool has_label = space != text.npos && first.contains(':');
   return has_label ? participant(first, text.substr(space + 1)) : printable(text);
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 bool is_plain(char c) {
   constexpr std::string_view others = "-_./:@%+=,";
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || others.find(c) != others.npos;
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || others.contains(c);
 }
 
 std::string with_escapes(std::string_view word) {

@@ -8,6 +8,7 @@
 #include <array>
 #include <chrono>
 #include <map>
+#include <utility>
 
 #include "cli/base/flags.hpp"
 #include "cli/base/quantity.hpp"
@@ -105,7 +106,7 @@ Verdict slots(Cluster& cluster) {
   Names gaps;
   int missing = 0, next = 0;
   for (const SlotRange& range : ranges) {
-    if (range.first > next) {
+    if (std::cmp_greater(range.first, next)) {
       gaps.push_back(range.first - next == 1 ? fmt::format("{}", next) : fmt::format("{}-{}", next, range.first - 1));
       missing += range.first - next;
     }
@@ -186,7 +187,7 @@ Verdict primaries(Cluster& cluster) {
 // Counts the replicas that a primary's INFO lists as online.
 std::size_t replicas_online(const std::map<std::string, std::string>& info) {
   return static_cast<std::size_t>(std::ranges::count_if(info, [](const auto& field) {
-    return field.first.starts_with("slave") && field.second.find("state=online") != std::string::npos;
+    return field.first.starts_with("slave") && field.second.contains("state=online");
   }));
 }
 

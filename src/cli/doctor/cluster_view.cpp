@@ -64,7 +64,7 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
     std::string id, address, flags, primary, ping, pong, epoch, link;
     if (!(words >> id >> address >> flags >> primary >> ping >> pong >> epoch >> link)) continue;
     address = address.substr(0, address.find('@'));
-    const auto has = [all = "," + flags + ","](const char* flag) { return all.find(flag) != all.npos; };
+    const auto has = [all = "," + flags + ","](const char* flag) { return all.contains(flag); };
     const bool can_take_over = link == "connected" && !has(",fail,") && !has(",fail?,") && !has(",noaddr,") &&
                                !has(",handshake,") && !has(",nofailover,");
     KnownNode& node = nodes.emplace_back(

@@ -69,7 +69,7 @@ Verdict throttled(std::istream& groups, const std::string& mount) {
     const auto first = line.find(':'), second = line.find(':', first + 1);
     if (second == line.npos) continue;
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    if (controllers != ",," && controllers.find(",cpu,") == controllers.npos) continue;
+    if (controllers != ",," && !controllers.contains(",cpu,")) continue;
     const std::string root = mount + (controllers == ",," ? "" : "/cpu");
     // Walk up through the parent cgroups, since their quotas throttle the process too.
     for (std::string path = line.substr(second + 1); path.starts_with('/'); path.erase(path.rfind('/'))) {

@@ -61,7 +61,7 @@ std::optional<Probe::Keys> scan(Probe& probe) {
   } while (cursor != "0" && seen.size() < max_keys && LeaseClock::now() < end && !probe.stop().stop_requested());
   scanned.complete = cursor == "0";
   scanned.names.assign(seen.begin(), seen.end());
-  std::sort(scanned.names.begin(), scanned.names.end());
+  std::ranges::sort(scanned.names);
   probe.keys = std::move(scanned);
   return probe.keys;
 }

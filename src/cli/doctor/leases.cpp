@@ -148,7 +148,7 @@ Verdict latency(Probe& probe) {
     }
   }
   if (times.empty()) return probe.unknown();
-  std::sort(times.begin(), times.end());
+  std::ranges::sort(times);
   const auto p99 = times[(times.size() * 99 + 99) / 100 - 1];
   const Millis limit = probe.op_timeout();
   const std::string found =

@@ -109,7 +109,7 @@ bool comes_after_acl_check(std::string_view word) {
   constexpr std::array<std::string_view, 13> states{"OOM",      "MISCONF",   "READONLY",   "LOADING",  "NOREPLICAS",
                                                     "MOVED",    "ASK",       "MASTERDOWN", "TRYAGAIN", "CLUSTERDOWN",
                                                     "NOSCRIPT", "CROSSSLOT", "WRONGTYPE"};
-  return std::find(states.begin(), states.end(), word) != states.end();
+  return std::ranges::contains(states, word);
 }
 
 Allowed judged(const Rule& rule, const QueryResult& result) {
@@ -157,7 +157,7 @@ RuleResults ask(Probe& probe, std::span<const Rule> rules) {
 }
 
 bool contains(const std::vector<std::string>& rules, std::string_view rule) {
-  return std::find(rules.begin(), rules.end(), rule) != rules.end();
+  return std::ranges::contains(rules, rule);
 }
 
 std::string grant(const Probe& probe, const std::vector<std::string>& rules) {

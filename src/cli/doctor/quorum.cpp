@@ -50,7 +50,7 @@ Verdict info(Quorum& quorum) {
   }
   if (silent.empty()) return ok("every server reports its uptime");
   std::ranges::sort(rules);
-  rules.erase(std::unique(rules.begin(), rules.end()), rules.end());
+  rules.erase(std::ranges::unique(rules).begin(), rules.end());
   const std::string found = "no run_id and uptime from " + listed(silent);
   if (quorum.context.quarantine() == 0ms) return unknown(found + ", which are not needed without a quarantine");
   return warn(found, "clients cannot see whether such a server has restarted and lost its leases, so it has no vote",

@@ -113,7 +113,7 @@ Verdict primary(Probe& probe) {
 }
 
 // Returns the first sentinel whose reply in the field `what` is not an error, or null if there is none.
-const Sentinel* first_to_reply(const Probe& probe, Reply Sentinel::*what) {
+const Sentinel* first_to_reply(const Probe& probe, Reply Sentinel::* what) {
   const auto replied = [&](const Sentinel& each) { return each.last_error.empty() && !(each.*what).is_error(); };
   const auto found = std::ranges::find_if(probe.sentinels, replied);
   return found == probe.sentinels.end() ? nullptr : &*found;
@@ -200,7 +200,7 @@ Verdict known_replicas(Probe& probe) {
   for (std::size_t i = 0; i < all; ++i) {
     auto fields = fields_of(sentinel->replicas.items[i]);
     const std::string& flags = fields["flags"];
-    if (flags.find("down") != flags.npos || flags.find("disconnected") != flags.npos) {
+    if (flags.contains("down") || flags.contains("disconnected")) {
       unfit.push_back(fields["name"] + " (down)");
       continue;
     }
@@ -233,7 +233,7 @@ std::map<std::string, std::string> fields_of(const Reply& reply) {
 }
 
 std::string host_and_port(const std::string& host, const std::string& port) {
-  return (host.find(':') == host.npos ? host : "[" + host + "]") + ":" + port;
+  return (host.contains(':') ? "[" + host + "]" : host) + ":" + port;
 }
 
 std::span<const Check> sentinel_checks() {

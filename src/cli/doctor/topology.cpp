@@ -25,7 +25,7 @@ Verdict product(Probe& probe) {
     return fail("an active-active database (the module crdt is loaded)", std::string(two_masters),
                 std::string(one_master));
   }
-  if (probe.info("executable").value_or("").find("keydb") != std::string::npos) {
+  if (probe.info("executable").value_or("").contains("keydb")) {
     const auto active = probe.config("active-replica");
     if (!active) return probe.unknown("KeyDB; whether it is an active replica (multi-master): ");
     if (*active == "yes") {

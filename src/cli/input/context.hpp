@@ -47,7 +47,7 @@ class Context {
   /// Whether the URL names a quorum, in which a majority of several servers grants each lease.
   bool on_quorum() const { return names_quorum(settings_.url); }
   /// Whether the URL names a Redis Cluster.
-  bool on_cluster() const { return settings_.url.find("+cluster://") != settings_.url.npos; }
+  bool on_cluster() const { return settings_.url.contains("+cluster://"); }
   /// A context for each server of a quorum, as if its URL alone had been given. Any other URL counts as one server.
   std::vector<std::unique_ptr<const Context>> members() const;
   /// A context for one node of the cluster, as if its URL alone had been given.

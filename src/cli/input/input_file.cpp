@@ -137,12 +137,12 @@ void InputFile::fail(const std::string& why) const {
 }
 
 bool can_be_read_again(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return !descriptor_in(path) && (::stat(path.c_str(), &status) != 0 || S_ISREG(status.st_mode));
 }
 
 bool looks_like_path(const std::string& text) {
-  struct stat status {};
+  struct stat status{};
   return descriptor_in(text) || ::lstat(text.substr(0, text.find('/', 1)).c_str(), &status) == 0;
 }
 

@@ -76,7 +76,7 @@ std::vector<std::string> given_words(const CLI::App& command) {
   for (const CLI::Option* option : command.get_options()) {
     const bool is_flag = option->get_items_expected_max() == 0;
     for (const std::string& value : option->results()) {
-      const std::string shown = value.find("://") == value.npos ? value : without_possible_password(value);
+      const std::string shown = value.contains("://") ? without_possible_password(value) : value;
       if (is_flag) {
         words.push_back(option->get_name());
       } else if (option->get_positional()) {

@@ -58,7 +58,7 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
   if (error.get_name() == "ArgumentMismatch") {
     const std::string option = message.substr(0, message.find(':'));
     if (message.ends_with(" missing")) return option + " needs a value";
-    if (message.find("At Most") != message.npos) return option + " is given more than once";
+    if (message.contains("At Most")) return option + " is given more than once";
   }
   constexpr std::string_view not_converted = "Could not convert: ";
   if (message.starts_with(not_converted)) {

@@ -183,7 +183,7 @@ bool scan_server(const Context& context, const std::string& pattern, KeyFilter w
     pass.keep_expiring(others);
     for (const std::string& key : others) add(key);
     std::ranges::sort(names);
-    names.erase(std::unique(names.begin(), names.end()), names.end());
+    names.erase(std::ranges::unique(names).begin(), names.end());
     std::vector<Look> looks = pass.inspect(names);
     for (Look& look : looks) look.is_job = std::ranges::find(jobs, look.key) != jobs.end();
     page(std::move(looks));

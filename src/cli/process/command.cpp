@@ -31,7 +31,7 @@ std::vector<char*> pointers(std::vector<std::string>& words) {
 // Returns the paths that execvp would try. The child cannot call execvp, which is not async-signal-safe. So this list
 // is built before the fork, and the child tries each path with execve.
 std::vector<std::string> candidate_paths(const std::string& name) {
-  if (name.empty() || name.find('/') != name.npos) return {name};
+  if (name.empty() || name.contains('/')) return {name};
   const char* variable = std::getenv("PATH");
   std::string_view path = variable != nullptr ? variable : "/usr/local/bin:/bin:/usr/bin";
   std::vector<std::string> out;
@@ -100,16 +100,16 @@ constexpr int status_not_found = 127;
 Failure not_run(const std::string& name, int error) {
   const bool absent = error == ENOENT || error == ENOTDIR;
   const std::vector<std::string> paths = candidate_paths(name);
-  const auto found = std::find_if(paths.begin(), paths.end(),
-                                  [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; });
+  const auto found =
+      std::ranges::find_if(paths, [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; });
   std::string why = std::generic_category().message(error);
   if (absent && found != paths.end()) {
     why =
         fmt::format("{} exists, but its interpreter does not. Does its first line end with CR LF?", printable(*found));
-  } else if (absent && name.find('/') == name.npos) {
+  } else if (absent && !name.contains('/')) {
     why = "it is not in PATH";
   }
-  if (absent && name.find(' ') != name.npos) why += " (to run a shell command line, use sh -c '…')";
+  if (absent && name.contains(' ')) why += " (to run a shell command line, use sh -c '…')";
   const std::string message = fmt::format("'{}' cannot be run: {}", printable(without_secret(name)), why);
   if (absent) return {status_not_found, "not_found", message};
   return {status_not_executable, "not_executable", message};

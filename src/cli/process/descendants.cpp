@@ -78,9 +78,8 @@ std::vector<Process> Descendants::find_in_sessions() const {
 }
 
 bool Descendants::counts(const Process& process) const {
-  return std::none_of(earlier_.begin(), earlier_.end(), [&](const Process& earlier) {
-    return earlier.id == process.id || earlier.group == process.group;
-  });
+  return std::ranges::none_of(
+      earlier_, [&](const Process& earlier) { return earlier.id == process.id || earlier.group == process.group; });
 }
 
 bool Descendants::any() const {
@@ -150,7 +149,7 @@ void Descendants::signal(int number, pid_t group) const {
         }
         again(again, process.id, held);
         const bool is_excluded = process.group == group || process.id == group;
-        const bool is_done = std::find(done.begin(), done.end(), process.id) != done.end();
+        const bool is_done = std::ranges::contains(done, process.id);
         if (is_excluded || is_done) continue;
         done.push_back(process.id);
         (void)held.signal(number);

@@ -60,7 +60,7 @@ bool has_in_environment(pid_t id, std::string_view text) noexcept {
   // The pieces overlap, because the text may lie across the end of one.
   for (off_t offset = 0; !found; offset += static_cast<off_t>(buffer.size() - text.size())) {
     const std::string_view piece = bytes_read(buffer.data(), ::pread(file, buffer.data(), buffer.size(), offset));
-    found = piece.find(text) != piece.npos;
+    found = piece.contains(text);
     if (piece.size() < buffer.size()) break;
   }
   ::close(file);

@@ -87,7 +87,7 @@ void suspend(int) {
 }
 
 void handle_suspension(struct sigaction* before) {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = suspend;
   action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND | SA_NODEFER);
   ::sigaction(SIGTSTP, &action, before);

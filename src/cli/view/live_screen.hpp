@@ -26,7 +26,7 @@ class LiveScreen {
   static void draw(const std::vector<std::string>& lines);
 
  private:
-  struct sigaction before_ {};
+  struct sigaction before_{};
   std::jthread key_reader_;
 };
 

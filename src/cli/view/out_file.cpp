@@ -19,7 +19,7 @@ namespace redlease::cli {
 OutFile::OutFile(std::string path) : path_(std::move(path)) {
   // With SIGXFSZ ignored, a file size limit (ulimit -f) is a normal error of write().
   std::signal(SIGXFSZ, SIG_IGN);
-  struct stat there {};
+  struct stat there{};
   const bool exists = ::lstat(path_.c_str(), &there) == 0;
   if (exists && !S_ISREG(there.st_mode)) {
     // Only the kernel may follow a symbolic link. It can refuse a link that another user has planted in a directory
@@ -51,7 +51,7 @@ OutFile::~OutFile() {
 
 void OutFile::finish(std::string_view content) {
   // The target of a link is emptied only now, so that it keeps its content if the trace fails.
-  struct stat file {};
+  struct stat file{};
   if (::fstat(descriptor_, &file) != 0) fail(errno);
   if (S_ISREG(file.st_mode) && ::ftruncate(descriptor_, 0) != 0) fail(errno);
   if (const int error = write_all(descriptor_, content, path_)) fail(error);

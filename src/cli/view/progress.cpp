@@ -44,8 +44,7 @@ std::string this_process() {
   std::array<char, 256> host{};
   if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown-host"};
   std::string text(host.data());
-  std::ranges::replace_if(
-      text, [](char c) { return static_cast<unsigned char>(c) <= ' '; }, '_');
+  std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; }, '_');
   return fmt::format("{}:{}", text, ::getpid());
 }
 

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Compiles SOURCE, and compares what COMPILER says with the comments in it. A line that ends with "// error: TEXT" or
 # "// warning: TEXT" must get such a message, which matches the regular expression TEXT. No other line may get one.
 # A line that ends with "// assertion: TEXT" must make a static_assert in a header fail with such a message.
@@ -7,7 +7,7 @@ if(version MATCHES "clang")
   set(all_errors -ferror-limit=0)  # otherwise it stops after 19
 endif()
 execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
-  ${COMPILER} -std=c++20 -Wall -Wextra ${all_errors} -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
+  ${COMPILER} -std=c++23 -Wall -Wextra ${all_errors} -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
 
 # Semicolons and brackets have a special meaning in CMake's lists, so replace them with spaces.
 string(REGEX REPLACE "[][;]" " " messages "${output}")

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that the latest release in CHANGELOG.md is for the current version.
 file(STRINGS ${SOURCE}/CHANGELOG.md headings REGEX "^## \\[")
 list(GET headings 0 top)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that find_package(redlease) works in several kinds of project, and adds nothing that they did not ask for. The package is
 # installed from the folder BUILD.
 file(REMOVE_RECURSE ${WORK})
@@ -24,7 +24,7 @@ function(builds name text)
 endfunction()
 
 builds(plain [[
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(plain LANGUAGES CXX)
 find_package(redlease 0.1 REQUIRED)
 if(TARGET redlease::source)
@@ -35,7 +35,7 @@ target_link_libraries(main PRIVATE redlease::redlease)
 ]])
 
 builds(old_policies [[
-cmake_minimum_required(VERSION 3.1)
+cmake_minimum_required(VERSION 3.10)
 project(old_policies LANGUAGES CXX)
 cmake_policy(GET CMP0077 before)
 find_package(redlease 0.1 REQUIRED COMPONENTS static source)
@@ -49,7 +49,7 @@ target_link_libraries(main PRIVATE redlease::redlease)
 
 # This project wants only the tool. It has no C++ compiler, and later defines targets with the names of redlease's dependencies.
 builds(without_library [[
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(without_library LANGUAGES C)
 find_package(redlease 0.1 REQUIRED OPTIONAL_COMPONENTS tool)
 foreach(name hiredis::hiredis fmt::fmt OpenSSL::SSL)

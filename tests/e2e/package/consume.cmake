@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Builds and runs a program that uses redlease. WAY says how its project gets the library, and KIND is static or shared. For
 # find_package, both libraries are installed first, and then the prefix is moved, because installed packages are often relocated.
 file(REMOVE_RECURSE ${WORK})

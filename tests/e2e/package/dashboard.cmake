@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that the sample dashboard has the structure that Grafana needs to import it. string(JSON) fails if a member is missing.
 file(READ ${SOURCE}/docs/grafana-dashboard.json dashboard)
 string(JSON version GET ${dashboard} schemaVersion)

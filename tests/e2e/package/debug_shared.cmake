@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks a shared library that is built without optimization, which hides no use of a symbol. To save time, it links the objects
 # that the static build has compiled already: LIBRARY_OBJECTS and TOOL_OBJECTS, each with "|" between the files.
 file(REMOVE_RECURSE ${WORK})
@@ -16,7 +16,7 @@ run(${WORK}/tool --version)
 
 # A plugin must get the type information of our exceptions from the library. With a copy of its own, it would not catch them under
 # libc++.
-run(${COMPILER} -std=c++20 -shared -fPIC -I ${SOURCE}/include ${CMAKE_CURRENT_LIST_DIR}/consumer/plugin.cpp -o ${WORK}/plugin.so
+run(${COMPILER} -std=c++23 -shared -fPIC -I ${SOURCE}/include ${CMAKE_CURRENT_LIST_DIR}/consumer/plugin.cpp -o ${WORK}/plugin.so
   -Wl,--no-undefined ${with_library})
 run(${NM} -C ${WORK}/plugin.so)
 foreach(exception AcquireError LeaseLost)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Builds, installs and runs examples/report with the FetchContent block from docs/install.md. The sources of fmt and hiredis
 # come from Debian's source packages instead of their repositories. If KIND is shared, the project builds shared libraries, and
 # lets FetchContent answer find_package(hiredis).
@@ -33,6 +33,9 @@ if(KIND STREQUAL "shared")
 endif()
 file(WRITE ${WORK}/report/CMakeLists.txt "${project}")
 file(COPY ${SOURCE}/examples/report/report.cpp DESTINATION ${WORK}/report)
+
+# Unlike the version that the guide names, Debian's hiredis 1.2 asks for the policies of a CMake that is no longer supported.
+list(APPEND settings -DCMAKE_POLICY_VERSION_MINIMUM=3.10)
 
 # The headers of a fetched hiredis do not count as system headers, so these warnings apply to them too.
 run(${CMAKE_COMMAND} -S ${WORK}/report -B ${WORK}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # docs/internals/guarantee-tests.md lists tests by claim, each as a link to its source. This script checks that
 # every claim there names a test, and that every test is defined in the file to which it links.
 

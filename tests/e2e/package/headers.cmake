@@ -1,5 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
-# Checks that each public header compiles alone, and that under C++17 its first error says that C++20 is needed.
+cmake_minimum_required(VERSION 4.4)
+# Checks that each public header compiles alone, and that under C++17 its first error says that C++23 is needed.
 file(REMOVE_RECURSE ${WORK})
 file(GLOB headers RELATIVE ${SOURCE}/include ${SOURCE}/include/redlease/*.hpp ${SOURCE}/include/redlease/testing/*.hpp)
 list(REMOVE_ITEM headers redlease/src.hpp redlease/version.hpp)
@@ -18,14 +18,14 @@ endfunction()
 set(without_asio ${headers})
 list(FILTER without_asio EXCLUDE REGEX "asio")  # the Asio tests already check these headers
 foreach(header IN LISTS without_asio)
-  check(${COMPILER} -std=c++20 "#include <${header}>" "")
+  check(${COMPILER} -std=c++23 "#include <${header}>" "")
 endforeach()
 foreach(header IN LISTS headers)
-  check(${COMPILER} "-std=c++17;-Wfatal-errors" "#include <${header}>" "redlease needs C..20")
+  check(${COMPILER} "-std=c++17;-Wfatal-errors" "#include <${header}>" "redlease needs C..23")
 endforeach()
 
 # All headers must compile with -fno-exceptions. This check uses clang++, because only it refuses a throw in an unused template.
-find_program(clang clang++ REQUIRED)
+find_program(clang clang++-22 REQUIRED)
 list(TRANSFORM headers REPLACE ".+" "#include <\\0>")
 list(JOIN headers "\n" all)
-check(${clang} "-std=c++20;-fno-exceptions;-DASIO_HAS_CO_AWAIT;-DASIO_HAS_STD_COROUTINE" "${all}" "")
+check(${clang} "-std=c++23;-fno-exceptions;-DASIO_HAS_CO_AWAIT;-DASIO_HAS_STD_COROUTINE" "${all}" "")

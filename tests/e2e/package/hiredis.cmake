@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that redlease uses the headers and the library of the project's own hiredis, however the project gets it, and not the
 # system's hiredis. Where that is impossible, CMake must fail and say why. redlease is a subproject, or is installed from the
 # folder BUILD if that is given.

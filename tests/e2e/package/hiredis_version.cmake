@@ -1,11 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that find_package refuses the static library if the project's hiredis has another major version than BUILT_WITH, which is
 # the version that the library was built with.
 file(REMOVE_RECURSE ${WORK})
 execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${WORK}/prefix --component development
   OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
 file(WRITE ${WORK}/CMakeLists.txt [[
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(user LANGUAGES CXX)
 find_package(redlease REQUIRED ${COMPONENT})
 ]])

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that each file includes only what the layering rules allow:
 #
 # - Each folder of include/redlease/detail is a layer, and includes only itself and the layers below it:

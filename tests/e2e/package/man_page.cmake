@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that the packaged man page is valid, and shows the options and examples of docs/tool.md exactly as they must be typed.
 set(page ${PACKAGES}/static/src/cli/redlease.1)
 execute_process(COMMAND mandoc -T lint -W warning ${page} COMMAND_ERROR_IS_FATAL ANY)

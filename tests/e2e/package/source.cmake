@@ -1,10 +1,10 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Builds a program of two files, one of which includes <redlease/src.hpp>, by calling the compiler directly. Checks that a copy of
 # the folder include/ is all that it needs of redlease, and that strict warnings find nothing.
 file(REMOVE_RECURSE ${WORK})
 file(COPY ${SOURCE}/include DESTINATION ${WORK})
 set(consumer ${CMAKE_CURRENT_LIST_DIR}/consumer)
-set(compile ${LAUNCHER} ${COMPILER} -std=c++20 -I${WORK}/include -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -c)
+set(compile ${LAUNCHER} ${COMPILER} -std=c++23 -I${WORK}/include -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -c)
 
 function(run)
   execute_process(COMMAND ${ARGN} OUTPUT_VARIABLE output COMMAND_ERROR_IS_FATAL ANY)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks what people get if they configure redlease itself: the build type, the summary, and what ctest says. Nothing is built.
 file(REMOVE_RECURSE ${WORK})
 unset(ENV{CMAKE_BUILD_TYPE})
@@ -67,7 +67,7 @@ endif()
 
 # This parent enables no language, so it is redlease's project() that puts the build type into the cache.
 file(WRITE ${WORK}/parent_source/CMakeLists.txt [[
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES NONE)
 add_subdirectory(${REDLEASE_SOURCE} redlease)
 ]])

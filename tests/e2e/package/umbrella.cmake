@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that <redlease/redlease.hpp> stays cheap to compile. It may use only the standard headers listed here, and after
 # preprocessing it may have at most `limit` percent of their size.
 set(allowed atomic chrono compare concepts cstddef cstdint functional iosfwd memory optional span stop_token string string_view
@@ -37,7 +37,7 @@ file(WRITE ${WORK}/standard.cpp "${text}")
 file(WRITE ${WORK}/umbrella.cpp "#include <redlease/redlease.hpp>\n")
 
 function(preprocessed_size what out)
-  execute_process(COMMAND ${COMPILER} -std=c++20 -I${SOURCE}/include -E -P ${WORK}/${what}.cpp -o ${WORK}/${what}.ii
+  execute_process(COMMAND ${COMPILER} -std=c++23 -I${SOURCE}/include -E -P ${WORK}/${what}.cpp -o ${WORK}/${what}.ii
     COMMAND_ERROR_IS_FATAL ANY)
   file(SIZE ${WORK}/${what}.ii ${out})
   return(PROPAGATE ${out})

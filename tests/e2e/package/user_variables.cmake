@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Checks that a user's cache variables do not show through ours of the same names, as they would wherever ours are unset. Also
 # checks an installation whose folders are absolute paths outside its prefix.
 file(REMOVE_RECURSE ${WORK})
@@ -21,7 +21,7 @@ file(WRITE ${value}/hiredis.h "#define HIREDIS_MAJOR 0\n#define HIREDIS_MINOR 1\
 file(TOUCH ${value}/read.h)
 
 function(configure name text) # further arguments go to CMake
-  file(WRITE ${WORK}/${name}/CMakeLists.txt "cmake_minimum_required(VERSION 3.22)\nproject(user LANGUAGES CXX)\n${text}")
+  file(WRITE ${WORK}/${name}/CMakeLists.txt "cmake_minimum_required(VERSION 4.4)\nproject(user LANGUAGES CXX)\n${text}")
   execute_process(COMMAND ${CMAKE_COMMAND} -S ${WORK}/${name} -B ${WORK}/${name}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
     --no-warn-unused-cli ${user_variables} ${ARGN} OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
 endfunction()

@@ -61,7 +61,7 @@ Children::Children(int count, const std::function<void(int)>& fn) {
   std::fflush(nullptr);
   const pid_t parent = ::getpid();
   for (int i = 0; i < count; ++i) {
-    // AddressSanitizer's allocator has locks that fork() does not release (g++ 12, clang 14). If another thread is
+    // AddressSanitizer's allocator has locks that fork() may not release. If another thread is
     // allocating during the fork, the child deadlocks, so we wait until the other threads sleep. dlsym() detects the
     // programs that are linked with the sanitizer but not compiled with it (see tests/asan.cmake).
     if (sanitized || ::dlsym(RTLD_DEFAULT, "__asan_init") != nullptr) eventually(others_sleep, Millis(1'000));

@@ -26,8 +26,7 @@ inline void require(bool condition, const std::string& what) {
 // Runs `body` in a child process, and expects the child to exit with 0. `body` reports a failure by throwing. If a
 // signal ends the child, the failure message shows the negated signal number.
 inline void expect_success_in_child(const std::function<void()>& body, Millis limit = Millis(60'000)) {
-  const auto statuses = run_children(
-      1, [&](int) { body(); }, limit);
+  const auto statuses = run_children(1, [&](int) { body(); }, limit);
   EXPECT_EQ(statuses, std::vector<int>{0});
 }
 

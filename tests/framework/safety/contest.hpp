@@ -40,8 +40,8 @@ class ContestState {
   std::int64_t count(Count which) { return cell(which); }
   void add(Count which) { ++cell(which); }
   void record_excess(Millis excess) { page_.raise(longest_excess, excess.count()); }
-  std::int64_t done(int id) { return page_.counter(done_at + std::size_t(id)); }
-  void add_done(int id) { ++page_.counter(done_at + std::size_t(id)); }
+  std::int64_t done(int id) { return page_.counter(done_at + static_cast<std::size_t>(id)); }
+  void add_done(int id) { ++page_.counter(done_at + static_cast<std::size_t>(id)); }
   std::int64_t min_done(int contenders);
 
   void enter(int id, Deadline until);
@@ -67,8 +67,8 @@ class ContestState {
   static_assert(lives_at + max_contenders <= SharedPage::counters);
 
   std::atomic<std::int64_t>& cell(Count which) { return page_.counter(which); }
-  std::atomic<std::int64_t>& time_of(int id) { return page_.counter(times_at + std::size_t(id)); }
-  std::atomic<std::int64_t>& life_of(int id) { return page_.counter(lives_at + std::size_t(id)); }
+  std::atomic<std::int64_t>& time_of(int id) { return page_.counter(times_at + static_cast<std::size_t>(id)); }
+  std::atomic<std::int64_t>& life_of(int id) { return page_.counter(lives_at + static_cast<std::size_t>(id)); }
 
   SharedPage page_;
 };

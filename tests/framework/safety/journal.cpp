@@ -100,13 +100,13 @@ class JepsenHistoryBuilder {
     events_.push_back({std::max(time, client.latest), client.process, "invoke", call, client.key, client.fence, lost});
   }
 
-  void complete(Client& client, const std::string_view type, std::int64_t time, bool lost = false) {
+  void complete(Client& client, const char* type, std::int64_t time, bool lost = false) {
     client.latest = time;
-    events_.push_back({time, client.process, type.data(), client.open, client.key, client.fence, lost});
+    events_.push_back({time, client.process, type, client.open, client.key, client.fence, lost});
     client.open = nullptr;
     // A Jepsen checker assumes that a call with an unknown outcome may still be running, and a process can have only
     // one call at a time. So the client continues under a new process number.
-    if (type == "info") client.process = processes_++;
+    if (std::string_view(type) == "info") client.process = processes_++;
   }
 
   int processes_{0};

@@ -168,7 +168,9 @@ TEST_P(FaultProxyTest, CutAllClosesOnlyExistingConnections) {
 }
 
 TEST_P(FaultProxyTest, ProxyForwardsCloseFromEitherSide) {
-  { RawClient(proxy.url()).command({"PING"}); }
+  {
+    RawClient(proxy.url()).command({"PING"});
+  }
   EXPECT_TRUE(eventually([&] { return proxy.newest().server_done; }));
   const TestFd client = connect_to(proxy.url());
   send_all(client, raw_command({"QUIT"}));

@@ -105,7 +105,7 @@ class ClosedPort {
 class SignalStorm {
  public:
   SignalStorm() {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = [](int) {};
     ::sigaction(SIGALRM, &action, &before_);
     const itimerval often{{0, 2'000}, {0, 2'000}};
@@ -120,7 +120,7 @@ class SignalStorm {
   }
 
  private:
-  struct sigaction before_ {};
+  struct sigaction before_{};
 };
 
 // Expects that `call` takes at least `timeout`. The upper bound is generous, because this runs in real time. The tests

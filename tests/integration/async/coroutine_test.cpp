@@ -1,6 +1,4 @@
-// Tests awaiting AsyncClient's operations from a coroutine type that the program defines itself. With
-// REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
-// tests/asan.cmake).
+// Tests awaiting AsyncClient's operations from a coroutine type that the program defines itself.
 #include <coroutine>
 #include <memory>
 

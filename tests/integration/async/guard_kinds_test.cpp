@@ -11,9 +11,7 @@ namespace {
 using testing_support::into;
 
 template <class Kind>
-concept CanBlock = std::constructible_from<Kind, Client&, LeaseKey> || requires(Kind guard) {
-  guard.release();
-};
+concept CanBlock = std::constructible_from<Kind, Client&, LeaseKey> || requires(Kind guard) { guard.release(); };
 static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<Async<SharedLeaseGuard>>);
 
 struct AsyncKinds : EachBackend {

@@ -43,9 +43,7 @@ template <class Holder>
 }
 
 template <class Holder>
-concept TakesOnePairOfBraces = requires(const Holder& holder) {
-  if_held(holder, {"INCR", "count"});
-};
+concept TakesOnePairOfBraces = requires(const Holder& holder) { if_held(holder, {"INCR", "count"}); };
 static_assert(!TakesOnePairOfBraces<LeaseGuard> && !TakesOnePairOfBraces<Lease>);
 
 class IfHeld : public ::testing::Test {

@@ -12,33 +12,26 @@ namespace redlease::each_backend {
 namespace {
 
 template <class T>
-concept HasBool = requires {
-  static_cast<bool>(std::declval<T>());
-};
+concept HasBool = requires { static_cast<bool>(std::declval<T>()); };
 template <class T>
-concept HasOwns = requires {
-  std::declval<T>().owns();
-};
+concept HasOwns = requires { std::declval<T>().owns(); };
 template <class T>
-concept HasHeld = requires {
-  std::declval<T>().held();
-};
+concept HasHeld = requires { std::declval<T>().held(); };
 template <class T>
-concept HasArrow = requires {
-  std::declval<T>()->held();
-};
+concept HasArrow = requires { std::declval<T>()->held(); };
 
 // A temporary guard or result releases its lease at the end of the expression, before the protected work begins. So
 // owns(), held() and the conversion to bool must compile only for a named variable.
 template <class T>
 constexpr bool guard_needs_a_name =
-    HasOwns<const T&>&& HasHeld<const T&> && !HasOwns<T> && !HasHeld<T> && !HasOwns<const T> && !HasHeld<const T>;
+    HasOwns<const T&> && HasHeld<const T&> && !HasOwns<T> && !HasHeld<T> && !HasOwns<const T> && !HasHeld<const T>;
 template <class T>
-constexpr bool result_needs_a_name = HasBool<const T&>&& HasArrow<const T&> && !HasBool<T> && !HasArrow<T> &&
+constexpr bool result_needs_a_name = HasBool<const T&> && HasArrow<const T&> && !HasBool<T> && !HasArrow<T> &&
                                      !HasBool<const T> && !HasHeld<decltype(*std::declval<T>())>;
 template <class Kind>
-constexpr bool kind_needs_a_name = guard_needs_a_name<Kind>&& guard_needs_a_name<Async<Kind>>&&
-    result_needs_a_name<BasicAcquireResult<Kind>>&& result_needs_a_name<BasicAcquireResult<Async<Kind>>>;
+constexpr bool kind_needs_a_name =
+    guard_needs_a_name<Kind> && guard_needs_a_name<Async<Kind>> && result_needs_a_name<BasicAcquireResult<Kind>> &&
+    result_needs_a_name<BasicAcquireResult<Async<Kind>>>;
 
 static_assert(kind_needs_a_name<Guard>);
 static_assert(kind_needs_a_name<LeaseGuard>);

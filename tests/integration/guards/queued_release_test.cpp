@@ -19,11 +19,21 @@ INSTANTIATE_TEST_SUITE_P(, QueuedRelease, all_backends, backend_name);
 TEST_P(QueuedRelease, NextTryOfTheSameClientGoesBehindIt) {
   testing_support::AsyncCaller caller(client);
   for (int i = 0; i < 20; ++i) {
-    { const auto guard = client.acquire("job", not_awaited); }
-    { const auto guard = client.acquire(multi_lease("job", "log"), not_awaited); }
-    { const auto lease = client.acquire<Lease>("log"); }
-    { const auto guard = client.acquire("job", not_awaited); }
-    { const auto guard = caller.hold("job", {}); }
+    {
+      const auto guard = client.acquire("job", not_awaited);
+    }
+    {
+      const auto guard = client.acquire(multi_lease("job", "log"), not_awaited);
+    }
+    {
+      const auto lease = client.acquire<Lease>("log");
+    }
+    {
+      const auto guard = client.acquire("job", not_awaited);
+    }
+    {
+      const auto guard = caller.hold("job", {});
+    }
   }
   EXPECT_EQ(metrics->snapshot().busy, 0U);
   EXPECT_FALSE(info("job").held);
@@ -53,7 +63,9 @@ TEST_F(QueuedReleaseFarAway, GuardCostsItsCallerOneRoundTrip) {
 }
 
 TEST_F(QueuedReleaseFarAway, IsSentAtOnce) {
-  { const LeaseGuard guard{client, client.acquire<Lease>("job"), not_awaited}; }
+  {
+    const LeaseGuard guard{client, client.acquire<Lease>("job"), not_awaited};
+  }
   EXPECT_TRUE(is_on_the_server("job"));
   sleep_for(round_trip * 6 / 10);
   EXPECT_FALSE(is_on_the_server("job"));

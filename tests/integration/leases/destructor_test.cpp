@@ -101,7 +101,7 @@ TEST_P(Destructors, DestroyingLostLeaseCostsNothing) {
 
 TEST_P(Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   // SIGPIPE must have its default action, so that the test program would end if the library raised it.
-  struct sigaction before {};
+  struct sigaction before{};
   ASSERT_EQ(::sigaction(SIGPIPE, nullptr, &before), 0);
   ASSERT_EQ(before.sa_handler, SIG_DFL);
   ::testing::internal::CaptureStdout();
@@ -122,7 +122,7 @@ TEST_P(Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   }
   EXPECT_EQ(::testing::internal::GetCapturedStdout(), "");
   EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
-  struct sigaction after {};
+  struct sigaction after{};
   ASSERT_EQ(::sigaction(SIGPIPE, nullptr, &after), 0);
   EXPECT_EQ(after.sa_handler, SIG_DFL);
 }

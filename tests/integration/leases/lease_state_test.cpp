@@ -96,7 +96,9 @@ TEST_F(LeaseStates, DroppedAdoptedLeaseReleasesNothing) {
   Lease giver = held();
   giver.abandon();
   requests();
-  { const Lease lease = client.adopt(key, giver.token()); }
+  {
+    const Lease lease = client.adopt(key, giver.token());
+  }
   EXPECT_EQ(requests(), 0U);
   EXPECT_EQ(raw.get(key), giver.token().str());
 }

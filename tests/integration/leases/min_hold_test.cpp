@@ -107,7 +107,9 @@ TEST_F(MinHold, GuardInheritsOrOverridesMinHoldOfLease) {
   for (const bool own : {false, true}) {
     Lease lease = acquire_lease(client, key, own ? with_ttl(3s) : short_job());
     const std::string token = lease.token().str();
-    { const LeaseGuard guard(client, std::move(lease), own ? short_job() : with_ttl(3s)); }
+    {
+      const LeaseGuard guard(client, std::move(lease), own ? short_job() : with_ttl(3s));
+    }
     expect_still_held(token);
     EXPECT_TRUE(client.break_lease(key).value());
   }

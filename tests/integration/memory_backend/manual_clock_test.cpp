@@ -88,7 +88,7 @@ TEST_F(ManualClockAdvance, WaiterGivesUpBeforeALaterExpiry) {
 
 TEST_F(ManualClockAdvance, WaiterHasTheLeaseThatExpired) {
   const auto holder = client.acquire<Lease>("job", {.ttl = 20s});
-  auto waiter = start_waiter(1h);
+  [[maybe_unused]] const auto waiter = start_waiter(1h);
   clock.advance(21s);
   const LeaseInfo info = client.inspect("job").value();
   EXPECT_EQ(info.waiters, 0U);

@@ -22,7 +22,7 @@ using ByGroup = std::map<std::string, std::uint64_t>;
 
 std::string_view before_colon(std::string_view name) { return name.substr(0, name.find(':')); }
 
-ByGroup by_group(const Metrics& metrics, std::uint64_t LeaseMetrics::*member) {
+ByGroup by_group(const Metrics& metrics, std::uint64_t LeaseMetrics::* member) {
   ByGroup numbers;
   for (const MetricsSnapshot::Group& group : metrics.snapshot().groups) numbers[group.name] = group.*member;
   return numbers;

@@ -62,8 +62,12 @@ TEST_F(ForkedLease, LeaseIsInertInChildAndUntouchedInParent) {
     require(guard.stop_token().stop_requested(), "the child's work is not asked to stop");
     require(guard.release() == ReleaseOutcome::not_held, "the child released the guard");
     require(guard.last_error().detail.ends_with(of_the_parent), "the guard says: " + guard.last_error().detail);
-    { const Lease gone = std::move(lease); }
-    { const LeaseGuard gone = std::move(guard); }
+    {
+      const Lease gone = std::move(lease);
+    }
+    {
+      const LeaseGuard gone = std::move(guard);
+    }
   });
   EXPECT_TRUE(monitor.lines().empty()) << "the child sent " << monitor.lines()[0].line;
   EXPECT_EQ(raw.get("parents"), lease.token().str());
@@ -132,7 +136,9 @@ TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
   ASSERT_NE(lease.release(), ReleaseOutcome::released);
   const Stopwatch watch;
   expect_success_in_child([&] {
-    { const Lease gone = std::move(lease); }
+    {
+      const Lease gone = std::move(lease);
+    }
     proxied.reset();
   });
   EXPECT_LT(watch.elapsed_ms(), *long_lease.op_timeout) << "the child waited for the parent's withdrawal";

@@ -116,7 +116,7 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
   for (const std::string& url : {server.url(), server.unix_url()}) {
     expect_success_in_child([&] {
       RawClient own(server.unix_url());
-      struct sigaction action {};
+      struct sigaction action{};
       // We do not set SA_RESTART, so each signal makes a blocking system call fail with EINTR.
       action.sa_handler = [](int) { alarms = alarms + 1; };
       require(::sigaction(SIGALRM, &action, nullptr) == 0, "sigaction");

@@ -15,6 +15,7 @@
 
 #include "framework/process/callback_threads.hpp"
 #include "framework/process/in_child.hpp"
+#include "framework/process/sanitized.hpp"
 #include "framework/test_kit.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
@@ -104,6 +105,9 @@ TEST(ThreadSignals, WhatTheStartingThreadHasBlockedStaysBlocked) {
 }
 
 TEST(ThreadSignals, FaultProxyTakesTheSignalOfAFaultButNotSigterm) {
+#ifdef REDLEASE_THREAD_SANITIZED
+  GTEST_SKIP() << "ThreadSanitizer's own thread would take the SIGTRAP";
+#endif
   expect_success_in_child([] {
     // SIGTRAP stands for all faults here, because QEMU crashes on a SIGFPE that the main thread has blocked.
     std::signal(SIGTRAP, note_signal);

@@ -128,8 +128,7 @@ struct QuorumLateRenewal : ::testing::Test, ProxiedQuorum {
   QuorumLateRenewal() : ProxiedQuorum(3) {}
 
   // Holds the lease for a while, and releases it while a renewal is on its way to each server. heal() delivers those.
-  void release_ahead_of_renewal(
-      Millis op_timeout, const std::function<void()>& before_renewal = [] {}) {
+  void release_ahead_of_renewal(Millis op_timeout, const std::function<void()>& before_renewal = [] {}) {
     LeaseGuard guard(client, "job", {.ttl = 30s, .op_timeout = op_timeout, .renew_interval = 100ms});
     sleep_for(250ms);
     before_renewal();

@@ -14,8 +14,7 @@ namespace redlease::each_backend {
 using testing_support::fresh_key;
 
 // Expects that the guard is held now, and that its holder is told of a loss within `limit` after `cause` has run.
-inline void expect_told_within(
-    Millis limit, const Guard& guard, const std::function<void()>& cause = [] {}) {
+inline void expect_told_within(Millis limit, const Guard& guard, const std::function<void()>& cause = [] {}) {
   const std::stop_token stop = guard.stop_token();
   EXPECT_TRUE(guard.held());
   cause();

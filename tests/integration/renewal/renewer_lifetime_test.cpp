@@ -46,7 +46,9 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   const auto before = thread_count();
   Client client(server.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
-  { const Lease unkept = acquire_lease(client, key); }
+  {
+    const Lease unkept = acquire_lease(client, key);
+  }
   EXPECT_EQ(renewers(), 0);
   std::optional<LeaseGuard> one(acquire_guard(client, key + "1", with_ttl(60s)));
   EXPECT_TRUE(eventually([] { return renewers() == 1; }));

@@ -10,9 +10,8 @@ namespace redlease::each_backend {
 namespace {
 
 template <class Kind>
-concept FencesWrites = requires(Client& client, const Kind& guard) {
-  fenced_set(client, "", "", guard.fencing_token());
-};
+concept FencesWrites =
+    requires(Client& client, const Kind& guard) { fenced_set(client, "", "", guard.fencing_token()); };
 static_assert(FencesWrites<LeaseGuard> && !FencesWrites<SharedLeaseGuard> && !FencesWrites<SemaphoreGuard>);
 static_assert(!std::is_constructible_v<FencingToken, SharedFence> &&
               !std::is_convertible_v<SharedFence, std::uint64_t>);

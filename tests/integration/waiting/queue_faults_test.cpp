@@ -58,14 +58,8 @@ class QueueRequestFaults : public QueueTest {
 };
 
 TEST_F(QueueRequestFaults, AReplicaHandsNothingOverAndLosesNobody) {
-  expect_nothing_is_changed_while(
-      [&] {
-        raw.command({"REPLICAOF", "127.0.0.1", "1"});
-      },
-      [&] {
-        raw.command({"REPLICAOF", "NO", "ONE"});
-      },
-      "READONLY");
+  expect_nothing_is_changed_while([&] { raw.command({"REPLICAOF", "127.0.0.1", "1"}); },
+                                  [&] { raw.command({"REPLICAOF", "NO", "ONE"}); }, "READONLY");
 }
 
 TEST_F(QueueRequestFaults, AServerWithTooFewReplicasHandsNothingOverAndLosesNobody) {

@@ -64,8 +64,7 @@ TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
   // Open the connection for requests last, so that proxy.newest() refers to it.
   reply_as<Busy>(a.ask(QueueMode::once));
   const std::uint64_t before = proxy.newest().down;
-  ask_too_late(
-      a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
+  ask_too_late(a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
   ASSERT_TRUE(eventually([&] { return proxy.newest().down > before; })) << "it was answered";
   EXPECT_TRUE(members().empty());
   release();

@@ -138,8 +138,7 @@ class QueueFaults : public ::testing::Test {
 
   // Lets `threads` threads compete for the lease until each has had it `turns` times, and expects every wait to
   // succeed. Meanwhile it calls `fault` every 7 ms.
-  void take_turns(
-      const Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
+  void take_turns(const Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
     const WorkerThreads workers(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
     while (workers.minimum() < turns && !HasFailure()) {
       std::this_thread::sleep_for(7ms);

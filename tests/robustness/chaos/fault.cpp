@@ -145,10 +145,7 @@ std::vector<Fault> faults_that_keep_data(const Victims& victims, Millis longest)
          const auto servers = victims(dice);
          keep_busy(servers, dice.up_to(longest));
        }},
-      {"SCRIPT FLUSH",
-       [=](Dice& dice) {
-         send_to_all(victims(dice), {{"SCRIPT", "FLUSH"}});
-       }},
+      {"SCRIPT FLUSH", [=](Dice& dice) { send_to_all(victims(dice), {{"SCRIPT", "FLUSH"}}); }},
       {"CLIENT KILL",
        [=](Dice& dice) {
          for (RedisServer* server : victims(dice)) {

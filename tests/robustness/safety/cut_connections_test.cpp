@@ -30,7 +30,7 @@ Faults random_faults(std::minstd_rand& random) {
     case 0: break;
     case 1: faults.up.cut_after = 1 + random() % 3'000; break;
     case 2: faults.down.cut_after = 1 + random() % 600; break;
-    case 3:
+    default:
       faults.up.cut_after = 1 + random() % 3'000;
       faults.down.delay = Millis(random() % 12);
       break;

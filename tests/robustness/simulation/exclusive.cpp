@@ -159,7 +159,9 @@ struct Attempt {
   void release_without_waiting(LeaseGuard guard) const {
     const std::stop_token stop = guard.stop_token();
     const Call releasing = worker.begin(call.key);
-    { const LeaseGuard ending = std::move(guard); }
+    {
+      const LeaseGuard ending = std::move(guard);
+    }
     call.record("is released without waiting");
     releasing.expect_within(0ms, "a release that is not awaited");
     if (!stop.stop_requested()) report_violation("loss", call.key, "has a token that did not stop at its release");

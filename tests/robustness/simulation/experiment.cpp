@@ -62,9 +62,7 @@ void Experiment::cause_outage(Duration duration) const {
                          send(node, {"CONFIG", "SET", "maxclients", "0"});
                          send(node, {"CLIENT", "KILL", "SKIPME", "yes"});
                        },
-                       [](Node& node) {
-                         send(node, {"CONFIG", "SET", "maxclients", "10000"});
-                       }};
+                       [](Node& node) { send(node, {"CONFIG", "SET", "maxclients", "10000"}); }};
   const Outage outage = pick(std::array{hang, hang, crash, refusal});
   ++summary().faults;
   record_milestone(fmt::format("the servers {}", outage.description));

@@ -44,7 +44,7 @@ class Meter {
     for (const Node* const node : experiment.servers()) start_.emplace_back(node, node->usage);
   }
 
-  double operator[](std::uint64_t Usage::*counter) const {
+  double operator[](std::uint64_t Usage::* counter) const {
     std::uint64_t sum = 0;
     for (const auto& [node, start] : start_) sum += node->usage.*counter - start.*counter;
     return static_cast<double>(sum) / static_cast<double>(start_.size());

@@ -205,8 +205,7 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
 
 TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
   const auto is_in_doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
-  expect_reply(
-      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, is_in_doubt);
+  expect_reply(decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, is_in_doubt);
   expect_reply(
       decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, is_in_doubt);
   expect_reply(
@@ -233,10 +232,8 @@ TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
   const auto decode_read = [](Response& response) { return decode_fenced_get(response, /*stores_fence=*/false); };
   using Read = Result<std::optional<std::string>>;
   const auto failed = [](const Read& r) { return !r.has_value() && r.error().code != Errc::unknown_outcome; };
-  expect_reply(
-      decode_read, script_result({"found", "v"}), [](const Read& r) { return r.value() == "v"; }, failed);
-  expect_reply(
-      decode_read, script_result({"missing"}), [](const Read& r) { return !r.value(); }, failed);
+  expect_reply(decode_read, script_result({"found", "v"}), [](const Read& r) { return r.value() == "v"; }, failed);
+  expect_reply(decode_read, script_result({"missing"}), [](const Read& r) { return !r.value(); }, failed);
   expect_reply(
       decode_read, script_result({"not_a_fenced_value"}),
       [](const Read& r) { return r.error().code == Errc::not_a_lease; }, failed);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <format>
 #include <iomanip>
 #include <sstream>
 #include <string>
@@ -22,9 +23,7 @@ void expect_printed_as(Value value, const std::string& text) {
   stream << value << std::setw(24) << value;
   EXPECT_EQ(stream.str(), text + padded);
   EXPECT_EQ(fmt::format("{0}{0:>24}", value), text + padded);
-#ifdef __cpp_lib_format
   EXPECT_EQ(std::format("{0}{0:>24}", value), text + padded);
-#endif
 }
 
 // Checks that the enumerators from `first` on are printed as the space-separated `names`, and that the value after the

@@ -67,16 +67,14 @@ TEST(Resolve, LiteralAddressNeedsNoLookup) {
 }
 
 TEST(Resolve, LookupErrorReportsNameAndReason) {
-  const auto none = resolve_blocking("nowhere.test", 80, within(5s), [](const std::string&) {
-    return Found{EAI_NONAME, 0, {}};
-  });
+  const auto none =
+      resolve_blocking("nowhere.test", 80, within(5s), [](const std::string&) { return Found{EAI_NONAME, 0, {}}; });
   ASSERT_FALSE(none.has_value());
   EXPECT_EQ(none.error().code, Errc::resolve_failed);
   EXPECT_EQ(none.error().detail, std::string("the host name 'nowhere.test' could not be resolved: ") +
                                      ::gai_strerror(EAI_NONAME) + "; nothing was sent");
-  const auto broken = resolve_blocking("x.test", 80, within(5s), [](const std::string&) {
-    return Found{EAI_SYSTEM, EMFILE, {}};
-  });
+  const auto broken =
+      resolve_blocking("x.test", 80, within(5s), [](const std::string&) { return Found{EAI_SYSTEM, EMFILE, {}}; });
   ASSERT_FALSE(broken.has_value());
   EXPECT_NE(broken.error().detail.find(std::strerror(EMFILE)), std::string::npos) << broken.error().detail;
   EXPECT_FALSE(resolve_blocking("empty.test", 80, within(5s), [](const std::string&) { return Found{}; }).has_value());

@@ -34,9 +34,8 @@ class Initiation {
   }
   template <class Handler>
   void operator()(Handler handler, Guard guard) const {
-    launch<ReleaseOutcome>(std::move(handler), executor_, [&](const auto& pending) {
-      scope.release(std::move(guard), {pending, pending});
-    });
+    launch<ReleaseOutcome>(std::move(handler), executor_,
+                           [&](const auto& pending) { scope.release(std::move(guard), {pending, pending}); });
   }
   template <class Handler, class Kind, class Work>
   void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
@@ -55,17 +54,6 @@ class Initiation {
  private:
   executor_type executor_;
 };
-
-// g++ before 13 destroys the captures of a temporary lambda in a co_await expression twice.
-template <class Work, class Returned>
-concept MayBeMiscompiled =
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-    !std::is_trivially_destructible_v<Work> && !std::is_void_v<Returned> && !requires(Returned future) {
-  future.wait();
-};
-#else
-    false;
-#endif
 
 }  // namespace asio_detail
 
@@ -117,15 +105,8 @@ class AsioClient {
   /// grant and the work, the work does not begin, and the lease is released in the background whatever min_hold says.
   template <class Key = LeaseKey, class Work, class Token>
   auto async_run(const Key& key, const AsyncOptions& options, Work&& work, Token&& token) const {
-    const auto run = [&] {
-      return initiate<Token, typename asio_detail::RunFor<detail::GuardFor<Key>, std::decay_t<Work>>::Signature>(
-          token, initiation_.scope.prepare(key, options), std::decay_t<Work>(std::forward<Work>(work)));
-    };
-    static_assert(
-        !asio_detail::MayBeMiscompiled<Work, decltype(run())>,
-        "async_run: g++ 12 destroys a lambda's captures twice inside co_await. Capture by reference, or put the "
-        "lambda in a variable first and pass `work` or std::ref(work)");
-    return run();
+    return initiate<Token, typename asio_detail::RunFor<detail::GuardFor<Key>, std::decay_t<Work>>::Signature>(
+        token, initiation_.scope.prepare(key, options), std::decay_t<Work>(std::forward<Work>(work)));
   }
 
   /// Acquires the lease as Client::try_acquire does, and calls the completion handler `void(AsyncResult)`.

@@ -124,9 +124,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
         self->report_loss("was lost before its release. Check the work's effects");
       self->complete();
     };
-    launch<ReleaseOutcome>(std::move(next), strand_, [this](const auto& pending) {
-      scope_.release(*std::move(guard_), {pending, pending});
-    });
+    launch<ReleaseOutcome>(std::move(next), strand_,
+                           [this](const auto& pending) { scope_.release(*std::move(guard_), {pending, pending}); });
   }
 
   void report_loss(const char* what) { report(LeaseLost({Errc::lost, "lease \"" + name_ + "\" " + what})); }
@@ -165,7 +164,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
 };
 
 template <class Kind, class Work,
-          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<Kind&>()))::value_type>
+          class Value = decltype(call_work(std::declval<Work&>(), std::declval<Kind&>()))::value_type>
 using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Kind, Work>, Run<Kind, Work, Value>>;
 
 }  // namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail

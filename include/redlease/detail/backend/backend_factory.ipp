@@ -28,7 +28,7 @@ constexpr std::string_view memory_scheme = "memory:";
 
 BackendFactory memory_factory(std::string_view url, const NodeConfig& config) {
   const std::string name(url.substr(memory_scheme.size()));
-  if (name.starts_with('/') || name.find('?') != name.npos)
+  if (name.starts_with('/') || name.contains('?'))
     throw std::invalid_argument("redlease: memory: takes a bare name (memory:jobs) or none, and no options");
   // The Client takes hold of the table now, and not at its first call. Otherwise the leases in `memory:NAME` would be
   // forgotten if all other Clients of that URL were destroyed before then.

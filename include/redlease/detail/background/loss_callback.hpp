@@ -120,7 +120,7 @@ class LossCallback {
 
 // A first-in, first-out queue of LossCallbacks. They are linked through their own member `next`, so queueing a loss
 // needs no memory and cannot fail. A LossCallback can therefore be in only one StopQueue and one LossQueue at a time.
-template <std::shared_ptr<LossCallback> LossCallback::*next>
+template <std::shared_ptr<LossCallback> LossCallback::* next>
 class LossCallbackQueue {
  public:
   LossCallbackQueue() noexcept = default;

@@ -24,7 +24,7 @@ namespace redlease::inline v0::detail {
 class AtomicLoss {
  public:
   std::optional<LossCause> load() const noexcept {
-    const int value = value_.load();
+    const std::uint8_t value = value_.load();
     if (value == none) return std::nullopt;
     return static_cast<LossCause>(value);
   }

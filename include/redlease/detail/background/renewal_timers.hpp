@@ -31,7 +31,7 @@ class RenewalTimers : public std::priority_queue<RenewalTimer, std::vector<Renew
   template <class Predicate>
   void remove_if(Predicate predicate) noexcept {
     std::erase_if(c, predicate);
-    std::make_heap(c.begin(), c.end(), comp);
+    std::ranges::make_heap(c, comp);
   }
 };
 

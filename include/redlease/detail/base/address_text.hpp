@@ -16,7 +16,7 @@ namespace redlease::inline v0::detail {
 inline bool may_hold_password(std::string_view text) noexcept {
   const auto is_same = [](char c, char lower) { return (c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c) == lower; };
   constexpr std::string_view word = "password=";
-  const bool has_assignment = std::search(text.begin(), text.end(), word.begin(), word.end(), is_same) != text.end();
+  const bool has_assignment = std::ranges::contains_subrange(text, word, is_same);
   const bool has_login = text.find('@', text.find(':')) != text.npos;
   return has_assignment || has_login;
 }
@@ -27,7 +27,7 @@ inline std::string address_text(const ServerConfig& endpoint) {
   std::string host = endpoint.host;
   // In a URL, the '%' before an IPv6 zone is written as "%25".
   if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");
-  if (host.find(':') != host.npos) host = fmt::format("[{}]", host);
+  if (host.contains(':')) host = fmt::format("[{}]", host);
   return fmt::format("{}://{}:{}", endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis", host, endpoint.port);
 }
 

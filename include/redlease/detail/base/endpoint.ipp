@@ -40,7 +40,7 @@ std::string decode_part(std::string_view text, const char* where) {
   if (!decoded) {
     refuse(fmt::format("a '%' in the {} is not followed by two hexadecimal digits (write % itself as %25)", where));
   }
-  if (decoded->find('\0') != std::string::npos) refuse(fmt::format("%00 in the {}", where));
+  if (decoded->contains('\0')) refuse(fmt::format("%00 in the {}", where));
   return *std::move(decoded);
 }
 
@@ -72,7 +72,7 @@ bool read_sentinel_option(std::string_view key, std::string_view value, std::vec
   for (ServerConfig& sentinel : sentinels) {
     if (key == "sentinel_user") {
       refuse_stray_password(value, "sentinel_user");
-      if (value.find(':') != value.npos) refuse("a ':' in sentinel_user (use sentinel_password, or write ':' as %3A)");
+      if (value.contains(':')) refuse("a ':' in sentinel_user (use sentinel_password, or write ':' as %3A)");
       sentinel.user = decode_part(value, "sentinel_user");
     } else if (key == "sentinel_password") {
       sentinel.password = decode_part(value, "sentinel_password");
@@ -88,7 +88,7 @@ bool read_sentinel_option(std::string_view key, std::string_view value, std::vec
 }
 
 bool has_at_sign(const Url::Parameter& parameter) {
-  return (parameter.key + parameter.value.value_or("")).find('@') != std::string::npos;
+  return (parameter.key + parameter.value.value_or("")).contains('@');
 }
 
 // Returns whether an unknown parameter may really be the rest of a password with an unescaped '?' or '&' in it. An
@@ -99,7 +99,7 @@ bool may_be_password(const Url& url, const Url::Parameter& parameter) {
   const bool looks_like_name = parameter.key.size() <= 40 && std::ranges::all_of(parameter.key, in_names);
   if (!looks_like_name) return true;
   // In "redis://user:123?abc", where the host was forgotten, the password looks like a port and a parameter.
-  const bool port_may_begin_password = !url.has_login() && url.hosts.find(':') != std::string::npos;
+  const bool port_may_begin_password = !url.has_login() && url.hosts.contains(':');
   if (port_may_begin_password && !parameter.value) return true;
   const bool follows_password = std::any_of(url.query.data(), &parameter, is_password);
   return follows_password || std::ranges::any_of(url.query, has_at_sign);
@@ -154,7 +154,7 @@ void read_host_and_port(std::string_view text, ServerConfig& endpoint) {
     if (end + 1 != host.size()) refuse("after ']' only a port may follow, as in [::1]:6379");
   } else {
     endpoint.host = host;
-    if (port && port->find(':') != port->npos) {
+    if (port && port->contains(':')) {
       refuse(
           "more than one ':' after the user and password (an IPv6 address needs brackets, as in redis://[::1]:6379)");
     }
@@ -168,8 +168,8 @@ void read_host_and_port(std::string_view text, ServerConfig& endpoint) {
 }
 
 void read_login(const Url& url, ServerConfig& endpoint) {
-  const bool misplaced = (url.user + url.password.value_or("")).find('?') != std::string::npos ||
-                         url.path.find('@') != std::string::npos || std::ranges::any_of(url.query, has_at_sign);
+  const bool misplaced = (url.user + url.password.value_or("")).contains('?') || url.path.contains('@') ||
+                         std::ranges::any_of(url.query, has_at_sign);
   if (misplaced && endpoint.kind != ServerConfig::Kind::unix_socket) {
     refuse("an '@' after the host (in user and password, write '/' as %2F, '?' as %3F and '@' as %40)");
   }
@@ -178,7 +178,7 @@ void read_login(const Url& url, ServerConfig& endpoint) {
 }
 
 void read_tcp(const Url& url, ServerConfig& endpoint) {
-  if (url.hosts.find(',') != std::string::npos) {
+  if (url.hosts.contains(',')) {
     refuse("a ',' in the host (several hosts need redis+cluster://, redis+sentinel:// or quorum:)");
   }
   read_host_and_port(url.hosts, endpoint);

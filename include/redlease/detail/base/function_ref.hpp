@@ -15,7 +15,8 @@ template <class Result, class... Args>
 class FunctionRef<Result(Args...)> {
  public:
   FunctionRef() noexcept = default;
-  template <class Callable, class = std::enable_if_t<!std::is_same_v<std::remove_const_t<Callable>, FunctionRef>>>
+  template <class Callable>
+    requires(!std::is_same_v<std::remove_const_t<Callable>, FunctionRef>)
   FunctionRef(Callable& callable) noexcept
       : callable_(&callable), invoke_([](const void* target, Args... args) -> Result {
           return (*static_cast<const Callable*>(target))(std::forward<Args>(args)...);

@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 // The upper bounds of the histogram buckets. They range from a call on the same machine to a job of several hours.
 constexpr std::array<nanoseconds, 21> bounds{100us, 250us, 500us,  1ms, 2500us, 5ms, 10ms, 25ms, 50ms,  100ms, 250ms,
                                              500ms, 1s,    2500ms, 5s,  10s,    30s, 60s,  5min, 30min, 2h};
-static_assert(std::is_sorted(bounds.begin(), bounds.end()));
+static_assert(std::ranges::is_sorted(bounds));
 
 class Counter {
  public:
@@ -54,7 +54,7 @@ class Histogram {
  public:
   void add(nanoseconds d) noexcept {
     d = std::max(d, nanoseconds(0));
-    const auto bin = static_cast<std::size_t>(std::lower_bound(bounds.begin(), bounds.end(), d) - bounds.begin());
+    const auto bin = static_cast<std::size_t>(std::ranges::lower_bound(bounds, d) - bounds.begin());
     // The sum is written before the bin and read after it, so a snapshot's sum includes every duration that its bins
     // count.
     sum_.fetch_add(static_cast<std::uint64_t>(d.count()), std::memory_order_relaxed);

@@ -54,18 +54,18 @@ class Exposition {
   // These functions add the samples of one member of LeaseMetrics for each group of leases, or for all leases if
   // there are no groups.
   template <class Value>
-  void by_group(Value LeaseMetrics::*member) {
+  void by_group(Value LeaseMetrics::* member) {
     for (const Group& group : groups_) sample(group.labels, group.metrics->*member);
   }
-  void by_group(std::uint64_t LeaseMetrics::Calls::*member, std::string_view outcome) {
+  void by_group(std::uint64_t LeaseMetrics::Calls::* member, std::string_view outcome) {
     for (const Group& group : groups_)
       sample(with_label(group.labels, "outcome", outcome), group.metrics->calls.*member);
   }
   template <class Value>
-  void by_group(Value LeaseMetrics::*member, std::string_view label, std::string_view value) {
+  void by_group(Value LeaseMetrics::* member, std::string_view label, std::string_view value) {
     for (const Group& group : groups_) sample(with_label(group.labels, label, value), group.metrics->*member);
   }
-  void by_group(LeaseMetrics::Histogram LeaseMetrics::*member) {
+  void by_group(LeaseMetrics::Histogram LeaseMetrics::* member) {
     for (const Group& group : groups_) {
       const LeaseMetrics::Histogram& histogram = group.metrics->*member;
       for (const auto& bucket : histogram.buckets)

@@ -16,9 +16,8 @@ namespace redlease::inline v0::detail {
 template <class Number>
 std::optional<Number> number_in(std::string_view text) noexcept {
   Number value{};
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, value);
-  if (read.ec != std::errc{} || read.ptr != end) return std::nullopt;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (read.ec != std::errc{} || read.ptr != text.data() + text.size()) return std::nullopt;
   return value;
 }
 

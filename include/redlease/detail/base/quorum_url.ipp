@@ -33,7 +33,7 @@ ServerConfig parse_member(std::string_view url, std::size_t number) try {
   }
   return server;
 } catch (const std::invalid_argument& refused) {
-  const bool is_list = url.find(',') != url.npos;
+  const bool is_list = url.contains(',');
   throw std::invalid_argument(
       fmt::format("{}. This is server {} of the quorum{}", refused.what(), number,
                   is_list ? "; each needs its own redis://, as in quorum:redis://a,redis://b,redis://c" : ""));

@@ -17,11 +17,11 @@ constexpr bool looks_like_utf16(std::string_view bytes) noexcept {
 // If the value seems to have stray characters, returns the end of a sentence that names them and their usual source.
 constexpr std::optional<std::string_view> stray_characters_in(std::string_view value) noexcept {
   if (value.empty()) return std::nullopt;
-  if (value.find('\r') != value.npos) return "contains a carriage return (CR), as from a file with CRLF line ends";
+  if (value.contains('\r')) return "contains a carriage return (CR), as from a file with CRLF line ends";
   if (value.starts_with(utf8_bom)) return "begins with a byte order mark (BOM), which an editor has put into a file";
   constexpr std::string_view white_space = " \t\n";
-  if (white_space.find(value.back()) != white_space.npos) return "ends with white space";
-  if (white_space.find(value.front()) != white_space.npos) return "begins with white space";
+  if (white_space.contains(value.back())) return "ends with white space";
+  if (white_space.contains(value.front())) return "begins with white space";
   const bool is_quoted = value.size() > 1 && value.front() == value.back() && (value[0] == '"' || value[0] == '\'');
   if (is_quoted) return "is enclosed in quotes, which an env file such as Docker's keeps as part of the value";
   return std::nullopt;

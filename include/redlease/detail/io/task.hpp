@@ -3,8 +3,7 @@
 // concurrently. A task belongs to a Loop and runs under that loop's lock, so it must never block. It may continue on a
 // different thread after each co_await.
 //
-// Before writing a coroutine, read the rules under "Coroutines" in docs/internals/design.md, which avoid known compiler
-// bugs.
+// Before writing a coroutine, read the rules under "Coroutines" in docs/internals/design.md.
 #include <array>
 #include <coroutine>
 #include <cstddef>
@@ -151,8 +150,7 @@ class [[nodiscard]] Task {
   }
 
   // `co_await task.in_place()` returns a reference to the result inside the task, which saves a move. The reference is
-  // valid as long as the Task exists. Always use this for a Task that is stored in a variable, because with a plain
-  // `co_await task`, g++ 11 would try to copy the Task.
+  // valid as long as the Task exists.
   struct InPlace {
     const Task& task;
     bool await_ready() const noexcept { return false; }

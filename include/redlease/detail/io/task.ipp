@@ -41,7 +41,7 @@ void* FramePool::allocate(std::size_t size) {
   FramePool* const pool = current_pool;
   const std::size_t index = size_class(size);
   if (pool == nullptr || index >= pool->free_.size() || pool->free_[index] == nullptr)
-    return ::operator new(index* frame_granule);
+    return ::operator new(index * frame_granule);
   pool->bytes_ -= index * frame_granule;
   return std::exchange(pool->free_[index], pool->free_[index]->next);
 }

@@ -176,9 +176,7 @@ class PostScheduler final : public Scheduler {
 
 }  // namespace
 
-LeaseOptions::operator AsyncOptions() const&& { return *this; }
-
-LeaseOptions::operator AsyncOptions() const& {
+LeaseOptions::operator AsyncOptions() const {
   if (on_lost) {
     throw std::invalid_argument(
         "redlease: LeaseOptions::on_lost cannot be passed to an asynchronous call. Use the stop_token() of its guard");

@@ -50,6 +50,12 @@ class GuardBuilder {
   BasicAcquireResult<Guard> block();
 
  private:
+  // A pipeline tries at most as many names as a connection can have in flight. The tries behind a busy name are wasted,
+  // so the next pipeline is only twice as long as the part of this one that was of use. Otherwise the number of
+  // requests would grow with the square of the number of busy names.
+  static constexpr std::size_t max_pipeline_size = 512;
+  static constexpr std::size_t min_pipeline_size = 16;
+
   // The additional state for a guard with several names. It is made anew when the acquire starts again from the first
   // name.
   struct SeveralNames {
@@ -63,7 +69,7 @@ class GuardBuilder {
     // Set when all names are acquired, and cleared by the first loss. So on_lost is called at most once, and not for a
     // guard that is still incomplete.
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
-    std::size_t pipeline_size;  // how many names the next pipeline may try
+    std::size_t pipeline_size{max_pipeline_size};  // how many names the next pipeline may try
     Deadline pipeline_began{};
     LeaseClock::duration holder_age{};  // that of the first name which the latest round did not get
   };

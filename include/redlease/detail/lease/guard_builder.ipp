@@ -16,12 +16,6 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// A pipeline tries at most as many names as a connection can have in flight. The tries behind a busy name are wasted,
-// so the next pipeline is only twice as long as the part of this one that was of use. Otherwise the number of requests
-// would grow with the square of the number of busy names.
-constexpr std::size_t max_pipeline_size = 512;
-constexpr std::size_t min_pipeline_size = 16;
-
 // Returns why a semaphore or a reader's lease cannot be acquired with these options, or an empty text if it can.
 std::string_view why_share_is_invalid(Core& core, Share::Kind kind, const LeaseOptions& options) {
   if (options.min_hold) return "LeaseOptions::min_hold is for exclusive leases only";
@@ -48,8 +42,7 @@ GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
     : caller(std::move(stop)),
       give_up(until),
       on_stop(caller, [this] { end_waits.request_stop(); }),
-      on_loss(lost.get_token(), [this] { end_waits.request_stop(); }),
-      pipeline_size(max_pipeline_size) {}
+      on_loss(lost.get_token(), [this] { end_waits.request_stop(); }) {}
 
 GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Millis limit, std::stop_token stop)
     : loss_callback(builder.make_loss_callback()),

@@ -124,7 +124,7 @@ Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
 Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys) {
   if (keys.empty()) throw std::invalid_argument("redlease: a guard needs at least one name");
   std::ranges::sort(keys);
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  keys.erase(std::ranges::unique(keys).begin(), keys.end());
   return Access::make_target<Target<MultiLeaseGuard>>(std::move(keys), Share{});
 }
 

@@ -99,10 +99,8 @@ void start_progress_timer(const Guard&) noexcept;
 // Runs a task in which the library waits on behalf of a guard, whose work cannot report progress meanwhile. The pause
 // ends with the task, and so before Loop::run calls the observers. They are the program's code, and may hang like the
 // work itself.
-//
-// The function is static because clang 14 could not otherwise compile it with -fsanitize=undefined (LLVM issue 49689).
 template <class Value>
-static Task<Value> with_progress_paused(const Guard& guard, Task<Value> task) {
+Task<Value> with_progress_paused(const Guard& guard, Task<Value> task) {
   pause_progress_timer(guard);
   Value value = co_await task.in_place();
   start_progress_timer(guard);

@@ -24,7 +24,7 @@ class ReadBatch {
   using Read = FunctionRef<Task<Error>(std::size_t)>;
 
   ReadBatch(std::size_t count, Read read) : read_(read), unread_(count) {
-    std::iota(unread_.rbegin(), unread_.rend(), std::size_t{0});
+    std::iota(unread_.rbegin(), unread_.rend(), std::size_t{0});  // NOLINT(*-use-ranges): libc++ 20 lacks that iota
   }
 
   // Returns the error that has ended the batch, or one without a code.

@@ -36,8 +36,7 @@ Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Cancellatio
 // to come first.
 bool may_sort_wrongly(const std::string& one, const std::string& other) {
   const auto shape_of = [](std::string id) {
-    std::ranges::replace_if(
-        id, [](char c) { return c >= '0' && c <= '9'; }, '0');
+    std::ranges::replace_if(id, [](char c) { return c >= '0' && c <= '9'; }, '0');
     return id;
   };
   const std::string shape = shape_of(one);

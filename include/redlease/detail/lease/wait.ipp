@@ -470,7 +470,7 @@ Task<void> Wait::release_late_grant(Waiter& waiter, LeaseClock::duration grace) 
                               "perhaps after a pause of this process",
                               in_quotes(context_.key.str()), backend_.server())};
   co_await leave(waiter, Leaving::late_grant, grace);
-  if (Error* const error = std::get_if<Error>(&latest_)) {
+  if (auto* const error = std::get_if<Error>(&latest_)) {
     error->detail = with_sentence(std::move(error->detail), "It was released");
   }
   const auto report = [&] { report_attempt_during_run(latest_); };

@@ -12,7 +12,7 @@
 
 #include "redlease/export.hpp"
 
-struct redisReader;
+struct redisReader;  // NOLINT(readability-identifier-naming): hiredis names it
 
 namespace redlease::inline v0::detail {
 

@@ -29,7 +29,7 @@ char* put_resp_header(char* to, char type, std::size_t size) noexcept {
 // Writes one word of a command ("$4\r\nPING\r\n"), and returns the position after it.
 char* put_word(char* to, std::string_view word) noexcept {
   to = put_resp_header(to, '$', word.size());
-  to = std::copy(word.begin(), word.end(), to);
+  to = std::ranges::copy(word, to).out;
   return std::copy_n("\r\n", 2, to);
 }
 

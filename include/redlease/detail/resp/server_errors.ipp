@@ -87,7 +87,7 @@ std::string_view bare(std::string_view text) noexcept {
 constexpr std::string_view unknown_outside = "ERR unknown command";
 
 bool unknown_inside(std::string_view text) noexcept {
-  return text.find("nknown command") != text.npos || text.find("nknown Redis command") != text.npos;
+  return text.contains("nknown command") || text.contains("nknown Redis command");
 }
 
 // Returns the command that an "ERR unknown command" error names, without its quotes. The result is empty if the error
@@ -105,13 +105,13 @@ bool lacks_lua(std::string_view text) noexcept { return text.starts_with("ERR Co
 // migrating slot. Source: scriptVerifyClusterState() in Redis 7.0, which says "Script attempted to access a non local
 // key". Valkey 9.1 says "Attempted to access a non local key".
 bool refused_by_cluster(std::string_view text) noexcept {
-  return text.find("ttempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
+  return text.contains("ttempted to access a ") || text.contains("while the cluster is down");
 }
 
 // Recognizes an ACL error inside a script. The first wording is that of Redis up to 7.0, the second that of later
 // servers.
 bool refused_by_acl(std::string_view text) noexcept {
-  return text.find("The user executing the script can't") != text.npos || text.find("ACL failure") != text.npos;
+  return text.contains("The user executing the script can't") || text.contains("ACL failure");
 }
 
 // Removes a line number such as ":12" from the start of the text, and returns it, or 0 if there is none.
@@ -203,7 +203,7 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
     return "The server has this command renamed or disabled (rename-command), or it is a proxy or a sentinel that does "
            "not know it. Leases need it under its own name";
   }
-  if (code == Errc::denied && error_text.find("'eval") != std::string_view::npos) {
+  if (code == Errc::denied && error_text.contains("'eval")) {
     return "Leases need Lua scripts. Allow them with `ACL SETUSER <user> +eval +evalsha`";
   }
   if (code != Errc::denied) return "";

@@ -37,7 +37,7 @@ Error no_context() {
 
 // If the file is in an encoding that OpenSSL would not name in its error, returns what is wrong with it.
 std::optional<std::string_view> wrong_encoding_of(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return std::nullopt;
   const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   std::array<char, 4> head{};
@@ -118,7 +118,7 @@ TlsSource unreadable_source(const std::string& path) {
 // Computes the fingerprint of a file or folder. For a file it hashes the content, since two writes in quick succession
 // may leave the same time stamp.
 TlsSource examine_source(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (::stat(path.c_str(), &status) != 0) return unreadable_source(path);
   if (S_ISDIR(status.st_mode)) {
     const timespec modified = modification_time(status);

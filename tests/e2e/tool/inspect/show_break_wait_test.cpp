@@ -166,11 +166,8 @@ TEST_F(ToolShow, ALongQueueLeavesTheHolderOnTheScreen) {
     waiter = std::jthread(
         [&](const std::stop_token& stop) { (void)client_.try_acquire("nightly", {.wait = forever}, stop); });
   }
-  ASSERT_TRUE(eventually(
-      [&] {
-        return json_of({"show", "nightly", "--json"}).at("queue").size() == waiters.size();
-      },
-      10s));
+  ASSERT_TRUE(
+      eventually([&] { return json_of({"show", "nightly", "--json"}).at("queue").size() == waiters.size(); }, 10s));
   const std::string shown = run({"show", "nightly"}).out;
   EXPECT_LT(std::ranges::count(shown, '\n'), 24) << shown;
   EXPECT_PRED_FORMAT2(IsSubstring, "and 24 more", shown);

@@ -129,7 +129,7 @@ TEST_F(ToolTrace, AFullDiskIsAnErrorAndLeavesNoHalfFile) {
   const auto full = run(with("/dev/full"));
   EXPECT_EQ(full.exit, 1);
   EXPECT_NE(full.err.find("/dev/full: No space left"), std::string::npos) << full.err;
-  struct stat device {};
+  struct stat device{};
   ASSERT_EQ(::stat("/dev/full", &device), 0);
   EXPECT_TRUE(S_ISCHR(device.st_mode));
   EXPECT_EQ(run(arguments, {.output_file = "/dev/full"}).exit, 1);
@@ -163,7 +163,7 @@ TEST_F(ToolTrace, TraceWritesThroughLinkAndKeepsMode) {
   EXPECT_TRUE(std::filesystem::is_symlink(file("link.svg")));
   EXPECT_TRUE(content(file("real.svg")).starts_with("<svg "));
   EXPECT_TRUE(content(file("real.svg")).ends_with("</svg>\n"));
-  struct stat there {};
+  struct stat there{};
   ::stat(file("real.svg").c_str(), &there);
   EXPECT_EQ(there.st_mode & 0777, 0640U);
   EXPECT_EQ(files(), 2);

@@ -51,7 +51,7 @@ TEST_F(ToolRun, CommandReceivesKeyTokenFenceAndServer) {
       "echo $REDLEASE_KEY $REDLEASE_TOKEN $REDLEASE_FENCE $REDLEASE_URL; redis-cli -s $D/redis.sock get nightly");
   const auto first = result.out.substr(0, result.out.find('\n'));
   std::istringstream words(first);
-  std::string key, token, fence, url, stored;
+  std::string key, token, fence, url;
   words >> key >> token >> fence >> url;
   EXPECT_EQ(key, "nightly");
   EXPECT_EQ(token + "\n", result.out.substr(first.size() + 1));

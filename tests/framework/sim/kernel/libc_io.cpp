@@ -24,7 +24,7 @@ constexpr int first_descriptor = 1 << 20;  // descriptors below this number are 
 constexpr char real_descriptors{};
 
 struct File {
-  Channel channel() const { return socket ? Channel(socket.get()) : this; }
+  Channel channel() const { return socket ? static_cast<Channel>(socket.get()) : this; }
   int poll_events() const { return socket ? socket->poll_events() : POLLOUT | (counter > 0 ? POLLIN : 0); }
 
   std::shared_ptr<StreamSocket> socket;  // null if the file is an eventfd

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include <cerrno>
+#include <ranges>
 #include <set>
 #include <stdexcept>
 
@@ -188,9 +189,8 @@ void StreamSocket::close_all(const Host& host, Host::Peers peers) {
   const auto sockets = network().sockets;
   // The newest sockets are closed first. A listener resets the connections in its backlog when it closes, and after a
   // power failure they must have been silenced by then.
-  // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
-  for (auto entry = sockets.rbegin(); entry != sockets.rend(); ++entry) {
-    StreamSocket& socket = *entry->second;
+  for (const auto& open : sockets | std::views::values | std::views::reverse) {
+    StreamSocket& socket = *open;
     if (&socket.host_ != &host) continue;
     if (peers == Host::Peers::unaware) {
       socket.silent_ = true;

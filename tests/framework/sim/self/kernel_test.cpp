@@ -83,7 +83,9 @@ TEST(SimKernel, PreemptionExposesRaceAndMutexPreventsIt) {
       increment(guarded);
     }
   };
-  { const std::jthread one(work), other(work); }
+  {
+    const std::jthread one(work), other(work);
+  }
   EXPECT_LT(unguarded, 2'000);
   EXPECT_EQ(guarded, 2'000);
 }
@@ -91,7 +93,7 @@ TEST(SimKernel, PreemptionExposesRaceAndMutexPreventsIt) {
 TEST(SimKernel, EachThreadHasItsOwnExceptionAndErrno) {
   const auto work = [](int number) {
     try {
-      throw int{number};
+      throw auto(number);
     } catch (int) {
       const auto own = std::current_exception();
       errno = number;

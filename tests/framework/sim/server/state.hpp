@@ -30,6 +30,7 @@ std::int64_t to_integer(std::string_view);
 std::string to_text(double);
 bool matches(std::string_view glob, const std::string& text);
 inline bool is_word(std::string_view word, std::string_view name) noexcept {
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the sizes are equal
   return word.size() == name.size() && ::strncasecmp(word.data(), name.data(), name.size()) == 0;
 }
 

@@ -10,14 +10,11 @@ if(NOT ASIO_INCLUDE_DIR OR NOT Boost_FOUND)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(-Wno-tsan -Wno-mismatched-new-delete)  # about Asio's memory fences and coroutine frames
-else()
-  # With this sanitizer check, clang 14 cannot compile coroutine templates.
-  add_compile_options(-fno-sanitize=function)
 endif()
 
 # The same tests run with Asio and with Boost.Asio. CTest runs each of the two programs as one test, since the tests in them have
 # the same names.
-redlease_test(ONE_PROCESS LEAVE_OUT refused_capture.cpp)
+redlease_test(ONE_PROCESS)
 target_include_directories(async_asio_test SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
 target_compile_definitions(async_asio_test PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
 
@@ -26,10 +23,3 @@ add_test_program(async_asio_boost_test ${sources})
 register_as_one_test(async_asio_boost_test)
 target_compile_definitions(async_asio_boost_test PRIVATE REDLEASE_TEST_BOOST)
 target_link_libraries(async_asio_boost_test PRIVATE Boost::headers)
-
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  add_test(NAME AsioRun.RefusesCaptureThatWouldBeFreedTwice COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
-    -I${PROJECT_SOURCE_DIR}/include -I${ASIO_INCLUDE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/refused_capture.cpp)
-  set_tests_properties(AsioRun.RefusesCaptureThatWouldBeFreedTwice PROPERTIES
-    PASS_REGULAR_EXPRESSION "static assertion failed: async_run: g.. 12 destroys")
-endif()

@@ -1,6 +1,4 @@
 // Tests that AsioClient's acquire and release follow Asio's rules for completion tokens, executors and cancellation.
-// With REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
-// tests/asan.cmake).
 #include <future>
 
 #include "asio_fixture.hpp"

@@ -1,6 +1,4 @@
-// Tests AsioClient::async_run, which acquires a lease, runs a coroutine (the work) and releases the lease. With
-// REDLEASE_TEST_ASAN, this file is compiled with AddressSanitizer, because g++ 12 miscompiles some coroutines (see
-// tests/asan.cmake).
+// Tests AsioClient::async_run, which acquires a lease, runs a coroutine (the work) and releases the lease.
 #include <atomic>
 #include <thread>
 #include <vector>
@@ -66,6 +64,18 @@ TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
     EXPECT_EQ(*fence, info().fence);
   });
   run();
+}
+
+TEST_F(AsioRun, TemporaryOptionsAndWorkMayOwnMemory) {
+  const auto order = std::make_shared<std::string>("order");
+  spawn([&]() -> asio::awaitable<void> {
+    const std::string shipped = co_await leases.async_run(
+        key, LeaseOptions{.ttl = 1h, .op_timeout = 60s, .label = std::string(100, 'x')},
+        [order]() -> asio::awaitable<std::string> { co_return *order; }, asio::use_awaitable);
+    EXPECT_EQ(shipped, "order");
+  });
+  run();
+  EXPECT_EQ(order.use_count(), 1);
 }
 
 TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {

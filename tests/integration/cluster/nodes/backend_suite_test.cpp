@@ -71,6 +71,7 @@ void make_documented_user() {
 // Runs the suite as a user who has exactly the ACL rules of docs/acl.md and docs/cluster.md.
 struct AsDocumentedUser : RealTimeEnv {
   AsDocumentedUser() : RealTimeEnv(url_with_login()) {}
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the suite is a template
   std::string key() { return "billing:" + RealTimeEnv::key(); }
   static bool takes(std::string_view key) { return key.starts_with("billing:") && detail::fits_one_slot(key); }
   static std::string url_with_login() {

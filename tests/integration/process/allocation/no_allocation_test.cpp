@@ -87,7 +87,7 @@ TEST(Allocation, AllocationsAreCounted) {
   EXPECT_EQ(allocations_of([] { std::make_unique<std::string>(100, 'x'); }), 2U);
   EXPECT_EQ(allocations_of([] {
               void* volatile memory = std::malloc(1);
-              memory = std::realloc(memory, 1'000);
+              memory = std::realloc(memory, 1'000);  // NOLINT(bugprone-suspicious-realloc-usage)
               std::free(memory);
             }),
             2U);

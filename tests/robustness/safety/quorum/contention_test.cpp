@@ -101,15 +101,13 @@ TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
 
 TEST_F(QuorumContention, MutualExclusionSurvivesRollingHangs) {
   Contest contest = start();
-  inject_faults(
-      contest, [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); });
+  inject_faults(contest, [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); });
   expect_exclusion(contest);
 }
 
 TEST_F(QuorumContention, MutualExclusionSurvivesRollingRestarts) {
   Contest contest = start();
-  inject_faults(
-      contest, [](RedisServer& s) { s.shut_down(); }, [](RedisServer& s) { s.restart_with_data(); });
+  inject_faults(contest, [](RedisServer& s) { s.shut_down(); }, [](RedisServer& s) { s.restart_with_data(); });
   expect_exclusion(contest);
 }
 

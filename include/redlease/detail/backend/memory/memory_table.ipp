@@ -246,7 +246,8 @@ namespace {
 
 struct Registry {
   Mutex mutex;
-  std::map<std::string, std::weak_ptr<MemoryTable>, std::less<>> tables REDLEASE_GUARDED_BY(mutex);
+  // With std::less<>, std::erase_if would not compile in the debug mode of libstdc++ 16.
+  std::map<std::string, std::weak_ptr<MemoryTable>> tables REDLEASE_GUARDED_BY(mutex);
 };
 
 }  // namespace

@@ -126,6 +126,7 @@ Task<void> QuorumBackend::vote(VoteCount& votes, Link::Priority priority, FanOut
 Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key, const Cancellation& cancellation,
                                                             VoteCount::Until until) {
   std::vector<Result<LeaseInfo>> each;
+  each.reserve(nodes_.size());
   for (std::size_t i = 0; i < nodes_.size(); ++i)
     each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not reply in time", nodes_.server(i))});
   const auto encode = [&](Encoder& out, std::size_t) { encode_inspect(out, key); };

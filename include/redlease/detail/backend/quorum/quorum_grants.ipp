@@ -1,6 +1,7 @@
 #include "redlease/detail/backend/quorum/quorum_grants.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace redlease::inline v0::detail {
@@ -8,7 +9,9 @@ namespace redlease::inline v0::detail {
 void QuorumGrants::put(std::string_view token, Grant grant, Deadline now) {
   const MutexLock lock(mutex_);
   if (grants_.size() >= sweep_at_) {
-    std::erase_if(grants_, [now](const auto& each) { return each.second.until <= now; });
+    // With a transparent hash, std::erase_if would not compile in the debug mode of libstdc++ 16.
+    for (auto each = grants_.begin(); each != grants_.end();)
+      each = each->second.until <= now ? grants_.erase(each) : std::next(each);
     sweep_at_ = std::max<std::size_t>(64, 2 * grants_.size());
   }
   grants_.insert_or_assign(std::string(token), std::move(grant));

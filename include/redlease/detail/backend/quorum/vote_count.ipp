@@ -48,7 +48,7 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
     const std::optional<Error> failure = failure_of(ballot, i);
     if (!failure) continue;
 
-    const bool is_new_reason = reasons.find(failure->detail) == std::string::npos;
+    const bool is_new_reason = !reasons.contains(failure->detail);
     if (is_new_reason) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', failure->detail);
 
     const std::error_code code = failure->code;

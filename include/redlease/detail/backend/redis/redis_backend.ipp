@@ -107,7 +107,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
       if (late_replies < max_late_replies && !loop().expired(cancellation)) continue;
     }
 
-    if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks > 0) {
+    if (auto* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks > 0) {
       AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
       std::optional<Error> error = co_await attempt.node->acks.wait(lease, cancellation);
       granted->counted_from = lease.counted_from;

@@ -47,7 +47,7 @@ std::optional<Error> too_few_acks(const Reply& reply, unsigned acks, std::string
   if (reply.kind != Reply::Kind::integer) {
     return Error{Errc::bad_reply, fmt::format("{} answered WAIT with something unexpected", server)};
   }
-  if (reply.integer >= static_cast<long long>(acks)) return std::nullopt;
+  if (std::cmp_greater_equal(reply.integer, acks)) return std::nullopt;
   return Error{Errc::too_few_acks, fmt::format("{} of the {} replicas that ClientOptions::acks asks for have confirmed "
                                                "to {} in time that they have it (are they connected?)",
                                                reply.integer, acks, server)};

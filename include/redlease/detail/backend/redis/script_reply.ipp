@@ -43,7 +43,7 @@ std::string helper_key_in(std::string_view call, std::string_view key) {
                                                                     {"', seen_key", seen_suffix},
                                                                     {"', record_key", once_suffix}};
   for (const auto& [variable, suffix] : helpers) {
-    if (call.find(variable) == std::string_view::npos) continue;
+    if (!call.contains(variable)) continue;
     if (key.empty()) return fmt::format(" of the helper key that ends with \"{}\"", suffix);
     return " " + in_quotes(helper_name(key, suffix));
   }

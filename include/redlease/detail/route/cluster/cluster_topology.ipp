@@ -101,10 +101,10 @@ bool ClusterTopology::has_same_owners(const SlotMap& map) {
 
 bool ClusterTopology::has_unknown_primary(const SlotMap& map) {
   const MutexLock lock(mutex_);
-  const auto& known = map_.nodes;
-  return std::ranges::any_of(map.ranges, [&known](const SlotRange& range) {
-    return !range.primary_id.empty() && !known.contains(range.primary_id);
-  });
+  for (const SlotRange& range : map.ranges) {
+    if (!range.primary_id.empty() && !map_.nodes.contains(range.primary_id)) return true;
+  }
+  return false;
 }
 
 std::optional<Error> ClusterTopology::membership_error(const ServerConfig& server, const SlotMap& map) const {
@@ -132,7 +132,7 @@ ClusterTopology::Sources ClusterTopology::sources() {
   const MutexLock lock(mutex_);
   if (!nodes.empty()) {
     ++refreshes_;
-    std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(refreshes_ % nodes.size()), nodes.end());
+    std::ranges::rotate(nodes, nodes.begin() + static_cast<std::ptrdiff_t>(refreshes_ % nodes.size()));
   }
   for (const ServerConfig& seed : seeds_.cluster) add({seed.host, seed.port});
   for (const auto& [id, address] : map_.nodes) add(address);

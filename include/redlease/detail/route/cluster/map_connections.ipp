@@ -62,7 +62,7 @@ void MapConnections::put_connected_first(std::span<ServerConfig> nodes) {
   };
   const std::ptrdiff_t count = std::ranges::count_if(nodes, is_connected);
   if (count < min_map_sources) return;
-  std::stable_partition(nodes.begin(), nodes.end(), is_connected);
+  std::ranges::stable_partition(nodes, is_connected);
   // The nodes come in another order each time, so they must be sorted before they can take turns.
   std::ranges::sort(nodes.begin(), nodes.begin() + count, {}, &ServerConfig::display);
   turn_ = (turn_ + 1) % count;

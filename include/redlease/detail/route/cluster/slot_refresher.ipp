@@ -160,8 +160,8 @@ class SlotRefresher::Search {
   // Returns whether this node has been asked before, and has not replied to the latest request.
   bool is_slow(const ServerConfig& node) const {
     const auto is_to_node = [&](const Attempt& each) { return same_address(each.node, node); };
-    const auto latest = std::find_if(attempts_.rbegin(), attempts_.rend(), is_to_node);
-    return latest != attempts_.rend() && (!latest->error || latest->error->code == Errc::timed_out);
+    const auto latest = std::ranges::find_last_if(attempts_, is_to_node).begin();
+    return latest != attempts_.end() && (!latest->error || latest->error->code == Errc::timed_out);
   }
 
   Task<void> wait_for(const Attempt& attempt, Millis timeout) {

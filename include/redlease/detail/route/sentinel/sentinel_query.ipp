@@ -22,7 +22,7 @@ void read_primary_state(const Reply& reply, SentinelReport& report) {
   // GET-MASTER-ADDR-BY-NAME, while its reply to SENTINEL MASTER still describes the former primary. If the two
   // addresses differ, the rest of this reply is ignored.
   if (reply.field("ip") != report.host || number_in<std::uint16_t>(reply.field("port")) != report.port) return;
-  const auto flagged = [&](std::string_view flag) { return reply.field("flags").find(flag) != std::string_view::npos; };
+  const auto flagged = [&](std::string_view flag) { return reply.field("flags").contains(flag); };
   report.run_id = reply.field("runid");
   report.reachable = !flagged("_down") && !flagged("disconnected");
   report.failing_over = flagged("failover_in_progress");
