@@ -21,7 +21,9 @@ make_bare_system() { # folder, and a suite of Debian unless this machine's relea
   release=$(. /etc/os-release && echo "$VERSION_CODENAME")
   mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" "Component: main" "Created-By: Packages" | head -n 1)
   if [ "$(. /etc/os-release && echo "$ID")" = ubuntu ]; then components=main,universe; fi
-  debootstrap --variant=minbase --components="$components" "${2:-$release}" "$1" "$mirror" ${2:+sid} # the script sid fits all
+  debootstrap --variant=minbase --components="$components" "${2:-$release}" "$1" "$mirror" ${2:+sid} || return # the script sid fits all
+  # It uses this machine's mirror, which may be a snapshot whose lists this machine accepts after their expiry.
+  apt-config dump Acquire::Check-Valid-Until >"$1/etc/apt/apt.conf.d/mirror"
 }
 
 # Copies the package sources of this release into a folder, with the other suite instead of this release's.
