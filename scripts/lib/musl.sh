@@ -2,13 +2,13 @@
 
 # Nothing is optimized, since that would take longer than the tests do.
 build_with_cmake_for_musl() { # source folder, arguments of cmake
-  cmake -S "$1" -B "$1/build" --toolchain "$PWD/packaging/toolchains/musl.cmake" --no-warn-unused-cli \
+  cmake -S "$1" -B "$1/build" --toolchain "$PWD/packaging/toolchains/musl.cmake" -Wno-unused-cli \
     -DCMAKE_INSTALL_PREFIX="$REDLEASE_TARGET_ROOT/usr" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS=-g0 \
     -DBUILD_SHARED_LIBS=OFF -DCMAKE_POSITION_INDEPENDENT_CODE=ON "${@:2}"
   cmake --build "$1/build" --parallel "$jobs" --target install
 }
 
-build_hiredis() { build_with_cmake_for_musl "$1" -DDISABLE_TESTS=ON; }
+build_hiredis() { build_with_cmake_for_musl "$1" -DDISABLE_TESTS=ON -DCMAKE_POLICY_VERSION_MINIMUM=3.10; }
 build_fmtlib() { build_with_cmake_for_musl "$1" -DFMT_TEST=OFF -DFMT_DOC=OFF; }
 build_googletest() { build_with_cmake_for_musl "$1" -DBUILD_GMOCK=OFF; }
 

@@ -46,7 +46,7 @@ binding='-Wl,-Bsymbolic-functions,--export-dynamic-symbol=*HelperPool3get*'
 build=$PWD/build/mutants_io
 cmake --preset default -B "$build" --log-level=WARNING -DREDLEASE_TEST_ALL=ON -G Ninja -DBUILD_SHARED_LIBS=ON -DREDLEASE_BUILD_TOOL=OFF \
   -DREDLEASE_BUILD_EXAMPLES=OFF -DREDLEASE_BUILD_BENCH=OFF -DREDLEASE_INSTALL=OFF -DREDLEASE_ASSERTIONS=OFF -DCMAKE_CXX_FLAGS= \
-  -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_SHARED_LINKER_FLAGS="$binding" -DREDLEASE_HAS_gold=OFF --no-warn-unused-cli >/dev/null
+  -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_SHARED_LINKER_FLAGS="$binding" -DREDLEASE_HAS_gold=OFF -Wno-unused-cli >/dev/null
 # shellcheck disable=SC2086 # several words
 cmake --build "$build" --parallel "$jobs" --target redlease_whole $programs >"$build/log" || { tail -n 30 "$build/log"; exit 1; }
 library=tests/libredlease_whole.so

@@ -14,7 +14,7 @@ function(builds name text)
   # CMake 4 refuses a project that asks for 3.1, unless CMAKE_POLICY_VERSION_MINIMUM is set.
   execute_process(COMMAND ${CMAKE_COMMAND} -S ${folder} -B ${folder}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
     -DCMAKE_PREFIX_PATH=${WORK}/prefix -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DCMAKE_POLICY_VERSION_MINIMUM=3.5
-    -Werror=dev -Wno-deprecated --no-warn-unused-cli OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+    -Werror=author -Wno-deprecated -Wno-unused-cli OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${CMAKE_COMMAND} --build ${folder}/build COMMAND_ERROR_IS_FATAL ANY)
 
   file(READ ${folder}/build/compile_commands.json commands)

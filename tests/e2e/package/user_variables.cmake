@@ -23,7 +23,7 @@ file(TOUCH ${value}/read.h)
 function(configure name text) # further arguments go to CMake
   file(WRITE ${WORK}/${name}/CMakeLists.txt "cmake_minimum_required(VERSION 4.4)\nproject(user LANGUAGES CXX)\n${text}")
   execute_process(COMMAND ${CMAKE_COMMAND} -S ${WORK}/${name} -B ${WORK}/${name}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
-    --no-warn-unused-cli ${user_variables} ${ARGN} OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+    -Wno-unused-cli ${user_variables} ${ARGN} OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
 endfunction()
 
 # These targets of hiredis and fmt lack most of the properties that redlease asks for.
