@@ -24,4 +24,11 @@ add_subdirectory(../.. project EXCLUDE_FROM_ALL)
 add_executable(static_tool ../../src/cli/main.cpp host_lookup.cpp)
 target_link_libraries(static_tool PRIVATE redlease_tool_parts)
 target_link_options(static_tool PRIVATE -static-pie -s LINKER:-z,relro,-z,now)
+# A libstdc++ that was built for a glibc before 2.34, as conda-forge's is, has only weak references to these functions. The linker
+# would leave them out, and the tool would crash when it calls one.
+foreach(function cond_broadcast cond_destroy cond_signal cond_wait create detach getspecific join key_create key_delete
+    mutex_lock mutex_unlock once rwlock_rdlock rwlock_unlock rwlock_wrlock setspecific)
+  target_link_options(static_tool PRIVATE LINKER:--undefined=pthread_${function})
+endforeach()
+target_link_options(static_tool PRIVATE LINKER:--undefined=sched_yield)
 set_target_properties(static_tool PROPERTIES OUTPUT_NAME redlease CXX_EXTENSIONS OFF UNITY_BUILD OFF)
