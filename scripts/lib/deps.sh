@@ -22,7 +22,7 @@ musl_packages="musl-tools:musl-gcc make:make perl:- xz-utils:xz openssl:openssl"
 count_packages="valgrind:valgrind strace:strace"
 docs_packages="doxygen:doxygen universal-ctags:ctags-universal"
 coverage_packages="llvm-22:llvm-cov-22"
-clang_packages="clang-22:clang++-22 libclang-rt-22-dev:-"
+clang_packages="clang-22:clang++-22 libclang-rt-22-dev:- llvm-22:llvm-symbolizer-22"
 lint_packages="clang-22:clang++-22 clang-tidy-22:clang-tidy-22 clang-format-22:clang-format-22 lua-check:luacheck"
 
 installed() { # package command

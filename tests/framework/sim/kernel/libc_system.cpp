@@ -76,7 +76,7 @@ int usleep(useconds_t micros) {
 // To detect a use after return, AddressSanitizer keeps local variables outside of the stack. LeakSanitizer does not
 // look there for a fiber, so it would report all that the threads of a killed process own.
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
-[[gnu::weak]] const char* __asan_default_options() { return "detect_stack_use_after_return=0"; }
+const char* __asan_default_options() { return "detect_stack_use_after_return=0"; }
 
 int sched_yield() noexcept { return in_leak_check ? 0 : usleep(10); }
 
