@@ -97,8 +97,14 @@ function(add_test_program program)  # further arguments: its sources
   endif()
 endfunction()
 
+function(use_precompiled_header target)
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)  # otherwise CMake would warn about each target
+    target_precompile_headers(${target} REUSE_FROM redlease_test_main)
+  endif()
+endfunction()
+
 function(compile_as_test target)
-  target_precompile_headers(${target} REUSE_FROM redlease_test_main)
+  use_precompiled_header(${target})
   target_link_libraries(${target} PUBLIC redlease_test_support)
 endfunction()
 

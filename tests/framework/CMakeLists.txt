@@ -19,7 +19,7 @@ target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/te
 target_compile_definitions(redlease_test_support PUBLIC REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(redlease_test_support
   PUBLIC redlease::testing redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
-target_precompile_headers(redlease_test_support REUSE_FROM redlease_test_main)
+use_precompiled_header(redlease_test_support)
 
 if(TARGET redlease_tool)
   add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL tool/doctor.cpp tool/job_shell.cpp tool/terminal.cpp tool/tool.cpp)
