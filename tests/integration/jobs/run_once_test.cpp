@@ -223,7 +223,9 @@ TEST_P(OnceAtBackend, StaleHolderNeitherStartsNorOverwritesALaterRun) {
     EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2, .retry_delay = 0ms}, 7).outcome, failed);
     return 0;
   };
-  const OnceResult result = run_once(client, "job", today, patient, work);
+  // On a slow machine, an early renewal would notice the loss while the work still runs.
+  const OnceResult result =
+      run_once(client, "job", today, {.ttl = 6min, .op_timeout = 20s, .renew_interval = 2min}, work);
   EXPECT_EQ(result.outcome, lost);
   EXPECT_TRUE(result.message.starts_with("job \"job\": the work for period 2027-03-28 succeeded")) << result.message;
   EXPECT_NE(result.message.find("another run may have overlapped it"), std::string::npos) << result.message;
