@@ -28,11 +28,10 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_RELEASE 1)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-# dpkg-shlibdeps would leave out the libstdc++ of a compiler that did not come from a Debian package.
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libstdc++6 (>= 16)")
+# dpkg-shlibdeps asks for too old a libstdc++ if the compiler is newer than the system's own.
+set(CPACK_DEBIAN_PACKAGE_BREAKS "libstdc++6 (<< 16)")
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY >=)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")  # each package has its own
 set(about "A lease is a distributed lock that expires. Many processes ask for a name;\n\
 one gets it, for a limited time, with a number that lets a database refuse\n\
@@ -42,6 +41,7 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libredlease${soversion})
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/triggers)
 file(WRITE ${PROJECT_BINARY_DIR}/triggers "activate-noawait ldconfig\n")
+file(CHMOD ${PROJECT_BINARY_DIR}/triggers PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "leases on Redis and Valkey for C++ programs\n${about}This is the shared library.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libredlease-dev)
