@@ -1,10 +1,10 @@
-# Refuses a compiler that cannot build redlease. Said here, since the compiler's own errors do not name the cure.
+# Refuses a compiler that cannot build redlease. The compiler's own errors would not say what to do.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
   message(FATAL_ERROR "redlease needs g++ 16 or newer, and ${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}. "
     "Name another compiler with -DCMAKE_CXX_COMPILER=g++-16, in an empty build folder.")
 endif()
 
-# clang++ may use any standard library that it finds.
+# The version of clang++ does not tell which standard library it uses, so that library is tried.
 include(CheckCXXSourceCompiles)
 block()
   set(CMAKE_CXX_STANDARD 23)

@@ -6,7 +6,7 @@ set(CMAKE_SYSTEM_PROCESSOR x86_64)
 set(CMAKE_C_COMPILER musl-gcc)
 set(CMAKE_CXX_COMPILER ${CMAKE_CURRENT_LIST_DIR}/musl-clang++)
 set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)  # zig does not take the options with which CMake makes them
-set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)  # nor --dependency-file
+set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)  # zig's linker has no option --dependency-file
 
 # zig would ask musl for thread stacks of many megabytes, which would hide overflows. This is musl's own default.
 set(CMAKE_EXE_LINKER_FLAGS_INIT "-Wl,-z,stack-size=131072")

@@ -21,8 +21,9 @@ make_bare_system() { # folder, and a suite of Debian unless this machine's relea
   release=$(. /etc/os-release && echo "$VERSION_CODENAME")
   mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" "Component: main" "Created-By: Packages" | head -n 1)
   if [ "$(. /etc/os-release && echo "$ID")" = ubuntu ]; then components=main,universe; fi
-  debootstrap --variant=minbase --components="$components" "${2:-$release}" "$1" "$mirror" ${2:+sid} || return # the script sid fits all
-  # It uses this machine's mirror, which may be a snapshot whose lists this machine accepts after their expiry.
+  # debootstrap may have no script for a newer suite, but its script for sid works for all of them.
+  debootstrap --variant=minbase --components="$components" "${2:-$release}" "$1" "$mirror" ${2:+sid} || return
+  # The new system uses this machine's mirror. If this machine accepts that mirror's expired lists, the new system must too.
   apt-config dump Acquire::Check-Valid-Until >"$1/etc/apt/apt.conf.d/mirror"
 }
 

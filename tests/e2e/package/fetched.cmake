@@ -37,8 +37,8 @@ file(COPY ${SOURCE}/examples/report/report.cpp DESTINATION ${WORK}/report)
 # Unlike the version that the guide names, Debian's hiredis 1.2 asks for the policies of a CMake that is no longer supported.
 list(APPEND settings -DCMAKE_POLICY_VERSION_MINIMUM=3.10)
 
-# The headers of a fetched hiredis do not count as system headers, so these warnings apply to them too. Debian's
-# fmt 10.1 compares a value with itself.
+# The headers of a fetched hiredis do not count as system headers, so these warnings apply to them too. One is turned off,
+# because Debian's fmt 10.1 compares a value with itself.
 run(${CMAKE_COMMAND} -S ${WORK}/report -B ${WORK}/build -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER}
   -DCMAKE_CXX_COMPILER_LAUNCHER=${LAUNCHER} ${settings}
   "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Wpedantic -Werror -Wno-tautological-compare"

@@ -2,5 +2,6 @@
 # one in redlease::testing.
 add_library(redlease_virtual_time OBJECT EXCLUDE_FROM_ALL redis_server.cpp start.cpp)
 target_link_libraries(redlease_virtual_time PUBLIC redlease_sim_server)
-# The linker may still read the other one's file, for the sake of a template of the standard library that is instantiated there.
+# The linker may still load the real RedisServer's object file, to get a template of the standard library that is instantiated
+# there. RedisServer is then defined twice, and this option makes the linker keep the first definition, which is ours.
 target_link_options(redlease_virtual_time INTERFACE LINKER:--allow-multiple-definition)
