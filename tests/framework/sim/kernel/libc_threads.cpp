@@ -183,6 +183,8 @@ int sem_timedwait(sem_t* semaphore, const timespec* time) {
   va_start(arguments, number);
   for (void*& word : words) word = va_arg(arguments, void*);
   va_end(arguments);
+  // Simulated threads have no priority. If the library saw that of the real thread, a renice would change the run.
+  if (scheduler != nullptr && number == SYS_sched_getscheduler) return with_errno(-ENOSYS);
   if (scheduler == nullptr || number != SYS_futex) {
     return REDLEASE_REAL(syscall)(number, words[0], words[1], words[2], words[3], words[4], words[5]);
   }

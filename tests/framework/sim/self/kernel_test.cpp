@@ -1,6 +1,8 @@
 // Tests the simulated operating system: its scheduler, its hosts and their clocks, and its network.
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <filesystem>
@@ -108,6 +110,8 @@ TEST(SimKernel, EachThreadHasItsOwnExceptionAndErrno) {
 }
 
 TEST(SimKernel, DeadlockIsReported) { EXPECT_DEATH(std::latch(1).wait(), "deadlock.*main.*futex"); }
+
+TEST(SimKernel, PriorityOfTheRealThreadIsHidden) { EXPECT_EQ(::syscall(SYS_sched_getscheduler, 0), -1); }
 
 TEST(SimKernel, HostHasOwnClocks) {
   Host& host = Host::add("10.0.0.1");
