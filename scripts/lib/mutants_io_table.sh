@@ -1079,6 +1079,9 @@ mutant 'storms: a connection for the slot map is kept' route/cluster/map_connect
 mutant 'storms: connected nodes are asked first' route/cluster/slot_refresher.ipp \
   '/put_connected_first/d' \
   server_faults_virtual_test Storm/FailedPrimary.IsDead/OneShardOfMany
+mutant 'storms: few connections for the slot map are kept' route/cluster/map_connections.ipp \
+  '/kept_.erase(kept_.begin())/d' \
+  server_faults_virtual_test SlotMapConnections.AtMostFourAreKeptDuringAnOutage
 mutant 'storms: connected nodes take turns' route/cluster/map_connections.ipp \
   '/turn_ = (turn_/d' \
   server_faults_virtual_test SlotMapConnections.NodeWithAnOutdatedMapDoesNotDelayAFailover

@@ -45,6 +45,12 @@ std::uint64_t accepted_by(SimulatedServers& servers) {
   return count;
 }
 
+std::size_t open_at(SimulatedServers& servers) {
+  std::size_t count = 0;
+  for (sim::Node& node : servers.nodes()) count += node.is_up() ? node.redis().connections() : 0;
+  return count;
+}
+
 // Returns how many connections the servers accept within this time.
 std::uint64_t accepted_within(Millis time, SimulatedServers& servers) {
   const std::uint64_t before = accepted_by(servers);
@@ -139,9 +145,22 @@ TEST(SlotMapConnections, AreClosedAfterTheOutage) {
   sleep_for(20s);
   servers.primary().restart(sim::Node::Data::kept);
   sleep_for(1min);
-  std::size_t open = 0;
-  for (sim::Node& node : servers.nodes()) open += node.redis().connections();
-  EXPECT_EQ(open, 2U) << "one for calls, and one for renewals";
+  EXPECT_EQ(open_at(servers), 2U) << "one for calls, and one for renewals";
+}
+
+// The Client uses only the shard that fails, so each open connection is one for the slot map. Whenever it cannot
+// confirm its map, because it has picked a dead replica for that, it connects to another primary.
+TEST(SlotMapConnections, AtMostFourAreKeptDuringAnOutage) {
+  SimulatedServers servers({.topology = Topology::cluster, .size = 20, .subnet = fresh_subnet()});
+  const BusyClient busy(servers, servers.url(), 1, 10min);
+  servers.primary().kill();
+  for (std::size_t shard = 0; shard < servers.shards(); ++shard) servers.replicas(shard).front()->kill();
+  const std::uint64_t before = accepted_by(servers);
+  for (int second = 0; second < 300; ++second) {
+    sleep_for(1s);
+    ASSERT_LE(open_at(servers), 4U);
+  }
+  EXPECT_GT(accepted_by(servers) - before, 8U) << "the Client has had reason to keep more";
 }
 
 TEST(SlotMapConnections, NodeWithAnOutdatedMapDoesNotDelayAFailover) {
