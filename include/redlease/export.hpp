@@ -4,7 +4,12 @@
 #error "redlease needs C++23: compile with -std=c++23, and g++ 16 or clang++ 22. For C++17, see docs/cookbook/cpp17.md"
 #endif
 
-#include <cstddef>  // defines __GLIBCXX__ if the standard library is libstdc++
+#include <cstddef>  // defines the macros that tell which standard library this is
+
+// The version of clang++ says nothing about that of its standard library.
+#if (defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 16) || (defined(_LIBCPP_VERSION) && _LIBCPP_VERSION < 200000)
+#error "redlease needs libstdc++ 16 or libc++ 20, or newer: see docs/install.md"
+#endif
 
 // Marks the classes and functions that the shared library exports. All other symbols are hidden.
 #define REDLEASE_EXPORT [[gnu::visibility("default")]]

@@ -80,3 +80,9 @@ configure(preset Release -S ${SOURCE} --preset release -DCMAKE_EXPORT_COMPILE_CO
 expect_output("tool: +on\n.*tests: +off")
 file(READ ${WORK}/preset/compile_commands.json output)
 expect_no_output("-Werror|-DREDLEASE_ASSERTIONS")
+
+# An older standard library is refused at once, whichever compiler uses it.
+file(WRITE ${WORK}/older.hpp "#include <cstddef>\n#undef _GLIBCXX_RELEASE\n#define _GLIBCXX_RELEASE 15\n")
+execute_process(COMMAND ${CMAKE_COMMAND} -B ${WORK}/older -S ${SOURCE} "-DCMAKE_CXX_FLAGS=-include '${WORK}/older.hpp'"
+  OUTPUT_VARIABLE output ERROR_VARIABLE output)
+expect_output("CMake Error.*-DCMAKE_CXX_COMPILER=.*redlease needs libstdc")
