@@ -113,11 +113,11 @@ Verdict slots(Cluster& cluster) {
     next = std::max(next, range.last + 1);
   }
   if (gaps.empty()) return ok(fmt::format("all {} are assigned", slot_count));
+  // Unlike a URL, redis-cli wants an IPv6 address without brackets.
+  const std::string repair =
+      fmt::format("redis-cli --cluster fix {}:{}, which assigns them", cluster.map->at.host, cluster.map->at.port);
   return fail(fmt::format("{} of {} are unassigned: {}", missing, slot_count, listed(gaps)),
-              "leases whose names fall into these slots are refused",
-              cluster.advise(fmt::format("redis-cli --cluster fix {}, which assigns them",
-                                         host_and_port(cluster.map->at.host, std::to_string(cluster.map->at.port))),
-                             managed_repair));
+              "leases whose names fall into these slots are refused", cluster.advise(repair, managed_repair));
 }
 
 Verdict moves(Cluster& cluster) {

@@ -14,6 +14,7 @@
 #include "cli/doctor/independence.hpp"
 #include "cli/doctor/probe.hpp"
 #include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/base/address_text.hpp"
 #include "redlease/detail/base/number.hpp"
 
 namespace redlease::cli::doctor {
@@ -170,8 +171,7 @@ ServerConfig server_in(const Reply& item, ServerConfig::Kind kind) {
   server.kind = kind;
   server.host = fields["ip"];
   server.port = number_in<std::uint16_t>(fields["port"]).value_or(0);
-  server.display = fmt::format("{}://{}", kind == ServerConfig::Kind::tls ? "rediss" : "redis",
-                               host_and_port(server.host, fields["port"]));
+  server.display = address_text(server);
   return server;
 }
 
@@ -230,10 +230,6 @@ std::map<std::string, std::string> fields_of(const Reply& reply) {
   std::map<std::string, std::string> fields;
   for (std::size_t i = 0; i + 1 < reply.elements; i += 2) fields[reply.items[i].text] = reply.items[i + 1].text;
   return fields;
-}
-
-std::string host_and_port(const std::string& host, const std::string& port) {
-  return (host.contains(':') ? "[" + host + "]" : host) + ":" + port;
 }
 
 std::span<const Check> sentinel_checks() {

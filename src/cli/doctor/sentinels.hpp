@@ -22,7 +22,4 @@ struct Sentinel {
 /// Turns a sentinel's description of a server, an array in which names and values alternate, into a map.
 std::map<std::string, std::string> fields_of(const Reply&);
 
-/// Formats an address, with brackets around an IPv6 host: "10.0.0.5:6379" or "[::1]:6379".
-std::string host_and_port(const std::string& host, const std::string& port);
-
 }  // namespace redlease::cli::doctor

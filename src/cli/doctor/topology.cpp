@@ -9,6 +9,7 @@
 #include "cli/base/quantity.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
+#include "redlease/detail/base/address_text.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
@@ -74,7 +75,7 @@ std::vector<std::string> watched(Probe& probe) {
   const ServerConfig& here = probe.endpoint();
   const std::string first = here.kind == ServerConfig::Kind::unix_socket
                                 ? host_and_port("127.0.0.1", probe.info("tcp_port").value_or("26379"))
-                                : host_and_port(here.host, std::to_string(here.port));
+                                : host_and_port(here.host, here.port);
   std::vector<std::string> urls;
   const auto masters = probe.ask_for(Reply::Kind::array, {"SENTINEL", "MASTERS"});
   for (std::size_t i = 0; masters && i < masters->elements; ++i) {

@@ -100,11 +100,8 @@ std::vector<std::string> server_urls(const std::string& url) {
 
 std::string node_url(const std::string& cluster_url, const Endpoint& node) {
   Url url = Url::split(cluster_url).value();
-  // In a URL, an IPv6 address is written in brackets, and the % before its zone must be percent-encoded.
-  const bool is_ipv6 = node.host.contains(':');
   url.scheme = node.kind == Endpoint::Kind::tls ? "rediss" : "redis";
-  url.hosts =
-      fmt::format("{}:{}", is_ipv6 ? fmt::format("[{}]", Url::encoded(node.host, ":.-_~")) : node.host, node.port);
+  url.hosts = detail::host_and_port(node.host, node.port);
   url.path.clear();
   url.query.clear();
   return url.str();

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 #include "redlease/detail/base/server_config.hpp"
+#include "redlease/url.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -21,14 +22,17 @@ inline bool may_hold_password(std::string_view text) noexcept {
   return has_assignment || has_login;
 }
 
-// Returns the scheme, host and port of a TCP or TLS server, such as "redis://10.0.0.5:6379" or
-// "rediss://[fe80::1%25eth0]:6379".
+// Returns a host and its port as a URL has them, such as "10.0.0.5:6379" or "[fe80::1%25eth0]:6379". The port may be a
+// number or a text.
+std::string host_and_port(std::string_view host, const auto& port) {
+  if (!host.contains(':')) return fmt::format("{}:{}", host, port);
+  return fmt::format("[{}]:{}", Url::encoded(host, ":.-_~"), port);
+}
+
+// Returns the scheme, host and port of a TCP or TLS server, such as "redis://10.0.0.5:6379".
 inline std::string address_text(const ServerConfig& endpoint) {
-  std::string host = endpoint.host;
-  // In a URL, the '%' before an IPv6 zone is written as "%25".
-  if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");
-  if (host.contains(':')) host = fmt::format("[{}]", host);
-  return fmt::format("{}://{}:{}", endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis", host, endpoint.port);
+  return fmt::format("{}://{}", endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis",
+                     host_and_port(endpoint.host, endpoint.port));
 }
 
 // Returns the name of a server or a group of servers for messages, such as "redis://10.0.0.5:6379/0" or
@@ -41,9 +45,8 @@ inline std::string display_of(const ServerConfig& endpoint) {
   if (servers.empty()) return fmt::format("{}/{}", address_text(endpoint), endpoint.db);
   std::string hosts;
   for (const ServerConfig& server : servers) {
-    const std::string address = address_text(server);
     if (!hosts.empty()) hosts += ',';
-    hosts += address.substr(address.find("//") + 2);
+    hosts += host_and_port(server.host, server.port);
   }
   const std::string_view scheme = endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis";
   return is_cluster ? fmt::format("{}+cluster://{}", scheme, hosts)

@@ -84,6 +84,14 @@ TEST(DoctorScriptedCluster, TwoPrimariesOnTwoHostsNeedAThird) {
   expect_finding(report_on_primaries_at({one, one, another}), "cluster.hosts", "warn", "each primary on its own host");
 }
 
+TEST(DoctorScriptedCluster, RepairNamesAnIpv6NodeAsRedisCliReadsIt) {
+  const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1"});
+  RawClient(node.unix_url()).command({"CLUSTER", "ADDSLOTS", "0"});
+  const std::string port = std::to_string(node.port());
+  expect_finding(run_doctor("redis+cluster://[::ffff:127.0.0.1]:" + port), "cluster.slots", "fail",
+                 "redis-cli --cluster fix ::ffff:127.0.0.1:" + port + ",");
+}
+
 TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
   const Json server = run_doctor(FakePrimary("ok", elsewhere).url()).json.at("servers").at(0);
   const auto check =
