@@ -1,14 +1,17 @@
 // Makes one transfer. If it fails, run it again with the same id.
 #include "bank.hpp"
 
+#include <charconv>
 #include <exception>
 #include <iostream>
+#include <string_view>
 
 int main(int argc, char** argv) try {
   if (argc != 6) throw std::invalid_argument("usage: bank URL ID FROM TO AMOUNT");
-  std::size_t digits = 0;
-  const long long amount = std::stoll(argv[5], &digits);
-  if (argv[5][digits] != '\0') throw std::invalid_argument("the amount must be a whole number");
+  const std::string_view digits = argv[5];
+  long long amount = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), amount);
+  if (error != std::errc{} || *end != '\0') throw std::invalid_argument("the amount must be a whole number below 2^63");
   const redlease::Client redis{argv[1]};
   Data data{argv[1]};
   const bool moved = transfer(redis, data, argv[2], argv[3], argv[4], amount);

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <csignal>
 #include <cstddef>
+#include <format>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <redlease/redlease.hpp>
@@ -15,10 +17,12 @@
 
 using namespace std::chrono_literals;
 
-// A connection for one thread, over TCP to database 0, without a login.
+// A connection for one thread.
 class Data {
  public:
   explicit Data(const std::string& url) : server_(redlease::parse_endpoint(url)) {
+    if (!url.starts_with("redis://") || server_.db != 0 || server_.password)
+      throw std::invalid_argument("Data needs a redis:// URL without a login or a database");
     std::signal(SIGPIPE, SIG_IGN);  // hiredis raises it on a closed connection
   }
 
@@ -72,13 +76,19 @@ inline bool transfer(const redlease::Client& redis, Data& data, const std::strin
   if (from == to || amount < 1) throw std::invalid_argument("a transfer needs two accounts and a positive amount");
   const auto both = redis.acquire(redlease::multi_lease("lock:" + from, "lock:" + to), {.wait = 10s});
 
-  const long long from_balance = std::stoll(data.send({"HGET", "balances", from}).value_or("0"));
-  const long long to_balance = std::stoll(data.send({"HGET", "balances", to}).value_or("0"));
-  if (data.send({"SISMEMBER", "transfers", id}) == "1") return true;
+  const std::string record = std::format("{} from {:?} to {:?}", amount, from, to);
+  if (const auto earlier = data.send({"GET", "transfer:" + id})) {
+    if (*earlier != record) throw std::invalid_argument(std::format("the id {:?} has already moved {}", id, *earlier));
+    return true;
+  }
+  const long long from_balance = std::stoll(data.send({"GET", "balance:" + from}).value_or("0"));
+  const long long to_balance = std::stoll(data.send({"GET", "balance:" + to}).value_or("0"));
   if (from_balance < amount) return false;
+  if (to_balance > std::numeric_limits<long long>::max() - amount)
+    throw std::invalid_argument(std::format("the balance of {:?} would overflow", to));
 
-  data.send(redlease::if_held(both, {{"HSET", "balances", from, std::to_string(from_balance - amount)},
-                                     {"HSET", "balances", to, std::to_string(to_balance + amount)},
-                                     {"SADD", "transfers", id}}));
+  // One command writes everything, since Redis would not undo a first command if a second one failed.
+  data.send(redlease::if_held(both, {{"MSET", "balance:" + from, std::to_string(from_balance - amount), "balance:" + to,
+                                      std::to_string(to_balance + amount), "transfer:" + id, record}}));
   return true;
 }
