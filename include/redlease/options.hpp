@@ -208,6 +208,8 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// h.
   Millis call_timeout{1'000};
 
+  // tls must stay the last member. If a program writes `.tls = {.ca_file = ...}` and the initializer of a later member
+  // throws, g++ 16 destroys the nested aggregate twice, so the program aborts instead of getting the exception.
   TlsOptions tls{};  ///< the certificates and checks for rediss:// URLs
 };
 
