@@ -4,6 +4,7 @@ try_compile(has_supported_compiler SOURCE_FROM_CONTENT check.cpp "#include <redl
 if(NOT has_supported_compiler)
   string(REGEX MATCH "[^\n]*error[^\n]*" first_error "${compiler_output}")
   message(FATAL_ERROR "redlease needs g++ 16, or clang++ 22 with libstdc++ 16 or libc++ 20. Newer versions work too. Name such a "
-    "compiler, as in -DCMAKE_CXX_COMPILER=g++-16, in an empty build folder. On macOS and FreeBSD, install a newer LLVM.\n"
+    "compiler, as in -DCMAKE_CXX_COMPILER=g++-16, in an empty build folder. docs/install.md says how to get one. "
+    "On macOS and FreeBSD, install a newer LLVM.\n"
     "${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}, and says:\n ${first_error}")
 endif()

@@ -2,7 +2,7 @@
 
 # An older CMake does not understand the presets, and does not say why.
 if command -v cmake >/dev/null && ! { echo 4.4; cmake --version | sed -n 's/^cmake version //p'; } | sort -VC; then
-  echo "redlease needs CMake 4.4 or newer, and this machine has $(cmake --version | head -n 1). Get it from cmake.org or conda-forge." >&2
+  echo "redlease needs CMake 4.4 or newer, and this machine has $(cmake --version | head -n 1). docs/install.md says how to get it." >&2
   exit 1
 fi
 if command -v ninja >/dev/null; then export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"; fi
