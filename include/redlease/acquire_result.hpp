@@ -182,7 +182,8 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
   [[nodiscard]] const Error& error() const& noexcept {
-    return failure() != nullptr ? failure()->reason.error : detail::no_error();
+    const detail::AcquireFailure* const failed = failure();
+    return failed != nullptr ? failed->reason.error : detail::no_error();
   }
   const Error& error() const&& = delete;  // a temporary releases its lease before the work begins
 

@@ -76,6 +76,7 @@ void EventLoop::loop(const std::stop_token& stop) {
     ::ppoll(sockets.data(), sockets.size(), &wait, nullptr);
     working.lock();
     std::uint64_t count = 0;
+    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor is non-blocking
     [[maybe_unused]] const ssize_t woken = ::read(wake_.get(), &count, sizeof count);
     handle_();
     std::vector<std::function<void()>> tasks;

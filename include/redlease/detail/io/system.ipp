@@ -20,6 +20,7 @@ class SocketStream final : public Stream {
   std::error_code connect_error() noexcept override { return detail::connect_error(fd_.get()); }
   Transfer send(std::string_view bytes) noexcept override { return send_some(fd_.get(), bytes); }
   Transfer receive(std::span<char> buffer) noexcept override { return receive_some(fd_.get(), buffer); }
+  // NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): without a descriptor, the call harmlessly fails
   void shutdown() const noexcept override { ::shutdown(fd_.get(), SHUT_RDWR); }
 
  private:

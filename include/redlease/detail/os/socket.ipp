@@ -11,6 +11,8 @@
 #include "redlease/detail/os/config.hpp"
 #include "redlease/detail/os/descriptor.hpp"
 
+// An OwnedFd that has no descriptor gives -1, for which these functions report EBADF like any other error.
+// NOLINTBEGIN(clang-analyzer-unix.StdCLibraryFunctions)
 namespace redlease::inline v0::detail {
 namespace {
 
@@ -126,3 +128,4 @@ Transfer receive_some(int fd, std::span<char> buffer) noexcept {
 }
 
 }  // namespace redlease::inline v0::detail
+// NOLINTEND(clang-analyzer-unix.StdCLibraryFunctions)

@@ -37,6 +37,7 @@ void Waker::set() const noexcept {
 
 void Waker::clear() const noexcept {
   std::uint64_t count = 0;
+  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor is non-blocking
   (void)!::read(read_end_.get(), &count, sizeof count);
 }
 

@@ -41,6 +41,7 @@ std::optional<std::string_view> wrong_encoding_of(const std::string& path) {
   if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return std::nullopt;
   const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   std::array<char, 4> head{};
+  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): only those who load the same files wait for the lock
   if (::read(file.get(), head.data(), head.size()) != std::ssize(head)) return std::nullopt;
   if (looks_like_utf16({head.data(), head.size()})) return "it is saved as UTF-16. Save it as UTF-8 or ASCII";
   // DER begins with the tag of a sequence. Then comes a length of several bytes, or of one byte and an integer's tag.
