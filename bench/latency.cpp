@@ -69,11 +69,7 @@ void lone_delayed_cycle(State& state) {
   Connection connection(delayed.proxy.port());
   const Cycle plain = plain_lock(connection, "bench:plain");
   std::size_t names = 0;
-  const auto guard_with = [&](const redlease::LeaseOptions& options) {
-    return [&, options](std::size_t) { const redlease::LeaseGuard guard(client, key_name(names++), options); };
-  };
-  measure_medians(state, {{"guard", guard_with({})},
-                          {"queued release", guard_with({.await_release = false})},
+  measure_medians(state, {{"guard", [&](std::size_t) { const redlease::LeaseGuard guard(client, key_name(names++)); }},
                           {"plain lock", [&](std::size_t) { replay(connection, plain); }}});
 }
 BENCHMARK(lone_delayed_cycle)->Iterations(3);

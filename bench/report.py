@@ -40,7 +40,7 @@ def share_of_core(seconds_per_renewal):
 
 
 cycle = {side: values("lone_cycle", side) for side in ("redlease", "guard", "no fence", "replay", "plain lock")}
-far = {side: values("lone_delayed_cycle", side) for side in ("guard", "queued release", "plain lock")}
+far = {side: values("lone_delayed_cycle", side) for side in ("guard", "plain lock")}
 quorum = [{side: values(f"quorum_cycle/stopped:{n}", side) for side in ("redlease", "replay")} for n in range(3)]
 renewal = {side: values(f"renewal_{side}", "cpu_per_renewal") for side in ("redlease", "pipelined")}
 server_renewal = {side: values(f"renewal_{side}", "server_cpu_per_renewal") for side in ("redlease", "pipelined")}
@@ -74,7 +74,6 @@ times = table(["time: lower is better", *columns], [
     compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
     compare("one cycle of a `LeaseGuard`", duration, cycle["guard"], "replay", cycle["replay"]),
     compare("a guard, 1 ms delay", duration, far["guard"], "plain lock", far["plain lock"]),
-    compare("the same with `await_release = false`", duration, far["queued release"], "plain lock", far["plain lock"]),
     compare("a guard of 100 names, 1 ms delay", duration, values("several_names", "100 names"), "a guard of one name",
             values("several_names", "one name")),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
