@@ -97,8 +97,8 @@ add_library(redlease)
 add_library(redlease::redlease ALIAS redlease)
 # There is one source file for each layer. The largest come first, so that a parallel build does not end by waiting for one.
 target_sources(redlease PRIVATE
-  src/lease.cpp src/resp.cpp src/redis.cpp src/quorum.cpp src/base.cpp src/route.cpp src/background.cpp src/backend.cpp
-  src/io.cpp src/plan.cpp src/os.cpp)
+  src/lease.cpp src/resp.cpp src/redis.cpp src/quorum.cpp src/base.cpp src/route.cpp src/data.cpp src/background.cpp
+  src/backend.cpp src/io.cpp src/plan.cpp src/os.cpp)
 target_include_directories(redlease PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_compile_features(redlease PUBLIC cxx_std_23)
 # hiredis comes first, because the include folder of fmt or OpenSSL may have the headers of another hiredis.

@@ -1,5 +1,6 @@
 #pragma once
-// Client, the entry point of the library. It connects to the servers, and acquires, inspects and breaks leases.
+// Client, the entry point of the library. It connects to the servers, acquires, inspects and breaks leases, and reads
+// and writes data under them.
 #include <concepts>
 #include <cstddef>
 #include <memory>
@@ -7,8 +8,10 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "redlease/acquire_result.hpp"
+#include "redlease/commands.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
 #include "redlease/guard.hpp"
@@ -23,7 +26,12 @@ namespace redlease::inline v0 {
 
 namespace detail {
 struct Core;
-}
+
+// The function of Client::update, which may ask for the guard.
+template <class Function, class Holder>
+concept Decides = std::is_invocable_r_v<Commands, Function&, const Replies&> ||
+                  std::is_invocable_r_v<Commands, Function&, const Replies&, const Holder&>;
+}  // namespace detail
 
 /// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
 ///
@@ -132,6 +140,67 @@ class REDLEASE_EXPORT Client {
     return acquire_as<detail::HolderFor<Holder, Kind>>(detail::view_of(target), options, stop);
   }
 
+  /// Changes data under an exclusive lease, in two round trips. It acquires the lease and runs `reads` in the first.
+  /// Then it calls `decide` with their replies, and in the second it runs the commands that `decide` has returned and
+  /// releases the lease:
+  ///
+  ///     client.update("lock:{account:42}", {{"GET", "{account:42}"}},
+  ///                   [](const Replies& old) -> Commands { return {{"SET", "{account:42}", old[0].integer() - 5}}; },
+  ///                   {.wait = 1s}).value();
+  ///
+  /// `decide` runs at most once, on this thread, while the lease is renewed. It may take the `const LeaseGuard&` as a
+  /// second parameter. If it returns no commands, or throws, the lease is released without a write. The exception is
+  /// passed on. The renewals end when it returns, so a write that has to be repeated has the rest of the ttl.
+  ///
+  /// The result is that of write(), or no replies if there was nothing to write. If the acquire or the read has failed,
+  /// `decide` was not called, and the error is one of those that mean "certainly not done", such as Errc::busy.
+  ///
+  /// It waits for the lease as try_acquire() does. It throws as that and write() do, and checks `reads` before it sends
+  /// anything.
+  template <detail::Decides<LeaseGuard> Function>
+  Result<Replies> update(const LeaseKey& key, const Commands& reads, Function&& decide,
+                         const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
+    return update_as<LeaseGuard>({&key}, reads, decide, options, stop);
+  }
+  /// Changes data under the leases of a multi_lease(), like the overload for one name. `decide` may take the
+  /// `const MultiLeaseGuard&`. The first name takes a round trip of its own, so this needs three in all.
+  template <detail::Decides<MultiLeaseGuard> Function>
+  Result<Replies> update(const Target<MultiLeaseGuard>& names, const Commands& reads, Function&& decide,
+                         const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
+    return update_as<MultiLeaseGuard>(detail::view_of(names), reads, decide, options, stop);
+  }
+
+  /// Runs commands that only read, in one atomic step at the leases' server, and only if all leases of the guard are
+  /// still held there. Fails with Errc::lost otherwise, and with Errc::server_error if a command fails.
+  ///
+  /// It repeats its request as write() does, but stores nothing, so every error means only that there are no replies.
+  /// It throws as write() does, and also for a command that writes.
+  Result<Replies> read(const Guard&, const Commands&, const std::stop_token& = {}) const;
+  /// Reads under a Lease, like the overload for a guard.
+  Result<Replies> read(const Lease&, const Commands&, const std::stop_token& = {}) const;
+
+  /// Runs commands at most once, in one atomic step at the leases' server, and only if all leases of the guard are
+  /// still held there. Your keys do not get ClientOptions::key_prefix. In a cluster, they need the leases' hash tag.
+  ///
+  /// | result                 | the write is                                                                   |
+  /// |------------------------|--------------------------------------------------------------------------------|
+  /// | the replies            | done                                                                           |
+  /// | Errc::command_failed   | done up to Error::failed_command, which has failed. Nothing is rolled back     |
+  /// | Errc::unconfirmed      | done, but not confirmed by ClientOptions::acks                                 |
+  /// | Errc::unknown_outcome  | unknown. The guard is now lost, so look under a new lease whether it was done  |
+  /// | any other error        | certainly not done. With Errc::lost, the guard counts as lost from now on      |
+  ///
+  /// It repeats its request until it has an answer, its deadline passes, or a stop is requested. The deadline is one
+  /// ttl from now, but at least 30 s and at most 10 minutes. If no request can have run, it also gives up when the
+  /// lease is lost or the error is final. A stop while a request is unanswered makes the outcome unknown.
+  ///
+  /// Throws std::invalid_argument, before anything is sent, for the mistakes for which if_held() does, for a guard of
+  /// another Client, for commands of more than 15 MiB, and with `memory:` if there is no ClientOptions::store. Throws
+  /// std::system_error if the kernel gives no randomness. It may be called whenever the guard's const members may.
+  Result<Replies> write(const Guard&, const Commands&, const std::stop_token& = {}) const;
+  /// Writes under a Lease, like the overload for a guard.
+  Result<Replies> write(const Lease&, const Commands&, const std::stop_token& = {}) const;
+
   /// Takes over a lease from another process, which has called Lease::abandon() and passed on the token. It sends
   /// nothing. The lease is not held, and has no fence, until renew() succeeds. If it is dropped before that, nothing is
   /// released. If the lease was acquired with a min_hold, pass that option here again. It still counts from the
@@ -192,6 +261,24 @@ class REDLEASE_EXPORT Client {
       return acquire_lease(target, options, stop);
     } else {
       return detail::Access::of_kind<Holder>(acquire_guard(target, options, stop));
+    }
+  }
+
+  // The two halves of update(). If the first leaves replies in `old`, it returns a guard.
+  BasicAcquireResult<Guard> acquire_and_read(detail::TargetView, const Commands& reads, const LeaseOptions&,
+                                             const std::stop_token&, Result<Replies>& old) const;
+  static Result<Replies> write_and_release(const Guard&, const Commands&, const std::stop_token&);
+  template <class Holder, class Function>
+  Result<Replies> update_as(detail::TargetView target, const Commands& reads, Function& decide,
+                            const LeaseOptions& options, const std::stop_token& stop) const {
+    Result<Replies> old = Replies();
+    const auto guard = detail::Access::of_kind<Holder>(acquire_and_read(target, reads, options, stop, old));
+    if (!old.has_value()) return old;
+    const Replies& replies = old.value();
+    if constexpr (std::is_invocable_v<Function&, const Replies&>) {
+      return write_and_release(*guard, decide(replies), stop);
+    } else {
+      return write_and_release(*guard, decide(replies, *guard), stop);
     }
   }
 

@@ -31,13 +31,18 @@ enum class Errc {
   not_ready,
   not_a_lease,   ///< the key holds other data than the call expects
   no_quorum,     ///< fewer than a majority of the servers agreed
-  too_few_acks,  ///< too few replicas have confirmed the write
+  too_few_acks,  ///< too few replicas have confirmed a grant or a renewal
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
   /// The request was not sent, because the server could not have answered it in time, or because the Client has too
   /// many requests.
   overloaded,
+  /// A command of a write has failed, and Error::failed_command says which. Those before it have run, and the rest have
+  /// not.
+  command_failed,
+  /// A write is done at the primary, but too few replicas have confirmed it, so a failover can undo it.
+  unconfirmed,
 };
 
 }  // namespace redlease::inline v0
@@ -64,8 +69,9 @@ inline constexpr bool detail::is_named_enum<Errc> = true;
 /// What went wrong.
 struct REDLEASE_EXPORT Error {
   /// Whether trying again cannot help until somebody changes the configuration or the data. That is so for `denied`,
-  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`. The library itself uses this to decide whether to
-  /// retry.
+  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`, and if a read or write has found its lease lost. It
+  /// is also true for `command_failed` and `unconfirmed`, after which another try would write again. The library itself
+  /// uses this to decide whether to retry.
   ///
   /// If a Client has connected before and its own TLS files have changed since, it reports `not_ready` instead of
   /// `tls_failed`, because the rotation of those files may not be complete yet.
@@ -79,6 +85,11 @@ struct REDLEASE_EXPORT Error {
   /// If fenced_set() or fenced_get() has failed with Errc::lost, the highest fence that the value has seen, as for
   /// LeaseOptions::fence_floor. It is 0 in all other errors.
   FencingToken highest_fence{};
+  /// With Errc::command_failed, the position of the command that has failed, counted from 1. It is 0 in all other
+  /// errors.
+  std::uint32_t failed_command{};
+  /// Whether the call has needed a lease that is lost for good. is_final() is then true, whatever the code.
+  bool needs_new_lease{};
 };
 
 namespace detail {

@@ -49,6 +49,11 @@ struct Event {
     /// not reported if max_hold or `renew = false` ends the turn of work that is healthy.
     stop_requested,
     run_skipped,  ///< run_once() has read the job's record, and found that it need not run the job
+    // These four report a write, by Client::write, Client::update or an asynchronous call, that has not succeeded.
+    write_refused,      ///< a write is certainly not done, for example because its lease is lost
+    write_failed,       ///< a command of a write has failed, after those before it have run
+    write_unconfirmed,  ///< a write is done, but too few replicas have confirmed it
+    write_unknown,      ///< it is unknown whether a write is done, so its lease is given up
   };
 
   Kind kind{};                          ///< what has happened

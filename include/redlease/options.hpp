@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "redlease/clock.hpp"
+#include "redlease/commands.hpp"
 #include "redlease/export.hpp"
 #include "redlease/types.hpp"
 
@@ -180,7 +181,10 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
   /// error is Errc::too_few_acks. A new lease is then released, and a renewal has the outcome `unknown` and does not
   /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
-  /// the URLs `quorum:` and `memory:`. It does not cover fenced_set() and fenced_get().
+  /// the URLs `quorum:` and `memory:`.
+  ///
+  /// It also covers Client::write and Client::update, which fail with Errc::unconfirmed if too few replicas have the
+  /// write. It does not cover if_held(), fenced_set() and fenced_get().
   unsigned acks{0};
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.
@@ -207,6 +211,15 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and the fenced values; 1 ms to 24
   /// h.
   Millis call_timeout{1'000};
+
+  /// For unit tests with the URL `memory:`, which has no server for your data: a fake store that runs the commands of
+  /// Client::read, Client::write and Client::update. It gets the words of one command, and returns its reply. If it
+  /// throws a std::exception or returns an error, that command has failed. With any other URL, it must be empty.
+  ///
+  /// It is called only if the lease is held, on the thread of a blocking call, and for one read or write of the process
+  /// at a time. It may use the Client. So to test a loss just before a write, let it call Client::break_lease when it
+  /// gets the read.
+  std::function<CommandReply(const std::vector<std::string>& command)> store{};
 
   // tls must stay the last member. If a program writes `.tls = {.ca_file = ...}` and the initializer of a later member
   // throws, g++ 16 destroys the nested aggregate twice, so the program aborts instead of getting the exception.

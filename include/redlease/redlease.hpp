@@ -3,6 +3,7 @@
 #include "redlease/acquire_result.hpp"
 #include "redlease/client.hpp"
 #include "redlease/clock.hpp"
+#include "redlease/commands.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "redlease/fenced.hpp"

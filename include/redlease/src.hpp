@@ -14,6 +14,7 @@
 #include "redlease/detail/backend/redis.ipp"
 #include "redlease/detail/background.ipp"
 #include "redlease/detail/base.ipp"
+#include "redlease/detail/data.ipp"
 #include "redlease/detail/io.ipp"
 #include "redlease/detail/lease.ipp"
 #include "redlease/detail/os.ipp"

@@ -104,6 +104,9 @@ enum class LossCause : std::uint8_t {
   taken,        ///< before the deadline, the server reported that the key has another holder's token
   max_hold,     ///< LeaseOptions::max_hold ended it
   no_progress,  ///< it was not renewed, because its work reported nothing within LeaseOptions::progress_timeout
+  /// The Client has given it up, because the outcome of a write under it is unknown. That write could otherwise still
+  /// run after a later read.
+  unknown_write,
 };
 
 /// What is known after an acquire.
@@ -136,7 +139,7 @@ REDLEASE_EXPORT std::string_view to_string(AcquireOutcome) noexcept;
 REDLEASE_EXPORT std::string_view to_string(RenewOutcome) noexcept;
 /// For logs: "released", "not_held", "unknown" or "unavailable"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(ReleaseOutcome) noexcept;
-/// For logs: "deadline", "gone", "taken", "max_hold" or "no_progress"; "?" for any other value.
+/// For logs: "deadline", "gone", "taken", "max_hold", "no_progress" or "unknown_write"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(LossCause) noexcept;
 
 namespace detail {

@@ -10,7 +10,6 @@
 #include "redlease/detail/lease/guard_end.ipp"
 #include "redlease/detail/lease/guard_kinds.ipp"
 #include "redlease/detail/lease/guard_state.ipp"
-#include "redlease/detail/lease/if_held.ipp"
 #include "redlease/detail/lease/inspect.ipp"
 #include "redlease/detail/lease/leader.ipp"
 #include "redlease/detail/lease/lease.ipp"

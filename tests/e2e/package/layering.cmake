@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 # Checks that each file includes only what the layering rules allow:
 #
 # - Each folder of include/redlease/detail is a layer, and includes only itself and the layers below it:
-#     os < base < io < plan, resp < route < backend < background < async < lease
+#     os < base < io < plan, resp < route < backend < background < async < lease < data
 #   plan and resp may not include each other. The public headers count as base, unless they are named below.
 # - A public header may include no C header, and no layer except async, whose templates the user's program compiles.
 # - Each folder of src/cli includes only itself and the folders that its `tool_` variable lists.
@@ -17,6 +17,7 @@ set(rank_backend 5)
 set(rank_background 6)
 set(rank_async 7)
 set(rank_lease 8)
+set(rank_data 9)
 set(public_async acquire_result asio async async_guard boost_asio client fenced guard if_held leader lease lease_guard multi_guard once
   redlease share_guard target)
 set(tool_base "")

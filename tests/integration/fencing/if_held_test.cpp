@@ -14,7 +14,7 @@
 #include "framework/servers/monitor.hpp"
 #include "framework/servers/quorum_servers.hpp"
 #include "framework/servers/test_cluster.hpp"
-#include "redlease/detail/lease/command_arity.hpp"
+#include "redlease/detail/data/command_arity.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {

@@ -51,6 +51,8 @@ constexpr auto error_rows = [] {
       {Errc::overloaded, "overloaded", transient,
        "the server or the Client has too many requests, so this one was not sent",
        errc::resource_unavailable_try_again},
+      {Errc::command_failed, "command_failed", final, "a command has failed after those before it have run"},
+      {Errc::unconfirmed, "unconfirmed", final, "the write is done, but too few replicas have confirmed it"},
   });
 }();
 
@@ -90,7 +92,7 @@ bool detail::is_final(const std::error_code& code) noexcept { return kind_of(cod
 
 bool detail::is_unreachable(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::unreachable; }
 
-bool Error::is_final() const noexcept { return detail::is_final(code); }
+bool Error::is_final() const noexcept { return needs_new_lease || detail::is_final(code); }
 
 const Error& detail::no_error() noexcept { return immortal<Error>(); }
 

@@ -24,6 +24,7 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
     case LossCause::gone: reason = "the server no longer has it"; break;
     case LossCause::taken: reason = "another holds it"; break;
     case LossCause::max_hold: return "it was held for as long as max_hold allows";
+    case LossCause::unknown_write: return "it was given up, because the outcome of a write under it is unknown";
     case LossCause::no_progress: reason = "its work did not call report_progress() within progress_timeout"; break;
   }
   reason += fmt::format(" (ttl {} ms)", ttl.count());

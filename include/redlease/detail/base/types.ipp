@@ -131,6 +131,7 @@ std::string_view to_string(LossCause cause) noexcept {
     case LossCause::taken: return "taken";
     case LossCause::max_hold: return "max_hold";
     case LossCause::no_progress: return "no_progress";
+    case LossCause::unknown_write: return "unknown_write";
   }
   return "?";
 }

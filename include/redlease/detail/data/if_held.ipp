@@ -19,8 +19,8 @@
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/base/loss.hpp"
 #include "redlease/detail/base/share.hpp"
-#include "redlease/detail/lease/command_arity.hpp"
-#include "redlease/detail/lease/command_keys.hpp"
+#include "redlease/detail/data/command_arity.hpp"
+#include "redlease/detail/data/command_keys.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "redlease/detail/lease/command_keys.hpp"
+#include "redlease/detail/data/command_keys.hpp"
 
 namespace redlease::inline v0::detail {
 

@@ -1,0 +1,162 @@
+#pragma once
+// The Redis commands that a Client runs under a lease, and their replies.
+#include <array>
+#include <charconv>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "redlease/error.hpp"
+#include "redlease/export.hpp"
+
+namespace redlease::inline v0 {
+namespace detail {
+
+// `true` and 'a' are integers to C++, but whoever writes them does not mean the words "1" and "97".
+template <class T>
+concept WholeNumber = std::integral<T> && sizeof(T) <= 8 && !std::same_as<T, bool> && !std::same_as<T, char>;
+
+// One word in the braces that make a command. It refers to its text, so it lives only as long as those braces.
+class CommandWord {
+ public:
+  template <std::convertible_to<std::string_view> Text>
+  CommandWord(const Text& text) : text_(checked(text)) {}
+  template <WholeNumber Number>
+  CommandWord(Number number) noexcept {
+    const char* const end = std::to_chars(digits_.data(), digits_.data() + digits_.size(), number).ptr;
+    digit_count_ = static_cast<std::size_t>(end - digits_.data());
+  }
+  CommandWord(std::nullptr_t) = delete;
+
+  std::string_view text() const noexcept {
+    return digit_count_ > 0 ? std::string_view(digits_.data(), digit_count_) : text_;
+  }
+
+ private:
+  template <class Text>
+  static std::string_view checked(const Text& text) {
+    if constexpr (std::convertible_to<const Text&, const char*>) {
+      const char* const pointer = text;
+      if (pointer == nullptr) throw_invalid_argument("redlease: a word of a command is a null pointer");
+    }
+    return text;
+  }
+
+  std::string_view text_;
+  std::array<char, 20> digits_{};
+  std::size_t digit_count_{0};
+};
+
+}  // namespace detail
+
+/// A list of Redis commands. Each is a list of words, which may be strings or views with any bytes, and integers:
+///
+///     redlease::Commands writes{{"HSET", account, "balance", balance - 5}, {"RPUSH", "log", "paid 5"}};
+///     writes.push_back({"INCR", "payments"});
+///
+/// Even a single command needs two pairs of braces. The list owns copies of its words, and is a range of
+/// `std::vector<std::string>`. Its const members are thread-safe.
+class Commands {
+ public:
+  /// An iterator over the commands.
+  using const_iterator = std::vector<std::vector<std::string>>::const_iterator;
+
+  Commands() noexcept = default;  ///< makes an empty list
+  /// Makes a list from commands in braces. Throws std::invalid_argument if a word is a null pointer.
+  Commands(std::initializer_list<std::initializer_list<detail::CommandWord>> commands) {
+    commands_.reserve(commands.size());
+    for (const std::initializer_list<detail::CommandWord> words : commands) push_back(words);
+  }
+  /// Makes a list from commands whose words are strings already.
+  Commands(std::vector<std::vector<std::string>> commands) noexcept : commands_(std::move(commands)) {}
+
+  /// Appends a command in braces. Throws std::invalid_argument if a word is a null pointer.
+  void push_back(std::initializer_list<detail::CommandWord> words) {
+    std::vector<std::string> command;
+    command.reserve(words.size());
+    for (const detail::CommandWord& word : words) command.emplace_back(word.text());
+    commands_.push_back(std::move(command));
+  }
+  /// Appends a command whose number of words is known only at run time.
+  void push_back(std::vector<std::string> words) { commands_.push_back(std::move(words)); }
+
+  const_iterator begin() const noexcept { return commands_.begin(); }  ///< the first command
+  const_iterator end() const noexcept { return commands_.end(); }      ///< the position after the last command
+  std::size_t size() const noexcept { return commands_.size(); }       ///< the number of commands
+  bool empty() const noexcept { return commands_.empty(); }            ///< whether there is no command
+  /// Compares all words.
+  friend bool operator==(const Commands&, const Commands&) = default;
+
+ private:
+  std::vector<std::vector<std::string>> commands_;
+};
+
+/// The reply to one command. It owns its data, and its const members are thread-safe.
+///
+/// If the reply is not what a member asks for, that member throws std::system_error with Errc::bad_reply. So text that
+/// is no number never counts as 0. The constructors serve the fake store of a unit test: see ClientOptions::store.
+class REDLEASE_EXPORT CommandReply {
+ public:
+  /// What kind of value a reply is.
+  enum class Kind : std::uint8_t {
+    nil,      ///< there is no value, as when GET finds no key
+    integer,  ///< a whole number
+    text,     ///< any bytes, or a status such as "OK"
+    array,    ///< a list of replies
+    /// The command has run, but its reply cannot be had, and reading it throws. That is so for a large reply if the
+    /// write had to be repeated, and for an integer that Lua has rounded: see "Guarded writes" in docs/limits.md.
+    error,
+  };
+
+  CommandReply() noexcept = default;        ///< makes nil
+  CommandReply(std::nullopt_t) noexcept {}  ///< makes nil
+  /// Makes an integer.
+  template <detail::WholeNumber Number>
+  CommandReply(Number number) noexcept : kind_(Kind::integer), integer_(static_cast<std::int64_t>(number)) {}
+  /// Makes a text.
+  CommandReply(std::string text) noexcept : kind_(Kind::text), text_(std::move(text)) {}
+  /// Makes a text from a C string, or nil from null.
+  CommandReply(const char* text) : kind_(text != nullptr ? Kind::text : Kind::nil), text_(text != nullptr ? text : "") {}
+  /// Makes an array.
+  static CommandReply from_array(std::vector<CommandReply> elements) noexcept;
+  /// Makes an error. If a fake store returns one, its command has failed with this message.
+  static CommandReply from_error(std::string message) noexcept;
+
+  Kind kind() const noexcept { return kind_; }                 ///< what kind of value this is
+  bool is_nil() const noexcept { return kind_ == Kind::nil; }  ///< whether there is no value
+
+  /// Returns a text, or the digits of an integer.
+  std::string text() const;
+  /// Returns text(), or `if_nil` for nil.
+  std::string text_or(std::string_view if_nil) const { return is_nil() ? std::string(if_nil) : text(); }
+  /// Returns an integer, or the number in a text that consists of a decimal integer of at most 64 bits. It is exact.
+  std::int64_t integer() const;
+  /// Returns integer(), or `if_nil` for nil.
+  std::int64_t integer_or(std::int64_t if_nil) const { return is_nil() ? if_nil : integer(); }
+  /// Returns the elements of an array, or none for nil. They live as long as this reply.
+  const std::vector<CommandReply>& array() const;
+  /// Returns the message of an error, which lives as long as this reply. It is empty for the other kinds.
+  std::string_view error() const noexcept { return kind_ == Kind::error ? std::string_view(text_) : ""; }
+
+  /// Compares kinds and values, so the integer 5 differs from the text "5".
+  friend bool operator==(const CommandReply&, const CommandReply&) = default;
+
+ private:
+  [[noreturn]] void throw_is_not(std::string_view wanted) const;
+
+  Kind kind_{Kind::nil};
+  std::int64_t integer_{0};
+  std::string text_;
+  std::vector<CommandReply> elements_;
+};
+
+/// The replies to Commands: one for each command, in their order.
+using Replies = std::vector<CommandReply>;
+
+}  // namespace redlease::inline v0
