@@ -1,5 +1,5 @@
 #pragma once
-// AsyncClient, which acquires and releases leases for a program with any event loop, without blocking that loop.
+// AsyncClient, which acquires leases and works under them for a program with any event loop, without blocking it.
 #include <concepts>
 #include <functional>
 #include <memory>
@@ -27,8 +27,9 @@ namespace redlease::inline v0 {
 /// AsyncResult.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending operations, and at once
-/// posts their completions with the outcome `unknown`. `post` is never called after that, so destroy the AsyncClient
-/// before the loop. Guards are not affected. An AsyncClient keeps its Client alive. If it is the Client's last owner,
+/// posts their completions with the outcome `unknown`, or for a read with Errc::cancelled. `post` is never called
+/// after that, so destroy the AsyncClient before the loop. Guards are not affected, unless one has a pending write and
+/// is therefore lost. An AsyncClient keeps its Client alive. If it is the Client's last owner,
 /// its destructor waits as the destructor of a Client does.
 class REDLEASE_EXPORT AsyncClient {
  public:
@@ -92,7 +93,57 @@ class REDLEASE_EXPORT AsyncClient {
     return detail::Awaitable<ReleaseOutcome, decltype(start)>(std::move(start));
   }
 
+  /// Reads as Client::read does, but returns at once and calls `handler(Result<Replies>)` on the loop. `holder` is a
+  /// guard or a Lease, and may be moved or destroyed meanwhile. Throws as Client::read does, and std::system_error if
+  /// no thread can be started.
+  template <detail::GuardOrLease Holder, std::invocable<Result<Replies>> Handler>
+  void read(const Holder& holder, Commands commands, const std::stop_token& stop, Handler handler) const {
+    start_call(scope_.prepare(detail::CallKind::read, holder, std::move(commands)), stop, std::move(handler));
+  }
+  /// Starts a read that has no stop token, returns at once, and calls `handler(Result<Replies>)` on the loop.
+  template <detail::GuardOrLease Holder, std::invocable<Result<Replies>> Handler>
+  void read(const Holder& holder, Commands commands, Handler handler) const {
+    read(holder, std::move(commands), std::stop_token(), std::move(handler));
+  }
+  /// Returns a read for a coroutine to `co_await`. It resumes the coroutine on the loop with a `Result<Replies>`.
+  template <detail::GuardOrLease Holder>
+  auto read(const Holder& holder, Commands commands, const std::stop_token& stop = {}) const {
+    return awaitable_call(scope_.prepare(detail::CallKind::read, holder, std::move(commands)), stop);
+  }
+
+  /// Writes as Client::write does, but returns at once and calls `handler(Result<Replies>)` on the loop. It is
+  /// otherwise like read(). Writes that are pending together may run in any order, and a release may overtake them. So
+  /// wait for a write's result before you start what must follow it.
+  template <detail::GuardOrLease Holder, std::invocable<Result<Replies>> Handler>
+  void write(const Holder& holder, Commands commands, const std::stop_token& stop, Handler handler) const {
+    start_call(scope_.prepare(detail::CallKind::write, holder, std::move(commands)), stop, std::move(handler));
+  }
+  /// Starts a write that has no stop token, returns at once, and calls `handler(Result<Replies>)` on the loop.
+  template <detail::GuardOrLease Holder, std::invocable<Result<Replies>> Handler>
+  void write(const Holder& holder, Commands commands, Handler handler) const {
+    write(holder, std::move(commands), std::stop_token(), std::move(handler));
+  }
+  /// Returns a write for a coroutine to `co_await`. It resumes the coroutine on the loop with a `Result<Replies>`.
+  /// Destroying the suspended coroutine acts like a stop request.
+  template <detail::GuardOrLease Holder>
+  auto write(const Holder& holder, Commands commands, const std::stop_token& stop = {}) const {
+    return awaitable_call(scope_.prepare(detail::CallKind::write, holder, std::move(commands)), stop);
+  }
+
  private:
+  template <class Handler>
+  void start_call(detail::PreparedCall call, const std::stop_token& stop, Handler handler) const {
+    scope_.call(std::move(call), {}, stop, callback<Result<Replies>>(std::move(handler)));
+  }
+  // This is a template so that the members above may use its deduced type before it is defined.
+  template <std::same_as<detail::PreparedCall> Call>
+  auto awaitable_call(Call call, const std::stop_token& stop) const {
+    auto start = [self = *this, owned = std::move(call), token = stop](auto receiver, auto cancel) mutable {
+      self.scope_.call(std::move(owned), std::move(cancel), token, {self.scheduler_, std::move(receiver)});
+    };
+    return detail::Awaitable<Result<Replies>, decltype(start)>(std::move(start));
+  }
+
   template <class Result, class Handler>
   detail::Continuation<Result> callback(Handler handler) const {
     return {scheduler_, std::make_shared<detail::CallbackReceiver<Result, Handler>>(std::move(handler))};

@@ -2,12 +2,14 @@
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
+-- KEYS[6], if there is one, is the record of a guarded write that this release must not overtake.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
+--   write_pending          that write has not run yet, and the lease is unchanged
 
 -- include lib/lease.lua
 -- include lib/meta.lua
@@ -55,6 +57,7 @@ local function release()
   return 'released'
 end
 
+if KEYS[6] and redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
 local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}

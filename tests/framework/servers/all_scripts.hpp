@@ -32,6 +32,8 @@ inline constexpr std::array all_scripts = [] {
                     Scripts::time,
                     Scripts::fenced_get,
                     Scripts::fenced_set,
+                    Scripts::if_held,
+                    Scripts::touch_record,
                     Scripts::shares_acquire_uncontended,
                     Scripts::shares_release_uncontended};
 }();

@@ -1,5 +1,5 @@
-// AsioClient offers a Client's acquires and releases as Asio operations. They run on the thread `redlease-async`, and
-// their completion handlers are posted to the program's executor.
+// AsioClient offers a Client's acquires, reads, writes and releases as Asio operations. They run on the thread
+// `redlease-async`, and their completion handlers are posted to the program's executor.
 //
 // Programs include <redlease/asio.hpp> or <redlease/boost_asio.hpp> instead of this file. Each of those includes it in
 // a namespace for its kind of Asio, which is why the file has no include guard.
@@ -15,8 +15,8 @@
 namespace redlease::inline v0::inline REDLEASE_ASIO {
 namespace asio_detail {
 
-// The function object that Asio's async_initiate calls to start an acquire, a release or an async_run. It has an
-// executor, because completion tokens such as cancel_after need one.
+// The function object that Asio's async_initiate calls to start an operation. It has an executor,
+// because completion tokens such as cancel_after need one.
 class Initiation {
  public:
   using executor_type = net::any_io_executor;
@@ -36,6 +36,12 @@ class Initiation {
   void operator()(Handler handler, Guard guard) const {
     launch<ReleaseOutcome>(std::move(handler), executor_,
                            [&](const auto& pending) { scope.release(std::move(guard), {pending, pending}); });
+  }
+  template <class Handler>
+  void operator()(Handler handler, detail::PreparedCall call) const {
+    launch<Result<Replies>>(std::move(handler), executor_, [&](const auto& pending) {
+      scope.call(std::move(call), pending->stop, {}, {pending, pending});
+    });
   }
   template <class Handler, class Kind, class Work>
   void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
@@ -66,11 +72,12 @@ class Initiation {
 ///
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
-/// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire or
-/// async_release as `unknown`. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
-/// Destroying an execution context cancels its operations, and destroys their handlers without calling them. A grant
-/// that a stopped context has not taken within one ttl is released. Completions are posted from other threads, so do
-/// not turn off the context's locking with a concurrency hint.
+/// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire,
+/// async_write or async_release as `unknown`, and an async_read with Errc::cancelled. An async_run holds a copy, and so
+/// does the result of a lazy token like use_awaitable. Destroying an execution context cancels its operations, and
+/// destroys their handlers without calling them. A grant that a stopped context has not taken within one ttl is
+/// released. Completions are posted from other threads, so do not turn off the context's locking with a concurrency
+/// hint.
 ///
 /// One AsioClient can serve several contexts, which may be destroyed in any order once all have stopped. Give each
 /// context its own AsioClient if they end at different times, if the AsioClient's executor is a strand, or if you use
@@ -116,6 +123,22 @@ class AsioClient {
   template <class Key = LeaseKey, class Token>
   auto async_try_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
+  }
+
+  /// Reads as Client::read does, and calls the completion handler `void(Result<Replies>)`. `holder` is a guard or a
+  /// Lease, and may be moved or destroyed meanwhile. A terminal or partial cancellation acts like a stop request.
+  template <detail::GuardOrLease Holder, class Token>
+  auto async_read(const Holder& holder, Commands commands, Token&& token) const {
+    return initiate<Token, void(Result<Replies>)>(
+        token, initiation_.scope.prepare(detail::CallKind::read, holder, std::move(commands)));
+  }
+
+  /// Writes as Client::write does, and is otherwise like async_read(). Writes that are pending together may run in any
+  /// order, and a release may overtake them. So wait for a write's result before you start what must follow it.
+  template <detail::GuardOrLease Holder, class Token>
+  auto async_write(const Holder& holder, Commands commands, Token&& token) const {
+    return initiate<Token, void(Result<Replies>)>(
+        token, initiation_.scope.prepare(detail::CallKind::write, holder, std::move(commands)));
   }
 
   /// Releases the lease as Guard::release does, and calls the completion handler `void(ReleaseOutcome)`. A release

@@ -2,6 +2,7 @@
 // AsyncScope connects the templates of AsyncClient and AsioClient with the compiled library. It validates the arguments
 // of an operation and starts it, from any thread. Programs do not use it directly.
 #include <concepts>
+#include <cstdint>
 #include <exception>
 #include <memory>
 #include <optional>
@@ -54,6 +55,21 @@ struct AsyncRequest {
 template <class Kind>
 struct TypedRequest : AsyncRequest {};
 
+template <class Holder>
+concept GuardOrLease = std::derived_from<Holder, Guard> || std::same_as<Holder, Lease>;
+
+enum class CallKind : std::uint8_t { read, write };
+
+// A read or write whose arguments are validated and copied. It can be started only once, so it is move-only.
+struct PreparedCall {
+  struct State;
+  explicit PreparedCall(std::shared_ptr<State> made) noexcept : state(std::move(made)) {}
+  PreparedCall(PreparedCall&&) noexcept = default;
+  PreparedCall& operator=(PreparedCall&&) noexcept = default;
+
+  std::shared_ptr<State> state;
+};
+
 // Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
 REDLEASE_EXPORT Unavailable release_unseen(Guard, Errc, std::string_view why) noexcept;
 // Returns the exception that Guard::ensure_held() would throw, or nothing if the guard is held.
@@ -81,6 +97,11 @@ class REDLEASE_EXPORT AsyncScope {
                   {std::move(next.scheduler), std::make_shared<TypedReceiver<Kind>>(std::move(next.receiver))});
   }
   void release(Guard, Continuation<ReleaseOutcome>) const;
+
+  PreparedCall prepare(CallKind, const Guard&, Commands) const;
+  PreparedCall prepare(CallKind, const Lease&, Commands) const;
+  // Starts a read or write, which is cancelled as an acquire is.
+  void call(PreparedCall, std::stop_source, const std::stop_token&, Continuation<Result<Replies>>) const;
 
  private:
   AsyncRequest validated(Target<Guard>, const AsyncOptions&) const;

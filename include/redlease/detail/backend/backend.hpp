@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "redlease/detail/backend/guarded_request.hpp"
 #include "redlease/detail/backend/record.hpp"
 #include "redlease/detail/backend/requests.hpp"
 #include "redlease/detail/backend/waiter.hpp"
@@ -83,6 +84,9 @@ class Backend {
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
   // Reads or replaces the record of a job's last run. It fails with `unknown_outcome` if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
+  // Makes one attempt to run an application's commands under its leases. With ClientOptions::acks, a write then waits
+  // for as long again for the replicas. Call it only if the backend supports if_held(), and is not in this process.
+  virtual Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&);
 
   // These return why the backend cannot grant this kind of lease (exclusive, semaphore or reader), or cannot store the
   // record of a job's last run. An empty text means that the backend supports it.

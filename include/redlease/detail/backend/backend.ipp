@@ -60,9 +60,13 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
   silent_servers_[server_of(key)] = {loop_.cached_now(), until};
 }
 
-// This coroutine must not be inline. The tool includes backend.hpp, so g++ would compile a copy of it there, and
+// These coroutines must not be inline. The tool includes backend.hpp, so g++ would compile a copy there, and
 // without optimization that copy needs the FramePool, which the shared library does not export.
 Task<Subscribed> Backend::subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
+
+Task<GuardedReply> Backend::run_guarded(const GuardedRequest&, const Cancellation&) {
+  co_return GuardedReply{.error = {Errc::unsupported, std::string(why_if_held_unsupported())}};
+}
 
 Task<void> Backend::wait_out_break(const Cancellation& cancellation) {
   if (cancellation.deadline != Deadline::max()) co_await loop_.sleep_until(cancellation.deadline, cancellation);

@@ -113,10 +113,13 @@ std::vector<ServerConfig> checked_servers(std::string_view url, const TlsOptions
   return servers;
 }
 
-// Throws std::invalid_argument if the options ask for confirmations that the URL's servers cannot give.
+// Throws std::invalid_argument if the options ask for something that the URL's servers cannot give.
 NodeConfig checked_node_config(std::string_view url, const ClientOptions& options) {
   if (options.acks != 0 && (url.starts_with(memory_scheme) || is_quorum(url)))
     throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
+  if (options.store && !url.starts_with(memory_scheme))
+    throw std::invalid_argument(
+        "redlease: ClientOptions::store needs the URL memory:, since a server has its own data");
   return {.clock = options.clock != nullptr ? options.clock : &Clock::real(),
           .retention = options.fence_retention,
           .acks = options.acks};

@@ -5,6 +5,7 @@
 #include "redlease/detail/backend/redis/execute.ipp"
 #include "redlease/detail/backend/redis/holders.ipp"
 #include "redlease/detail/backend/redis/redis_backend.ipp"
+#include "redlease/detail/backend/redis/redis_guarded.ipp"
 #include "redlease/detail/backend/redis/redis_queue.ipp"
 #include "redlease/detail/backend/redis/redis_record.ipp"
 #include "redlease/detail/backend/redis/replaced_node.ipp"

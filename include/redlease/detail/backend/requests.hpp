@@ -10,6 +10,7 @@
 
 #include "redlease/detail/backend/in_doubt_requests.hpp"
 #include "redlease/detail/base/backoff.hpp"
+#include "redlease/detail/base/clock_offset.hpp"
 #include "redlease/detail/base/function_ref.hpp"
 #include "redlease/error.hpp"
 #include "redlease/lease_info.hpp"
@@ -52,6 +53,7 @@ struct Renewal {
   Error error{};                        // the reason, if the outcome is `unknown` or `unavailable`
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
+  ClockOffset clock_offset{};           // if the lease was renewed, what is known of the server's clock
 
   // These members concern only early renewals.
   bool lacks_connection{false};  // the renewal has failed because this backend has no connection to its server
@@ -61,8 +63,7 @@ struct Renewal {
   bool used_regular_connection{true};
 };
 
-// What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease. The
-// replay window of if_held() is extended together with it, so a lease without a fence needs this too.
+// What a holder knows about the helper key `meta`, which stores the fence and must outlast the lease.
 struct MetaCoverage {
   // Returns how far a new expiry of the lease lies beyond the one that `meta` was given time for.
   LeaseClock::duration exceeded_by(Deadline new_expiry) const noexcept {
@@ -71,8 +72,8 @@ struct MetaCoverage {
   }
 
   // The expiry that the lease had when this Client last wrote or extended `meta`. It is Deadline::min() if only another
-  // Client has done so, whose fence_retention may be shorter.
-  Deadline expiry{Deadline::min()};
+  // Client has done so, whose fence_retention may be shorter, and Deadline::max() if the lease needs no `meta`.
+  Deadline expiry{Deadline::max()};
 };
 
 struct RenewRequest {
@@ -125,6 +126,9 @@ struct ReleaseRequest {
   // from looking them up.
   std::optional<FencingToken> fence{};
   Millis held_for{};
+  // The record of a guarded write that is sent together with this release. If the server does not have that record yet,
+  // it leaves the lease alone, and the release fails.
+  std::string_view write_record{};
 };
 
 struct Released {

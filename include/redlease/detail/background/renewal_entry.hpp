@@ -51,8 +51,15 @@ struct RenewedLease {
   Deadline acquired;
   Millis min_hold;
   MetaCoverage meta;
+  ClockOffset clock_offset{};
   std::optional<Millis> progress_timeout{};
   bool long_lived{false};
+};
+
+// Identifies a lease to the Renewer, for a caller that may outlive the lease's guard.
+struct Registration {
+  std::uint32_t slot{0};
+  std::uint32_t generation{0};
 };
 
 // The guard owns its entry, and must call Renewer::unregister() before destroying it. While the entry is registered,
@@ -69,6 +76,7 @@ struct RenewalEntry {
         acquired(lease.acquired),
         min_hold(lease.min_hold),
         deadline(first_plan.deadline()),
+        clock_offset(lease.clock_offset),
         progress(lease.progress_timeout),
         long_lived(lease.long_lived),
         plan(first_plan),
@@ -98,6 +106,9 @@ struct RenewalEntry {
 
   // A copy of plan.deadline() that the guard can read without a lock.
   std::atomic<Deadline> deadline;
+  std::atomic<ClockOffset> clock_offset;
+  // Renewer::keep() sets this, and it never changes afterwards.
+  Registration registration{};
   ProgressTimer progress;
   // Since when renewals have been withheld because `progress` had expired, or max() if the latest one was sent.
   std::atomic<Deadline> withheld_since{Deadline::max()};

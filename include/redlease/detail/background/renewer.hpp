@@ -64,6 +64,11 @@ class Renewer {
   // still reach the lease's LossCallback, so cancel that too. Calling this again does no harm.
   void unregister(RenewalEntry&) noexcept;
 
+  // These two serve the reads and writes under a lease. The first returns whether the lease is still registered and not
+  // lost. If so, the second declares it lost, as a renewal would that has found this cause.
+  bool keeps(Registration) noexcept;
+  void declare_lost(Registration, LossCause) noexcept;
+
   // Returns the source of the guard's stop token, which is stopped when the lease is lost or about to be lost. Only the
   // first call for a lease takes the loop's lock. If every call did, a thread of low priority that keeps asking for the
   // token could hold up renewals.
@@ -121,6 +126,7 @@ class Renewer {
   bool is_idle() noexcept;
   // Fills in the event's key, fence, holder and label, and queues the event for the observer.
   void report(const RenewalEntry&, Event) noexcept;
+  RenewalEntry* kept_entry(Registration) const noexcept;
   void take_slot(RenewalEntry&);
   void free_slot(RenewalEntry&);
 

@@ -93,6 +93,30 @@ void Renewer::unregister(RenewalEntry& entry) noexcept {
   entry.plan.end();
 }
 
+RenewalEntry* Renewer::kept_entry(Registration registration) const noexcept {
+  loop_.assert_locked();
+  const Slot& slot = slots_[registration.slot];
+  return slot.generation == registration.generation && !slot.entry->loss.load() ? slot.entry : nullptr;
+}
+
+bool Renewer::keeps(Registration registration) noexcept {
+  const std::scoped_lock lock(loop_);
+  return kept_entry(registration) != nullptr;
+}
+
+void Renewer::declare_lost(Registration registration, LossCause cause) noexcept {
+  const std::scoped_lock lock(loop_);
+  RenewalEntry* const entry = kept_entry(registration);
+  if (entry == nullptr) return;
+  // The holder may have seen the deadline pass, and a loss keeps the cause that it was first given.
+  const bool has_expired = config_.clock.now() >= entry->plan.deadline();
+  entry->renewals.cancel();
+  entry->plan.end();
+  lose(*entry, has_expired ? entry->cause_at_deadline() : cause);
+  schedule(*entry);
+  wakeup_->post();
+}
+
 const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
   if (entry.has_stop_source.load(std::memory_order_acquire)) return entry.loss_callback->stop_source();
   const std::scoped_lock lock(loop_);
@@ -141,6 +165,7 @@ void Renewer::take_slot(RenewalEntry& entry) {
   entry.slot = free_slot_;
   free_slot_ = slots_[entry.slot].next;
   Slot& slot = slots_[entry.slot];
+  entry.registration = {entry.slot, slot.generation};
   slot.entry = &entry;
   slot.alarm = Deadline::max();
   slot.waits_for = WaitsFor::timer;

@@ -17,8 +17,8 @@ inline constexpr std::string_view queue_suffix = "lease:queue";
 inline constexpr std::string_view seen_suffix = "lease:seen";
 inline constexpr std::string_view once_suffix = "lease:once";
 // These two end like `seen`, so that every version of redlease takes them for helper keys, and refuses them as names.
-// The first is the replay window of if_held().
-inline constexpr std::string_view writes_suffix = "writes.lease:seen";
+// The first follows the ID of a guarded write, in the key of that write's record.
+inline constexpr std::string_view write_suffix = ".write.lease:seen";
 // This key is never written. While a slot migrates, a cluster refuses a script if one of its keys is missing. A script
 // that declares this key is therefore refused as a whole, and not after it has deleted another key that it needs again.
 inline constexpr std::string_view absent_suffix = "absent.lease:seen";

@@ -87,7 +87,7 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const std::string prefix;
   const double drift;
   const Millis call_timeout;
-  const Millis fence_retention;
+  const decltype(ClientOptions::store) store;
   // An asynchronous acquire owns only a plain pointer. When its guard is delivered, the guard gets its handle from
   // here.
   std::weak_ptr<Core> handle;

@@ -67,7 +67,7 @@ Core::Core(BackendFactory factory, const ClientOptions& options)
       prefix(options.key_prefix),
       drift(options.drift),
       call_timeout(options.call_timeout),
-      fence_retention(options.fence_retention),
+      store(options.store),
       holder(&host_and_pid),
       engine([this, add_backends = std::move(factory.add_backends)] {
         auto made = std::make_unique<Engine>(observer);

@@ -13,9 +13,6 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-// A reply may have 16 MiB (ReplyReader::raise_size_limits), so a larger value could be written but never read.
-constexpr std::size_t max_value_size = std::size_t{15} << 20;
-
 void check_fence(FencingToken fence) {
   if (fence > highest_fencing_token)
     throw std::invalid_argument("redlease: a fencing token is at most 2^53 - 2, as the servers' scripts count");

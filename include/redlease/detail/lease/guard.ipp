@@ -21,19 +21,11 @@ namespace {
 // Returns the state of a guard's first name. Throws LeaseLost if it has none.
 const GuardState& first_name_of(const Guard& guard) {
   const GuardState* const first = GuardState::of(guard);
-  if (first == nullptr) throw LeaseLost({Errc::lost, "this guard has no lease, since it was moved from"});
+  if (first == nullptr) throw LeaseLost(why_not_held(first));
   return *first;
 }
 
 bool are_all_held(const GuardState& first) noexcept { return first.index ? first.index->are_all_held() : first.held(); }
-
-// Returns the name that best explains why a guard is not held. After a release, that is still the one that was lost.
-const GuardState& name_to_blame(const GuardState& first) noexcept {
-  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
-    if (name->loss()) return *name;
-  }
-  return first;
-}
 
 // Ends a guard for its destructor or an assignment, and releases its leases unless that is to be queued. Returns false
 // if a callback has taken the guard's state away.
@@ -105,7 +97,7 @@ bool Guard::held() const& noexcept {
 void Guard::ensure_held() const& {
   const GuardState& first = first_name_of(*this);
   if (are_all_held(first)) return;
-  throw LeaseLost({Errc::lost, with_sentence(name_to_blame(first).not_held_error().detail, "Stop the work")});
+  throw LeaseLost(why_not_held(&first));
 }
 
 void Guard::report_progress() const noexcept {

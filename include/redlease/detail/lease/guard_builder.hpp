@@ -49,6 +49,16 @@ class GuardBuilder {
   // Acquires all names, and blocks until the result is known.
   BasicAcquireResult<Guard> block();
 
+  // Returns whether the next round asks for all names that the guard still lacks.
+  bool is_last_round() const noexcept { return index_ + round_.size() == target_.size; }
+  // Calls `visit` with the owner token of each name of the guard, and then with each of the next round.
+  template <class Visit>
+  void for_each_token(const Visit& visit) const {
+    for (const GuardState* name = GuardState::of(guard_); name != nullptr; name = name->next.get())
+      visit(name->lease.token);
+    for (const Name& name : round_) visit(name.wait.token());
+  }
+
  private:
   // A pipeline tries at most as many names as a connection can have in flight. The tries behind a busy name are wasted,
   // so the next pipeline is only twice as long as the part of this one that was of use. Otherwise the number of

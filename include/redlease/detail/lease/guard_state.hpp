@@ -92,6 +92,9 @@ struct GuardState {
   bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
 };
 
+// Explains why a guard is not held. `first` is its first name, or null if it was moved from.
+Error why_not_held(const GuardState* first);
+
 // These functions pause LeaseOptions::progress_timeout, and let it run anew from now.
 void pause_progress_timer(const Guard&) noexcept;
 void start_progress_timer(const Guard&) noexcept;
@@ -111,8 +114,31 @@ Task<Value> with_progress_paused(const Guard& guard, Task<Value> task) {
 // begun, so that another process can do it.
 void waive_min_hold(const Guard&) noexcept;
 
-// Releases `first` and the names behind it concurrently, so that one op_timeout covers them all. Returns the worst
-// outcome.
+// Releases `first` and the names behind it concurrently, so that one op_timeout covers them all. It has the three steps
+// of LeaseState::release(), of which the constructor is the first.
+class GuardRelease {
+ public:
+  struct Pending {
+    GuardState* name;
+    LeaseState::Releasing releasing;
+  };
+
+  GuardRelease(GuardState& first, ReleasedBy);
+  // Sends each release that has certainly not been executed so far.
+  Task<Unit> send();
+  // Returns the worst outcome.
+  ReleaseOutcome end() noexcept;
+
+  std::vector<Pending> pending;
+
+ private:
+  GuardState& first_;
+  const ReleasedBy by_;
+  const Deadline timeout_ends_;
+  ReleaseOutcome outcome_{ReleaseOutcome::released};
+};
+
+// Carries out a GuardRelease on this thread.
 ReleaseOutcome release_all(GuardState& first, ReleasedBy) noexcept;
 
 // Combines the outcomes of two releases. `not_held` outranks all others since it means a loss, and any failure outranks

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <functional>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,23 +28,9 @@ RenewalPlan first_plan(const LeaseState& lease, const LeaseOptions& options) noe
   return plan;
 }
 
-struct PendingRelease {
-  GuardState* name;
-  LeaseState::Releasing releasing;
-};
-
-Task<void> send_pending(PendingRelease& pending, Signal& ended) {
+Task<void> send_pending(GuardRelease::Pending& pending, Signal& ended) {
   pending.releasing.result = co_await pending.name->lease.send_release(pending.releasing);
   ended.set();
-}
-
-Task<Unit> send_concurrently(Loop& loop, std::span<PendingRelease> releases) {
-  Caller* const caller = co_await CurrentCaller();
-  Signal ended(loop);
-  TaskGroup tasks;
-  for (PendingRelease& pending : releases) tasks.spawn(send_pending(pending, ended), caller);
-  while (!tasks.empty()) co_await ended.wait();
-  co_return Unit{};
 }
 
 }  // namespace
@@ -90,6 +75,7 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold,
              .meta = lease.meta,
+             .clock_offset = lease.clock_offset,
              .progress_timeout = options.progress_timeout,
              .long_lived = lease.long_lived},
             first_plan(lease, options), std::move(loss_callback)) {
@@ -135,6 +121,8 @@ void GuardState::unregister() noexcept {
   lease.cause = signalled.value_or(entry.cause_at_deadline());
   lease.loss_reported = signalled.has_value();
   if (signalled == LossCause::gone || signalled == LossCause::taken) lease.phase = LeaseState::Phase::lost;
+  // The key may still be on the server, as after the deadline.
+  if (signalled == LossCause::unknown_write) lease.deadline = std::min(lease.deadline, lease.now());
   if (entry.failure) lease.need_extras().last_failure = *entry.failure;
 }
 
@@ -159,34 +147,56 @@ ReleaseOutcome GuardState::release(ReleasedBy by) noexcept {
   return outcome;
 }
 
-ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
-  if (!first.next) return first.release(by);
-  ReleaseOutcome outcome = ReleaseOutcome::released;
-  std::vector<PendingRelease> releases;
+GuardRelease::GuardRelease(GuardState& first, ReleasedBy by)
+    : first_(first), by_(by), timeout_ends_(deadline_in(first.lease.context.op_timeout)) {
   for (GuardState* name = &first; name != nullptr; name = name->next.get()) {
     std::optional<LeaseState::Releasing> releasing = name->begin_release(by);
     if (releasing) {
-      releases.push_back({name, *std::move(releasing)});
+      pending.push_back({name, *std::move(releasing)});
     } else {
-      outcome = ReleaseOutcome::not_held;
+      outcome_ = ReleaseOutcome::not_held;
     }
   }
-  if (releases.empty()) return outcome;
+}
 
-  const LeaseContext& context = first.lease.context;
-  const Deadline timeout_ends = deadline_in(context.op_timeout);
-  context.core->run([&](Backend& backend) { return send_concurrently(backend.loop(), releases); });
+Task<Unit> GuardRelease::send() {
+  Caller* const caller = co_await CurrentCaller();
+  Signal ended(first_.lease.core().backend().loop());
+  TaskGroup tasks;
+  for (Pending& each : pending) {
+    if (each.releasing.result.outcome == ReleaseOutcome::unavailable) tasks.spawn(send_pending(each, ended), caller);
+  }
+  while (!tasks.empty()) co_await ended.wait();
+  co_return Unit{};
+}
+
+ReleaseOutcome GuardRelease::end() noexcept {
   bool any_failed = false;
-  for (PendingRelease& pending : releases) {
-    if (!nothing_left(pending.releasing.result.outcome)) any_failed = true;
-    outcome = worse(outcome, pending.name->lease.end_release(pending.releasing));
-    pending.name->publish_loss();
+  for (Pending& each : pending) {
+    if (!nothing_left(each.releasing.result.outcome)) any_failed = true;
+    outcome_ = worse(outcome_, each.name->lease.end_release(each.releasing));
+    each.name->publish_loss();
   }
-  if (by == ReleasedBy::destructor && any_failed) {
-    for (GuardState* name = &first; name != nullptr; name = name->next.get())
-      name->lease.context.drop_handle(timeout_ends);
+  if (by_ == ReleasedBy::destructor && any_failed) {
+    for (GuardState* name = &first_; name != nullptr; name = name->next.get())
+      name->lease.context.drop_handle(timeout_ends_);
   }
-  return outcome;
+  return outcome_;
+}
+
+ReleaseOutcome release_all(GuardState& first, ReleasedBy by) noexcept {
+  if (!first.next) return first.release(by);
+  GuardRelease release(first, by);
+  if (!release.pending.empty()) first.lease.core().run([&](Backend&) { return release.send(); });
+  return release.end();
+}
+
+// After a release, the name that explains it best is still the one that was lost.
+Error why_not_held(const GuardState* first) {
+  if (first == nullptr) return {Errc::lost, "this guard has no lease, since it was moved from"};
+  const GuardState* lost = first;
+  while (lost != nullptr && !lost->loss()) lost = lost->next.get();
+  return {Errc::lost, with_sentence((lost != nullptr ? lost : first)->not_held_error().detail, "Stop the work")};
 }
 
 void pause_progress_timer(const Guard& guard) noexcept {

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "redlease/detail/lease/command_numbers.hpp"
 #include "redlease/detail/lease/core.hpp"
+#include "redlease/detail/lease/shared_loss.hpp"
 #include "redlease/lease.hpp"
 
 namespace redlease::inline v0::detail {
@@ -52,8 +52,8 @@ struct LeaseContext {
 
 // The state of one lease. The public class Lease documents what renew(), release() and abandon() do.
 struct LeaseState {
-  // The phase does not change by itself when the deadline passes. So a lease can be lost while its phase is still
-  // `held`: ask held() or loss().
+  // The phase does not change when the deadline passes, or a read or write finds a loss. So a lease can be lost while
+  // its phase is still `held`: ask held() or loss().
   enum class Phase : std::uint8_t { adopted, held, lost, released };
 
   // Members that most leases never need. They are allocated on first use, to keep each lease small.
@@ -72,7 +72,7 @@ struct LeaseState {
     ReleaseRequest request;
     Deadline begun;
     bool was_held;  // false for an adopted lease that was never renewed
-    bool too_late;  // the lease's deadline had passed before the release began
+    bool too_late;  // the lease was lost before the release began, but may still be on the server
     // True if an acquire of this token is in doubt, so that the server may execute it after the release.
     bool may_overtake;
     // True if the release may be left to the background when the server is known not to reply.
@@ -93,7 +93,7 @@ struct LeaseState {
 
   Core& core() const noexcept { return *context.core; }
   Deadline now() const noexcept { return core().clock.now(); }
-  bool held() const noexcept { return phase == Phase::held && !context.in_forked_child() && now() < deadline; }
+  bool held() const noexcept { return phase == Phase::held && !context.in_forked_child() && !is_over(now()); }
   std::optional<LossCause> loss() const noexcept;
   // Returns the fence that the program may see. Even with `fenced = false`, a lease has a fence if a script has granted
   // it, but the program is not shown that fence.
@@ -140,10 +140,12 @@ struct LeaseState {
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   MetaCoverage meta{};
-  CommandNumbers command_numbers{};
+  ClockOffset clock_offset{};
+  SharedLoss found_loss{};  // how a read or write has found a Lease lost. Those of a guard tell the Renewer instead
   std::unique_ptr<Extras> extras{};
 
  private:
+  bool is_over(Deadline at) const noexcept { return at >= deadline || found_loss.load(); }
   void withdraw_after(const Releasing&);
   void lose(LossCause) noexcept;
   void report_loss(Deadline at) noexcept;

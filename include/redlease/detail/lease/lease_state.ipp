@@ -54,6 +54,7 @@ void LeaseContext::drop_handle(Deadline shutdown_deadline) noexcept {
 
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
     : context(std::move(of)), token(std::move(owner)), fenced(options.fenced), long_lived(options.long_lived) {
+  if (fenced) meta.expiry = Deadline::min();
   if (!options.label.empty() && core().observer) need_extras().label = options.label;
 }
 
@@ -76,6 +77,7 @@ void LeaseState::report(Event event) const noexcept {
 std::optional<LossCause> LeaseState::loss() const noexcept {
   if (context.in_forked_child()) return std::nullopt;
   if (phase != Phase::held) return cause;
+  if (const std::optional<LossCause> found = found_loss.load()) return found;
   if (now() < deadline) return std::nullopt;
   return cause.value_or(LossCause::deadline);
 }
@@ -112,7 +114,7 @@ void LeaseState::remember(Error error) noexcept {
 RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
   // A lease that has passed its deadline stays in the phase `held`, so that its release still removes the key. The
   // observers must not wait for that release, though, because a program has no reason to release a lost lease soon.
-  if (phase == Phase::held && loss()) report_loss(deadline);
+  if (phase == Phase::held && loss()) report_loss(std::min(now(), deadline));
   Error error = not_held_error();
   if (!why.empty()) error.detail = with_sentence(std::move(error.detail), why);
   remember(std::move(error));
@@ -126,7 +128,7 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   const Deadline old_deadline = deadline;
   RenewalPlan plan({.ttl = ttl, .margin = core().margin(ttl), .op_timeout = context.op_timeout},
                    adopted ? Deadline::max() : old_deadline, 0);
-  if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
+  if (begun >= plan.deadline() || found_loss.load()) return not_renewed("So nothing was sent");
 
   const std::uint64_t number = plan.sent(begun);
   // Two kinds of renewal must also read the helper key `meta`. The first renewal of an adopted lease learns the fence
@@ -158,6 +160,7 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
     fence = renewal.fence.value_or(FencingToken{0});
   }
   if (renewal.kept_meta) meta.expiry = renewal.counted_from + ttl;
+  if (renewal.clock_offset.is_known()) clock_offset = renewal.clock_offset;
   phase = Phase::held;
   deadline = std::max(old_deadline, deadline_after(renewal.counted_from, ttl - plan.margin()));
   REDLEASE_ASSERT(deadline >= old_deadline);
@@ -194,7 +197,7 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
   }
   const Deadline begun = now();
   const bool was_held = phase == Phase::held;
-  const bool too_late = was_held && begun >= deadline;
+  const bool too_late = was_held && is_over(begun);
   if (too_late) {
     lose(*loss());
   } else {
@@ -277,9 +280,10 @@ void LeaseState::abandon() noexcept {
   if (context.in_forked_child()) return;
   const Deadline at = now();
   const bool was_held = phase == Phase::held;
-  if (was_held && at >= deadline) lose(*loss());
+  const bool was_lost = was_held && is_over(at);
+  if (was_lost) lose(*loss());
   phase = Phase::released;
-  if (was_held && at < deadline) report({.kind = Event::Kind::abandoned, .held = at - acquired});
+  if (was_held && !was_lost) report({.kind = Event::Kind::abandoned, .held = at - acquired});
 }
 
 }  // namespace redlease::inline v0::detail

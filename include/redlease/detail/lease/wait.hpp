@@ -41,6 +41,8 @@ class Wait {
   ~Wait();
 
   const LeaseContext& context() const noexcept { return context_; }
+  // The owner token that the next request will use, at a backend with a queue.
+  const OwnerToken& token() const noexcept { return token_; }
 
   // Tries until the lease is granted or the wait is over. The last request gets the extra time `grace`, which
   // allows for the time that it may spend queued behind the requests of other asynchronous operations. `grace` changes
@@ -104,6 +106,7 @@ class Wait {
   InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   LeaseClock::duration holder_age_{};
+  ClockOffset clock_offset_;
   Deadline step_begun_{begun_};
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
   Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock

@@ -108,7 +108,8 @@ LeaseState Wait::take_lease() {
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
   lease.fence = granted.fence;
-  if (!granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
+  if (lease.fenced && !granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
+  lease.clock_offset = clock_offset_;
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;
@@ -245,6 +246,7 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
     }
   }
   if (const auto* const granted = std::get_if<Granted>(&latest_)) {
+    clock_offset_ = waiter.clock_offset;
     const bool has_expired = now() >= deadline_of(*granted);
     if (has_expired) co_await release_late_grant(waiter, grace);
     co_return has_expired;

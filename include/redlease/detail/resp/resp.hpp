@@ -48,6 +48,9 @@ inline std::string_view info_field(std::string_view info, std::string_view name)
   return {};
 }
 
+// Escapes a server's error, and cuts out the middle of a long one.
+std::string error_for_messages(std::string_view error);
+
 // Appends one command to `frame`. Its words are those of all parts. hiredis' formatter allocates a new frame for every
 // command; this function reuses the caller's buffer, so that a renewal allocates nothing.
 REDLEASE_EXPORT void append_command_parts(std::string& frame,

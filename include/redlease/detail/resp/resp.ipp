@@ -33,16 +33,6 @@ char* put_word(char* to, std::string_view word) noexcept {
   return std::copy_n("\r\n", 2, to);
 }
 
-// Escapes a server's error, and cuts out the middle of a long one. The end is kept, because an error inside a script
-// ends with its line. Each part is escaped again, since the cut may split a character.
-std::string error_for_messages(std::string_view error) {
-  constexpr std::size_t head = 1'200, tail = 200;
-  std::string text = printable(error);
-  if (text.size() <= head + tail) return text;
-  const std::string_view whole = text;
-  return fmt::format("{} … {}", printable(whole.substr(0, head)), printable(whole.substr(whole.size() - tail)));
-}
-
 // The most memory of an array that is kept for a later reply. Each element keeps the memory of all that it has ever
 // held, so without a limit, replies of different shapes would add up for as long as their connection is open.
 constexpr std::size_t max_reused_memory = std::size_t{64} * 1024;
@@ -57,6 +47,16 @@ std::size_t memory_of(const std::vector<Reply>& items) noexcept {
 }
 
 }  // namespace
+
+// The end is kept, because an error inside a script ends with its line. Each part is escaped again, since the cut may
+// split a character.
+std::string error_for_messages(std::string_view error) {
+  constexpr std::size_t head = 1'200, tail = 200;
+  std::string text = printable(error);
+  if (text.size() <= head + tail) return text;
+  const std::string_view whole = text;
+  return fmt::format("{} … {}", printable(whole.substr(0, head)), printable(whole.substr(whole.size() - tail)));
+}
 
 void append_command_parts(std::string& frame, std::initializer_list<std::span<const std::string_view>> parts) {
   std::size_t count = 0, bytes = 0;

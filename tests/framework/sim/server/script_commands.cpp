@@ -29,9 +29,17 @@ end
 function redis.acl_check_cmd() return true end
 -- Only scripts read what they have packed, so a list in Lua's own syntax can stand in for MessagePack.
 cmsgpack = {}
+local function literal(value)
+  if type(value) == 'number' then return string.format('%.17g', value) end
+  if type(value) == 'string' then return string.format('%q', value) end
+  if type(value) ~= 'table' then return tostring(value) end
+  local fields = {}
+  for key, field in pairs(value) do fields[#fields + 1] = '[' .. literal(key) .. ']=' .. literal(field) end
+  return '{' .. table.concat(fields, ',') .. '}'
+end
 function cmsgpack.pack(...)
   local values = {...}
-  for i, value in ipairs(values) do values[i] = string.format(type(value) == 'number' and '%.17g' or '%q', value) end
+  for i = 1, select('#', ...) do values[i] = literal(values[i]) end
   return table.concat(values, ',')
 end
 function cmsgpack.unpack(text) return loadstring('return ' .. text)() end

@@ -1,5 +1,5 @@
 #pragma once
-// With ClientOptions::acks, a grant or a renewal counts only once replicas have it. AckGroup waits for that
+// With ClientOptions::acks, a grant, a renewal or a write counts only once replicas have it. AckGroup waits for that
 // confirmation. Each Node has one, which RedisBackend uses under its loop's lock.
 #include <cstddef>
 #include <list>

@@ -109,7 +109,8 @@ Task<void> AckGroup::commit(Link& link) {
   std::uint32_t wait_reply = 0;
   // WAIT counts only what its own connection has written, so each lease's expiry is written again.
   const auto encode = [&](Encoder& out) {
-    out.connection.missing_scripts |= Scripts::exclusive_touch.bit() | Scripts::shares_touch.bit();
+    out.connection.missing_scripts |=
+        Scripts::exclusive_touch.bit() | Scripts::shares_touch.bit() | Scripts::touch_record.bit();
     untouched.for_each([&](Member& member) {
       out.asking = member.lease.asking;
       encode_touch(out, member.lease.key, member.lease.token);
@@ -181,7 +182,7 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
   if (!matches(reply, "touched", remaining_ms) ||
       !has_its_ttl(remaining_ms, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
     member.finish(Error{Errc::too_few_acks,
-                        fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+                        fmt::format("{} no longer has it as it was stored, perhaps after a failover", server)});
     return;
   }
   member.lease.counted_from = proven_start(member.lease, remaining_ms, member.touched_at);

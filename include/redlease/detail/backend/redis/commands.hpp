@@ -34,9 +34,12 @@ void encode_acquire(Encoder&, ScriptKind, Millis retention, const AcquireRequest
                     const QueueRequest& = {});
 // Takes a free lease without a script, and so without a fence.
 void encode_plain_acquire(Encoder&, const AcquireRequest&);
+// Now and then, appends a script that tells the server's time. Call it in front of a request that does not tell it.
+void encode_clock_reading(Encoder&, std::string_view key, Deadline now);
 void encode_renew(Encoder&, Millis retention, const RenewRequest&);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, ScriptKind, Millis retention, const ReleaseRequest&);
+// Without a token, the key is the record of a guarded write.
 void encode_touch(Encoder&, std::string_view key, std::string_view token);
 // If `only` is set, the request breaks only the grant with that fence, and the BreakMode is ignored. The mode decides
 // only whether another library's lock may be broken, and such a lock has no fence that `only` could match.

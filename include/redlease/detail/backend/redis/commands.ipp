@@ -47,26 +47,23 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// Extends the helper key `meta`, which stores the name's last fence, and the replay window of if_held(), which anybody
-// who has the owner token may have written. The script is sent in front of a renewal, which is not repeated if only
-// this script gets NOSCRIPT. It is short and seldom needed, so it always carries its text.
+// Extends the helper key `meta`, which stores the name's last fence. The script is sent in front of a renewal, which is
+// not repeated if only this script gets NOSCRIPT. It is short and seldom needed, so it always carries its text.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
-  const auto keep = [&](std::string_view helper_key) {
-    out.connection.missing_scripts |= Scripts::keep_meta.bit();
-    out.script(Scripts::keep_meta, 1, {helper_key, Decimal(meta_ttl(request.ttl, retention))});
-  };
-  keep(HelperNames(request.key).meta());
-  if (!is_share_token(request.token)) keep(helper_name(request.key, writes_suffix));
+  out.connection.missing_scripts |= Scripts::keep_meta.bit();
+  out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
 }
 
 // Appends a script that uses the queue. Such a script may empty a key and use it again, so in a cluster it declares
-// the key that never exists: see absent_suffix.
+// the key that never exists: see absent_suffix. Only queue/release.lua takes the record of a write, as its sixth key.
 void encode_with_queue(Encoder& out, const Script& script, std::string_view key,
-                       std::initializer_list<std::string_view> arguments) {
+                       std::initializer_list<std::string_view> arguments, std::string_view write_record = {}) {
   const HelperNames names(key);
-  const std::string absent = out.in_cluster ? helper_name(key, absent_suffix) : std::string();
-  const std::array<std::string_view, 5> keys{key, names.meta(), names.queue(), names.seen(), absent};
-  out.script(script, std::span(keys).first(out.in_cluster ? 5 : 4), arguments);
+  std::size_t key_count = out.in_cluster ? 5 : 4;
+  if (!write_record.empty()) key_count = 6;
+  const std::string absent = key_count > 4 ? helper_name(key, absent_suffix) : std::string();
+  const std::array<std::string_view, 6> keys{key, names.meta(), names.queue(), names.seen(), absent, write_record};
+  out.script(script, std::span(keys).first(key_count), arguments);
 }
 
 void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
@@ -120,6 +117,13 @@ void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
   out.refused_after = Deadline::max();
 }
 
+// Like keep_meta, the script is not repeated after NOSCRIPT, so it carries its text.
+void encode_clock_reading(Encoder& out, std::string_view key, Deadline now) {
+  if (!out.connection.clock.take_turn_to_read(now)) return;
+  out.connection.missing_scripts |= Scripts::time.bit();
+  out.script(Scripts::time, 1, {key});
+}
+
 void encode_renew(Encoder& out, Millis retention, const RenewRequest& request) {
   // Send the script's text unless the server is known to have it. After a server's restart, the lease could expire
   // during the extra round trip that a NOSCRIPT error would cost.
@@ -138,7 +142,6 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
     out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
     return;
   }
-  if (refreshes_meta(request, retention)) encode_keep_meta(out, retention, request);
   const HelperNames names(request.key);
   out.script(Scripts::exclusive_adopt, 2,
              {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
@@ -178,10 +181,15 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
   const Decimal min_hold(request.min_hold.value_or(Millis(0)));
   encode_with_queue(
       out, Scripts::queue_release, request.key,
-      {request.token, Decimal(retention), request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"});
+      {request.token, Decimal(retention), request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"},
+      request.write_record);
 }
 
 void encode_touch(Encoder& out, std::string_view key, std::string_view token) {
+  if (token.empty()) {
+    out.script(Scripts::touch_record, 1, {key});
+    return;
+  }
   out.script(is_share_token(token) ? Scripts::shares_touch : Scripts::exclusive_touch, 1, {key, token});
 }
 

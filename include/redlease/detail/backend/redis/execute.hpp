@@ -55,6 +55,9 @@ struct Execution : Response {
 // coroutine to the next.
 Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
+// Returns the memory of a decoded reply to its connection, so that reading the next reply allocates nothing.
+void recycle_reply(Execution&) noexcept;
+
 // Records that an earlier attempt got no reply. The server may have executed that attempt, so the request is marked as
 // in doubt if the latest attempt was not executed.
 void mark_as_resent(Execution&);

@@ -16,9 +16,6 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// The server's time is read again when our estimate of it may be wrong by more than this. That is the case 100 s after
-// the last reply that told the time.
-constexpr Millis max_clock_error{1'000};
 constexpr int max_connections_tried = 3;
 // How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
 constexpr int max_quick_redirections = 3;
@@ -120,7 +117,7 @@ class Attempts {
     // first. The connection may never deliver a reply again, so waiting for the time could keep the command from ever
     // being sent.
     if (connection.id == command_.behind) return false;
-    return connection.clock.error(router_.loop().cached_now()) > max_clock_error;
+    return connection.clock.error(router_.loop().cached_now()) > ServerClock::max_error;
   }
 
   Next on_error_reply(Execution& execution, std::string_view text) {
@@ -319,6 +316,12 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
   }
   if (refusal) execution.error = *std::move(refusal);
   if (attempts.was_in_doubt()) mark_as_resent(execution);
+}
+
+void recycle_reply(Execution& execution) noexcept {
+  if (execution.reply.items.empty()) return;
+  Connection* const connection = execution.node->commands.find(execution.connection);
+  if (connection != nullptr) connection->reader().recycle(execution.reply);
 }
 
 void mark_as_resent(Execution& execution) {

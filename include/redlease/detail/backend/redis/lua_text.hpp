@@ -1236,6 +1236,20 @@ return {'time', tonumber(time[1]) * 1000000 + tonumber(time[2]), request_id}
 )lua";
 inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
 
+inline constexpr std::string_view common_touch_record_script = R"lua(-- Writes the record of a guarded write again without changing it, because WAIT counts only what its own connection has
+-- written. A server that has the record also has the write.
+--
+-- The replies are "touched, remaining_ms" and not_held.
+local record_key = KEYS[1]
+local request_id = ARGV[1]
+
+local remaining_ms = redis.call('PTTL', record_key)
+if remaining_ms <= 0 then return {'not_held', request_id} end
+redis.call('PEXPIRE', record_key, string.format('%.0f', remaining_ms))
+return {'touched', remaining_ms, request_id}
+)lua";
+inline constexpr std::string_view common_touch_record_sha = "83532b6207a0d7ec2c5168084513b995c4df7c5c";
+
 inline constexpr std::string_view exclusive_adopt_script = R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
 -- script too, since its key remains after the release, and only meta says that its token is revoked.
 --
@@ -1352,185 +1366,192 @@ inline constexpr std::string_view if_held_script = R"lua(
 
 
 
+
 local keys, args, try = KEYS, ARGV, redis.pcall
-local window_key = keys[#keys - 1]
-local writer = args[1]
-local sequence = args[2] + 0
-local built_ms = args[3] + 0
-local retention_ms = args[4]
-local lease_count = args[5] + 0
-local first_command = 6 + 2 * lease_count
-local owner_token = lease_count > 0 and args[6] or ''
+local deadline_ms = tonumber(args[1])
+local max_size = tonumber(args[2])
+local lease_count = args[3] + 0
+local first_command = 4 + 2 * lease_count
+local last_argument = max_size and #args - 1 or #args
+local record_key = keys[#keys]
 
-local function refusal(reason)
-return {err = reason .. ', so this attempt has written nothing'}
-end
-
-local function failure(reason, position)
-return {err = reason .. ' (command ' .. position .. ' has failed, and those before it have run)'}
-end
+local MARGIN_MS = 60000
+local MAX_KEPT = 8192
+local MAX_FETCHED = 15 * 2^20
+local NOTHING_WRITTEN = ', so this attempt has written nothing'
 
 
 
-local version, stored_token, horizon_ms, writers, others, last_writer, last_ms, forgotten, highest, gaps =
-cmsgpack.unpack(redis.call('GET', window_key) or '')
-if version ~= 1 or stored_token ~= owner_token then
-horizon_ms, writers, others, last_writer, last_ms, forgotten, highest, gaps = 0, 0, '', writer, 0, 0, 0, ''
-end
 
-
-if last_writer ~= writer then
-others = others .. last_writer .. ' ' .. last_ms .. ' ' .. forgotten .. ' ' .. highest .. gaps .. '\n'
-last_ms, forgotten, highest, gaps = 0, 0, 0, ''
-local from, to = others:find(writer, 1, true)
-if from then
-last_ms, forgotten, highest, gaps, to = others:match('(%d+) (%d+) (%d+)(.-)\n()', to + 1)
-last_ms, forgotten, highest = last_ms + 0, forgotten + 0, highest + 0
-others = others:sub(1, from - 1) .. others:sub(to)
-else
-writers = writers + 1
-end
-end
-
-
-
-local block, own_bit = math.ceil(sequence / 46), 2 ^ (sequence % 46)
-local function gap(first, last)
-return first > last and '' or ' ' .. last .. '>' .. first
-end
-if block > highest then gaps, highest = gaps .. gap(highest + 1, block), block end
-
-
-local label, before, bitmap, after = ' ' .. block
-local at = gaps:find(label .. '=', 1, true)
-if at then
-before, bitmap, after = gaps:sub(1, at - 1), gaps:match('=(%d+)()', at)
-after = gaps:sub(after)
-else
-for from, last, first, to in gaps:gmatch('() (%d+)>(%d+)()') do
-first, last = first + 0, last + 0
-if first <= block and block <= last then
-before, bitmap, after = gaps:sub(1, from - 1) .. gap(first, block - 1), 0, gap(block + 1, last) .. gaps:sub(to)
-end
-end
-end
-
-local is_new = bitmap and bitmap / own_bit % 2 < 1
-if not is_new and block > forgotten then
-local position = gaps:match('!' .. args[2] .. '!(%d+)')
-if position then return failure('ERR this was sent before', position) end
-return {err = 'ALREADYDONE an earlier attempt has done this write'}
-end
-if not is_new or built_ms <= horizon_ms then return refusal('TOOOLD it is no longer known whether this was done') end
-
-
-bitmap = bitmap + own_bit
-gaps = before .. (bitmap < 2^46 - 1 and label .. '=' .. bitmap or '') .. after
-
+local unchecked_fences = {}
+local function check_leases()
 for i = 1, lease_count do
-local key, fence = keys[2 * i - 1], args[2 * i + 5]
+local key, token, fence = keys[2 * i - 1], args[2 * i + 2], args[2 * i + 3]
 local meta = redis.call('GET', keys[2 * i])
 
-local has_token = try('GET', key) == args[2 * i + 4]
+local stored_token = try('GET', key)
 
 
-local has_fence = not meta or fence == 'none' or meta:match('^v1 (%d+) %S+ %d+ ') == fence
-if not (has_token and has_fence) then return refusal('LEASELOST the lease ' .. key .. ' is not held here') end
+local stored_fence = meta and meta:match('^v1 (%d+) %S+ %d+ ')
+local has_token, has_fence = stored_token == token, not meta or fence == 'none' or stored_fence == fence
+if not (has_token and has_fence) then
+local text = 'LEASELOST the lease ' .. key .. ' is not held here, so no attempt has written anything'
+return stored_token and 'taken' or 'gone', text, i
+end
+if fence == 'none' then unchecked_fences[#unchecked_fences + 1] = stored_fence or 0 end
+end
+end
+
+local function has_flag(info, flag)
+for _, each in ipairs(info and info[3] or {}) do
+if (each.ok or each) == flag then return true end
+end
 end
 
 
 
 
-local may_run = redis.acl_check_cmd
 local ends = {}
-at = first_command
-while args[at] do
+local function check_commands()
+local may_run = redis.acl_check_cmd
+local at = first_command
+while at <= last_argument do
 local count, arity, name = tonumber(args[at]), -1, args[at + 1]
-local is_in_doubt, full_name = not count, nil
+local is_in_doubt, full_name, mistake = not count, nil, nil
 if is_in_doubt then count, arity, full_name = args[at]:match('(%d+) (%S+) (.*)') end
-if at > first_command then
-local is_known, is_allowed = true, true
-if is_in_doubt or not may_run then
+local follows_write = deadline_ms and at > first_command
+if is_in_doubt or follows_write and not may_run then
 local info = try('COMMAND', 'INFO', may_run and full_name or name)[1]
-is_known, count, arity = info ~= false, count + 0, info and info[2] or arity + 0
-if count < -arity or arity > 0 and count ~= arity then
-return refusal('ERR wrong number of words for ' .. name)
+count, arity = count + 0, info and info[2] or arity + 0
+if not (deadline_ms or has_flag(info, 'readonly')) then mistake = 'ERR not known to be read-only: ' end
+if has_flag(info, 'noscript') then mistake = 'ERR a script may not run ' end
+if count < -arity or arity > 0 and count ~= arity then mistake = 'ERR wrong number of words for ' end
+if info == false then mistake = 'ERR unknown command ' end
 end
+if follows_write and may_run and not mistake then
+local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
+if not is_allowed then mistake = 'NOPERM this user may not run this ' end
+if not is_known then mistake = 'ERR unknown command ' end
 end
-if may_run then is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count)) end
-if not is_known then return refusal('ERR unknown command ' .. name) end
-if not is_allowed then return refusal('NOPERM this user may not run this ' .. name) end
-end
+if mistake then return 'refused', mistake .. name .. NOTHING_WRITTEN end
 at = at + count + 1
 ends[#ends + 1] = at
 end
-
-
-
-while #gaps > 2048 do
-local last, rest = gaps:match('(%d+)%S+()')
-if #gaps <= 60000 and highest - last < 2200 then break end
-gaps, forgotten = gaps:sub(rest), math.max(forgotten, last)
-end
-while writers > 200 or #others > 65536 do
-local ms, rest = others:match(' (%d+).-\n()')
-others, writers, horizon_ms = others:sub(rest), writers - 1, math.max(horizon_ms, ms)
-end
-if built_ms > last_ms then last_ms = built_ms end
-
-
-
-local window_ms = retention_ms
-if lease_count > 0 then
-local remaining_ms = try('PTTL', keys[1])
-if type(remaining_ms) == 'table' then return refusal('NOPERM if_held needs +get +set +pttl') end
-window_ms = math.max(remaining_ms + retention_ms, try('PTTL', keys[2]))
-end
-local function store_window()
-local window = cmsgpack.pack(1, owner_token, horizon_ms, writers, others, writer, last_ms, forgotten, highest, gaps)
-return try('SET', window_key, window, 'PX', window_ms).err
 end
 
 
 
-local refused = store_window()
-if refused and not refused:find('OOM ') then return refusal(refused .. ' (if_held runs SET, which needs +set)') end
-
-
-local function exact(reply, name)
-if type(reply) == 'table' then
-for i = 1, #reply do reply[i] = exact(reply[i], '') end
-elseif type(reply) == 'number' and math.abs(reply) >= 2^53 then
-name = name:upper()
+local size = 0
+local function measured(reply, at, depth)
+if type(reply) == 'number' and math.abs(reply) >= 2^53 then
+local name = args[at + 1]:upper()
 if name == 'HINCRBY' then reply = try('HGET', args[at + 2], args[at + 3]) end
 if name:find('^[DI][EN]CRB?Y?$') then reply = try('GET', args[at + 2]) end
-if type(reply) ~= 'string' then return {err = 'INEXACT this has run, but Lua has rounded its reply'} end
+if type(reply) ~= 'string' then reply = {err = 'INEXACT this has run, but Lua has rounded its reply'} end
 end
+local text = reply
+if type(reply) == 'table' then
+text = reply.ok or reply.err
+if not text and depth > 7 then size = math.huge end
+for i = 1, #reply do reply[i] = measured(reply[i], at, depth + 1) end
+end
+size = size + 32 + (type(text) == 'string' and #text or 0)
 return reply
 end
 
-local replies = {}
-at = first_command
+
+local record_ttl_ms
+local function store(...)
+return try('SET', record_key, cmsgpack.pack(...), 'PX', record_ttl_ms).err
+end
+
+
+
+local unrecorded
+local function run_commands()
+local replies, at = {}, first_command
 for position = 1, #ends do
 
-if refused and args[at + 1]:upper():find('^S?PUBLISH$') then
-refused = store_window()
-if refused then return refusal(refused) end
-end
+if unrecorded and args[at + 1]:upper():find('^S?PUBLISH$') then return 'unrecorded', unrecorded end
 local reply = try(unpack(args, at + 1, ends[position] - 1))
+if unrecorded then unrecorded = store('started') end
 if type(reply) == 'table' and reply.err then
-
-gaps = gaps .. label .. '!' .. args[2] .. '!' .. position
-if store_window() and refused then return refusal(reply.err) end
-return failure(reply.err, position .. ', ' .. args[at + 1] .. ',')
+if unrecorded then return 'unrecorded', reply.err end
+local command = ' (command ' .. position .. ', ' .. args[at + 1]
+return 'failed', reply.err .. command .. ', has failed, and those before it have run)', position
 end
-replies[position] = exact(reply, args[at + 1])
+replies[position] = measured(reply, at, 1)
 at = ends[position]
 end
-if refused then store_window() end
-return replies
+return 'done', replies, size
+end
+
+local function read()
+local word, detail, number = check_leases()
+if not word then word, detail, number = check_commands() end
+if not word then word, detail, number = run_commands() end
+
+local probe = try('PEXPIRE', record_key, '1')
+if type(probe) == 'table' and probe.err:find('READONLY ') then return 'unrecorded', probe.err end
+return word, detail, number
+end
+
+local function first_attempt()
+local word, detail, number = check_leases()
+if not word then word, detail, number = check_commands() end
+
+
+if word then unrecorded = store(word, detail, number) else unrecorded = store('started') end
+if unrecorded and not unrecorded:find('OOM ') then return 'unrecorded', unrecorded end
+if word then return word, detail, number end
+word, detail, number = run_commands()
+if word == 'failed' or word == 'done' and number <= MAX_KEPT then store(word, detail, number) end
+return word, detail, number
+end
+
+local function write()
+local time = redis.call('TIME')
+local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
+record_ttl_ms = string.format('%.0f', math.max(deadline_ms - now_ms, 0) + MARGIN_MS)
+
+local word, detail, number
+local record = redis.call('GET', record_key)
+if record then
+word, detail, number = cmsgpack.unpack(record)
+elseif now_ms > deadline_ms then
+return 'too_old', 'TOOOLD the deadline of this write has passed' .. NOTHING_WRITTEN, now_ms
+else
+word, detail, number = first_attempt()
+end
+if word == 'done' and number > MAX_KEPT then
+
+local must_be_fetched = max_size and number > max_size and number <= MAX_FETCHED
+if must_be_fetched then store(word, detail, number) else store('not_kept') end
+if max_size and number > MAX_FETCHED then return 'not_kept' end
+end
+return word, detail, number
+end
+
+local word, detail, number = (deadline_ms and write or read)()
+if word == 'unrecorded' then
+detail = detail:gsub('^@user_script: %d+: %-?', '')
+if detail:find('ACL ') or detail:find('The user ') then detail = 'NOPERM ' .. detail .. ' (a write needs +set)' end
+return {err = detail .. NOTHING_WRITTEN}
+end
+if word == 'not_kept' then detail = 'ALREADYDONE this write is done, and its replies are too large to be kept' end
+if word == 'started' then detail = 'ERR an attempt has ended halfway, so some of the commands may have run' end
+if not max_size then return word == 'done' and detail or {err = detail} end
+
+
+local request_id = args[#args]
+if word ~= 'done' then return {word, detail, number or 0, request_id} end
+if number > max_size then return {'large', '', 0, request_id} end
+table.insert(detail, 1, word)
+detail[#detail + 1] = table.concat(unchecked_fences, ' ')
+detail[#detail + 1] = request_id
+return detail
 )lua";
-inline constexpr std::string_view if_held_sha = "939df0b70202d37afc021a7d493adde384beb1d2";
+inline constexpr std::string_view if_held_sha = "8465176abdeab37e4c0c4896ae33a863ed29ffdd";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
@@ -1604,12 +1625,14 @@ inline constexpr std::string_view queue_release_script = R"lua(-- Releases an ex
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
+-- KEYS[6], if there is one, is the record of a guarded write that this release must not overtake.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
+--   write_pending          that write has not run yet, and the lease is unchanged
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
@@ -1657,11 +1680,12 @@ local function release()
   return 'released'
 end
 
+if KEYS[6] and redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
 local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "67f5da230a84924446c390ea12f8f89305da4b11";
+inline constexpr std::string_view queue_release_sha = "b469c32bfb2301dc081e7d7abf5c8c89e85f630c";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --

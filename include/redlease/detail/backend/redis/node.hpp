@@ -43,6 +43,11 @@ struct Node {
     if (Connection* const connection = commands.find(response.connection))
       connection->state().clock.on_sample(response.sent_at, response.received_at, micros);
   }
+  // Returns what the response's connection knows of the server's clock.
+  ClockOffset clock_offset(const Response& response) const noexcept {
+    Connection* const connection = commands.find(response.connection);
+    return connection != nullptr ? connection->state().clock.offset() : ClockOffset();
+  }
   // Returns how much time had certainly passed since this server time, when the response's request was sent.
   LeaseClock::duration time_since(const Response& response, std::int64_t micros) const noexcept {
     Connection* const connection = commands.find(response.connection);

@@ -32,6 +32,9 @@ class RedisBackend final : public Backend {
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
 
+  // This function is defined in redis_guarded.ipp.
+  Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&) override;
+
   // This function is defined in redis_record.ipp.
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 
@@ -56,6 +59,7 @@ class RedisBackend final : public Backend {
     AcquireReply reply{};
     Node* node{nullptr};
     LeaseClock::duration holder_age{};  // see Waiter::holder_age
+    ClockOffset clock_offset{};
     bool was_sent{false};        // the request was passed to a connection, whether or not it then reached the server
     bool unacknowledged{false};  // the server granted the lease, but replicas did not confirm it
   };

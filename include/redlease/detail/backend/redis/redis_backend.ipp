@@ -12,7 +12,6 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
 constexpr int max_late_replies = 3;
 // While a cluster moves a lease's slot, it may refuse the script that hands the lease to the next waiter, since that
 // script uses several keys. A release retries that script for at most this long, and then falls back to a script that
@@ -30,11 +29,12 @@ bool may_have_written(const Reply& reply) noexcept {
   return reply.kind == Reply::Kind::status;
 }
 
-// Returns the memory of a decoded reply to its connection, so that reading the next reply allocates nothing.
-void recycle_reply(Execution& execution) noexcept {
-  if (execution.reply.items.empty()) return;
-  Connection* const connection = execution.node->commands.find(execution.connection);
-  if (connection != nullptr) connection->reader().recycle(execution.reply);
+// Takes the reply to encode_clock_reading().
+void note_server_time(const Reply& reply, const Execution& execution, Deadline now) noexcept {
+  std::int64_t now_us = 0;
+  if (!matches(reply, "time", now_us)) return;
+  if (Connection* const connection = execution.node->commands.find(execution.connection))
+    connection->state().clock.on_sample(execution.sent_at, now, to_server_time(now_us));
 }
 
 template <class T>
@@ -58,6 +58,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     attempt.was_sent = true;
     if (plain) {
       first_set = std::min(first_set, router_->lease_time());
+      encode_clock_reading(out, request.key, loop().cached_now());
       encode_plain_acquire(out, request);
     } else {
       encode_acquire(out, attempt.script, config_.retention, request, cancellation.deadline, attempt.queue);
@@ -67,14 +68,15 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
   // An acquire without a script is SET followed by GETRANGE, and only the reply to GETRANGE is decoded. If that is an
   // error, SET may still have stored the token, so the reply to SET is checked here.
   bool may_be_set = false;
-  const auto note_set = [&may_be_set](const Reply& reply) {
-    if (may_have_written(reply)) may_be_set = true;
-  };
-  if (plain) command.on_reply = note_set;
   int late_replies = 0;
   for (;;) {
-    command.expires = !plain;
     Execution execution;
+    const auto on_plain_reply = [&](const Reply& reply) {
+      note_server_time(reply, execution, loop().cached_now());
+      if (may_have_written(reply)) may_be_set = true;
+    };
+    if (attempt.is_plain) command.on_reply = on_plain_reply;
+    command.expires = !plain;
     co_await execute(*router_, command, cancellation, execution);
     if (plain) {
       plain = false;
@@ -99,6 +101,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     if (std::holds_alternative<Busy>(reply.outcome))
       attempt.holder_age = attempt.node->time_since(execution, reply.granted_by_us);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
+    if (attempt.node != nullptr) attempt.clock_offset = attempt.node->clock_offset(execution);
     // The request carries our deadline, converted to the server's clock. If the server refuses it as late while we
     // still have time, the server's clock was set forward. The reply has told us the new time, so another request will
     // be accepted.
@@ -126,17 +129,20 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
 }
 
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
-  int kept_keys = 0;
+  Execution execution;
+  bool kept_meta = false;
   const auto encode = [&](Encoder& out) {
-    kept_keys = 0;
+    kept_meta = false;
+    encode_clock_reading(out, request.key, loop().cached_now());
     if (request.adopt) {
       encode_adopt(out, config_.retention, request);
     } else {
       encode_renew(out, config_.retention, request);
     }
   };
-  const auto note_kept_meta = [&kept_keys](const Reply& reply) {
-    if (matches(reply, "kept")) ++kept_keys;
+  const auto on_reply = [&](const Reply& reply) {
+    note_server_time(reply, execution, loop().cached_now());
+    if (matches(reply, "kept")) kept_meta = true;
   };
   const Command command{.key = request.key,
                         .encode = encode,
@@ -145,12 +151,12 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
                         .late_until = request.late_until,
                         .is_early = request.is_early,
                         .single_key_from = Deadline::min(),
-                        .on_reply = note_kept_meta};
+                        .on_reply = on_reply};
   const Deadline begun = loop().cached_now();
-  Execution execution;
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
-  renewal.kept_meta = kept_keys == (is_share_token(request.token) ? 1 : 2);  // see encode_keep_meta()
+  renewal.kept_meta = kept_meta;
+  if (renewal.outcome == RenewOutcome::renewed) renewal.clock_offset = execution.node->clock_offset(execution);
   recycle_reply(execution);
 
   if (request.is_early) {
@@ -208,8 +214,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
   if (request.in_doubt_requests != nullptr) command.behind = request.in_doubt_requests->connection_for_withdrawal();
   // While a cluster moves the key's slot, a release may fall back to a script that only frees the key. That is allowed
-  // only if there is no min_hold to keep and no queue entry to remove.
-  if (!request.min_hold && request.queue_entry.empty()) {
+  // only if there is no min_hold to keep, no queue entry to remove and no write to follow.
+  if (!request.min_hold && request.queue_entry.empty() && request.write_record.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =
         now + std::min<LeaseClock::duration>(time_left(cancellation.deadline, now) / 2, max_hand_over_delay);

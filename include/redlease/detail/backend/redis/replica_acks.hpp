@@ -18,9 +18,10 @@ constexpr Millis wait_overrun{100};
 // the lease if the replicas do not confirm it.
 LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept;
 
-// A lease that has just been granted or renewed, and that replicas must confirm.
+// A lease that has just been granted or renewed, and that replicas must confirm. Without a token and a ttl, it stands
+// for the record of a guarded write.
 struct AckedLease {
-  std::string_view key, token;
+  std::string_view key{}, token{};
   Millis ttl{};
   Deadline counted_from{};  // when the request that granted or renewed the lease was sent
   bool asking{false};       // the key's slot is moving to this node, so each script needs ASKING in front

@@ -254,6 +254,12 @@ Released decode_release(Response& response, ReleaseKind kind) {
     return {ReleaseOutcome::not_held, cause};
   }
 
+  if (matches(reply, "write_pending")) {
+    return {response.resent ? ReleaseOutcome::unknown : ReleaseOutcome::unavailable,
+            {},
+            {Errc::not_ready, fmt::format("it has reached {} before the write that it must follow", response.server)}};
+  }
+
   reject_reply(response);
   if (response.error.code == Errc::not_a_lease) {
     // The key is no longer a string. If an earlier attempt got no reply, that attempt may itself have handed the name

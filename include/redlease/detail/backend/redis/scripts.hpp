@@ -37,6 +37,8 @@ struct Scripts {
   static constexpr Script time{24, lua::common_time_script, lua::common_time_sha};
   static constexpr Script fenced_get{25, lua::fenced_get_script, lua::fenced_get_sha};
   static constexpr Script fenced_set{26, lua::fenced_set_script, lua::fenced_set_sha};
+  static constexpr Script if_held{27, lua::if_held_script, lua::if_held_sha};
+  static constexpr Script touch_record{28, lua::common_touch_record_script, lua::common_touch_record_sha};
 };
 
 }  // namespace redlease::inline v0::detail
