@@ -1,0 +1,1 @@
+redlease_test()
