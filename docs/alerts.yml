@@ -7,9 +7,13 @@ groups:
       # even if the process has ended since. Work that obeys its stop token releases the lease just before it would be lost.
       # That work was cut short all the same, so a stop request counts like a loss.
       - alert: LeaseLostByDeadline
+        # A lease is also given up if its own program cancels a write in flight, as at a shutdown. That is no fault, so the cause
+        # unknown_write counts only in a process and group in which a write has stayed unknown without being cancelled.
         expr: >-
           time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="deadline"}[10m])) < 600
           or time() - max by (job, instance, group) (max_over_time(redlease_last_stop_request_timestamp_seconds{cause="deadline"}[10m])) < 600
+          or (time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="unknown_write"}[10m])) < 600
+          and on (job, instance, group) max_over_time(redlease_write_failures_total{outcome="unknown"}[10m]) > 0)
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not keep a lease that it was working under{{ with $labels.group }} (group {{ . }}){{ end }}"

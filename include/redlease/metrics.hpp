@@ -73,7 +73,7 @@ struct LeaseMetrics {
   std::uint64_t released{};        ///< releases that the server confirmed
   std::uint64_t release_failed{};  ///< releases whose outcome was `not_held`, `unknown` or `unavailable`
 
-  /// Acquires, renewals and releases whose request left and whose reply did not come, unless the caller stopped.
+  /// Acquires, renewals, releases and writes that were sent and never answered, unless the caller stopped.
   std::uint64_t unknown_outcomes{};
   /// Tokens that a failed or unanswered request may have left on the server, and that the Client has removed since.
   std::uint64_t withdrawn{};
@@ -106,6 +106,16 @@ struct LeaseMetrics {
   std::uint64_t stopped_by_no_progress{};
   std::chrono::sys_seconds last_stopped_by_deadline{};     ///< when stopped_by_deadline last grew, or the epoch
   std::chrono::sys_seconds last_stopped_by_no_progress{};  ///< when stopped_by_no_progress last grew, or the epoch
+
+  std::uint64_t writes_refused{};      ///< writes that are certainly not done
+  std::uint64_t writes_failed{};       ///< writes in which a command has failed, after those before it have run
+  std::uint64_t writes_unconfirmed{};  ///< writes that are done, but that too few replicas have confirmed
+  std::uint64_t writes_unknown{};      ///< writes of which it is unknown whether they are done
+  /// Writes that a stop request has ended, even during a request. The four numbers above leave them out.
+  std::uint64_t writes_cancelled{};
+  /// Leases that were given up because the outcome of a write was unknown, also if a stop request had ended that write.
+  std::uint64_t lost_by_unknown_write{};
+  std::chrono::sys_seconds last_lost_by_unknown_write{};  ///< when lost_by_unknown_write last grew, or the epoch
 };
 
 /// What a Metrics has counted so far. The members of LeaseMetrics are the totals over all leases.

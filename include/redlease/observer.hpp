@@ -63,7 +63,7 @@ struct Event {
   /// This process, as "host:pid". For `busy` it is the process that holds the lease instead, if that is known.
   std::string_view holder{};
   std::string_view label{};            ///< the LeaseOptions::label of that holder
-  std::chrono::nanoseconds elapsed{};  ///< how long the request, the wait or the run took
+  std::chrono::nanoseconds elapsed{};  ///< how long the request, the wait, the run or the write took
   /// For `released`, `release_failed`, `lost`, `abandoned` and `stop_requested`: how long the lease was held; 0 if it
   /// never was.
   std::chrono::nanoseconds held{};
@@ -74,8 +74,8 @@ struct Event {
   /// RunRecord::attempt.
   unsigned attempts{};
   std::uint64_t count{};  ///< for `dropped`: how many events were not reported
-  /// Why something has failed, or why the lease was lost. If a stop request has ended an acquire, the code is
-  /// Errc::cancelled, even if the outcome is `unknown`. `busy` has an error only if the key is no lease and never
+  /// Why something has failed, or why the lease was lost. If a stop request has ended an acquire or a write, the code
+  /// is Errc::cancelled, even if the outcome is unknown. `busy` has an error only if the key is no lease and never
   /// expires, and then not for the attempts of a wait that merely find this again.
   const Error* error{nullptr};
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
@@ -141,7 +141,8 @@ class REDLEASE_EXPORT Observer {
 ///     renew_failed server=redis://db:6379/0 repeats=1628 since_last=7012.400ms error="..."
 ///
 /// A Logger has no thread of its own. It writes that line when it next gets an event of any level, or when it is
-/// destroyed before the process has begun to exit. Each loss, stop request and run of a job has a line of its own.
+/// destroyed before the process has begun to exit. Each loss, stop request, unknown write and run of a job has a line
+/// of its own.
 ///
 /// Thread-safe. Copies of a Logger share their sink and their counts.
 class REDLEASE_EXPORT Logger final : public Observer {
@@ -150,8 +151,8 @@ class REDLEASE_EXPORT Logger final : public Observer {
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well, a wait's repeated busy, and run_skipped
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
-    warning,  ///< failures, waits that ran out, a key that never expires, stop_requested, polling, eviction_risk,
-              ///< tls_reload_failed, stalled, dropped
+    warning,  ///< failures, the events of writes, waits that ran out, a key that never expires, stop_requested,
+              ///< polling, eviction_risk, tls_reload_failed, stalled, dropped
     error,    ///< a lease was lost
   };
   /// Writes one line. It is called from several threads at once. Exceptions are ignored. The Logger's destructor may

@@ -322,6 +322,37 @@ tests:
         alertname: LeaseLostByDeadline
         exp_alerts: []
 
+  - name: A lease that was given up after an unknown write alerts, unless its own program has cancelled the write.
+    interval: 1m
+    input_series:
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="cut-off", group="new", cause="unknown_write"}
+        values: _x20 1190 stale
+      - series: redlease_write_failures_total{job="shop", instance="cut-off", group="new", outcome="unknown"}
+        values: _x20 1 stale
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="without-groups", cause="unknown_write"}
+        values: 0x19 1190x20
+      - series: redlease_write_failures_total{job="shop", instance="without-groups", outcome="unknown"}
+        values: 0x19 1x20
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="shuts-down", cause="unknown_write"}
+        values: 0x19 1190x20
+      - series: redlease_write_failures_total{job="shop", instance="shuts-down", outcome="unknown"}
+        values: 0x40
+      - series: redlease_write_failures_total{job="shop", instance="shuts-down", outcome="cancelled"}
+        values: 0x19 1x20
+    alert_rule_test:
+      - eval_time: 29m
+        alertname: LeaseLostByDeadline
+        exp_alerts:
+          - exp_labels: {severity: critical, job: shop, instance: cut-off, group: new}
+            exp_annotations:
+              summary: "cut-off could not keep a lease that it was working under (group new)"
+          - exp_labels: {severity: critical, job: shop, instance: without-groups}
+            exp_annotations:
+              summary: "without-groups could not keep a lease that it was working under"
+      - eval_time: 30m
+        alertname: LeaseLostByDeadline
+        exp_alerts: []
+
   - name: A leader and its standbys with long_lived raise no alert, not even in a rolling restart.
     interval: 1m
     input_series:

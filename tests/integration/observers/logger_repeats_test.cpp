@@ -132,6 +132,24 @@ TEST_F(LoggerRepeats, LossesAndRunsAreNeverCounted) {
   EXPECT_EQ(lines.size(), 6U);
 }
 
+TEST_F(LoggerRepeats, WritesAreCountedUnlessTheirOutcomeIsUnknown) {
+  using enum Event::Kind;
+  const Error error{Errc::not_ready, "no"};
+  for (const Event::Kind kind : {write_refused, write_failed, write_unconfirmed, write_unknown}) {
+    for (const char* key : {"a", "b", "c"}) logger->on_event({.kind = kind, .key = key, .error = &error});
+  }
+  EXPECT_EQ(lines, (std::vector<std::string>{
+                       R"(write_refused key="a" error="no")",
+                       R"(write_failed key="a" error="no")",
+                       R"(write_unconfirmed key="a" error="no")",
+                       R"(write_unknown key="a" error="no")",
+                       R"(write_unknown key="b" error="no")",
+                       R"(write_unknown key="c" error="no")",
+                   }));
+  logger.reset();
+  EXPECT_EQ(std::ranges::count_if(lines, [](const std::string& line) { return line.contains(" repeats=2 "); }), 3);
+}
+
 TEST_F(LoggerRepeats, OutageGivesFewWarningsAndEachLossSaysWhy) {
   const auto metrics = std::make_shared<Metrics>();
   {

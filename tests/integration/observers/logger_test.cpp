@@ -95,7 +95,7 @@ TEST_F(LoggerTest, HiddenCharactersBeyondAsciiAreEscaped) {
 
 TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   std::map<Level, std::string> kinds;
-  for (int i = 0; i <= static_cast<int>(Kind::run_skipped); ++i) {
+  for (int i = 0; i <= static_cast<int>(Kind::write_unknown); ++i) {
     const Level level = level_of({.kind = static_cast<Kind>(i)});
     kinds[level] += lines.back() + " ";
   }
@@ -104,13 +104,13 @@ TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   EXPECT_EQ(kinds[Level::warning],
             "unknown unavailable renew_failed release_failed withdraw_failed connect_failed polling eviction_risk "
             "tls_reload_failed stalled dropped "
-            "run_failed run_interrupted stop_requested ");
+            "run_failed run_interrupted stop_requested write_refused write_failed write_unconfirmed write_unknown ");
   EXPECT_EQ(kinds[Level::error], "lost ");
 }
 
 TEST_F(LoggerTest, EachLossIsAnErrorOnce) {
-  for (const LossCause cause :
-       {LossCause::gone, LossCause::taken, LossCause::deadline, LossCause::max_hold, LossCause::no_progress}) {
+  for (const LossCause cause : {LossCause::gone, LossCause::taken, LossCause::deadline, LossCause::max_hold,
+                                LossCause::no_progress, LossCause::unknown_write}) {
     EXPECT_EQ(level_of({.kind = Kind::lost, .loss = cause}), Level::error);
     EXPECT_EQ(level_of({.kind = Kind::release_failed, .loss = cause}), Level::debug);
   }
@@ -119,6 +119,12 @@ TEST_F(LoggerTest, EachLossIsAnErrorOnce) {
 TEST_F(LoggerTest, StoppedWaitIsNoWarning) {
   const Error stopped{Errc::cancelled, "a stop was requested"};
   EXPECT_EQ(level_of({.kind = Kind::unavailable, .error = &stopped}), Level::info);
+}
+
+TEST_F(LoggerTest, StoppedWriteIsAWarningOnlyIfItsOutcomeIsUnknown) {
+  const Error stopped{Errc::cancelled, "a stop was requested"};
+  EXPECT_EQ(level_of({.kind = Kind::write_refused, .error = &stopped}), Level::info);
+  EXPECT_EQ(level_of({.kind = Kind::write_unknown, .error = &stopped}), Level::warning);
 }
 
 TEST_F(LoggerTest, EventsBelowTheThresholdAreLeftOut) {

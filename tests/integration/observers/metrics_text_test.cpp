@@ -113,7 +113,7 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
 // The alerts distinguish the kinds of loss by the label `cause`.
 TEST(MetricsText, EachLossShowsOnlyInTheSeriesOfItsCause) {
   using enum LossCause;
-  for (const LossCause cause : {deadline, gone, taken, max_hold, no_progress}) {
+  for (const LossCause cause : {deadline, gone, taken, max_hold, no_progress, unknown_write}) {
     Metrics metrics;
     metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = cause});
     const std::string text = metrics.to_prometheus();
@@ -133,6 +133,31 @@ TEST(MetricsText, EachStopRequestShowsOnlyInTheSeriesOfItsCause) {
     EXPECT_EQ(all_of(text, R"re(redlease_stop_requests_total\{cause="(\w+)"\} 1\n)re"), expected);
     EXPECT_EQ(all_of(text, R"re(redlease_last_stop_request_timestamp_seconds\{cause="(\w+)"\} [1-9])re"), expected);
     EXPECT_EQ(metrics.snapshot().held, 1U) << "the lease is not lost yet";
+  }
+}
+
+TEST(MetricsText, EachWriteShowsOnlyInTheSeriesOfItsGroupAndOutcome) {
+  struct Case {
+    Kind kind;
+    Errc code;
+    std::string outcome;
+  };
+  for (const Case& each : std::vector<Case>{
+           {Kind::write_refused, Errc::lost, "refused"},
+           {Kind::write_failed, Errc::command_failed, "failed"},
+           {Kind::write_unconfirmed, Errc::unconfirmed, "unconfirmed"},
+           {Kind::write_unknown, Errc::unknown_outcome, "unknown"},
+           {Kind::write_refused, Errc::cancelled, "cancelled"},
+           {Kind::write_unknown, Errc::cancelled, "cancelled"},
+       }) {
+    Metrics metrics([](std::string_view name) { return name; });
+    const Error error{each.code, "no"};
+    metrics.on_event({.kind = Kind::acquired, .key = "cart"});
+    metrics.on_event({.kind = each.kind, .key = "cart", .error = &error});
+    EXPECT_EQ(all_of(metrics.to_prometheus(), R"re(redlease_write_failures_total(\S+ [1-9]\d*))re"),
+              std::vector{R"({group="cart",outcome=")" + each.outcome + R"("} 1)"});
+    EXPECT_EQ(metrics.snapshot().unknown_outcomes, each.outcome == "unknown" ? 1U : 0U) << each.outcome;
+    EXPECT_EQ(metrics.snapshot().held, 1U) << "only the event `lost` ends the hold";
   }
 }
 

@@ -216,6 +216,13 @@ class LeaseTally {
       case run_succeeded: runs_succeeded_.add(); break;
       case run_failed: runs_failed_.add(); break;
       case run_interrupted: runs_interrupted_.add(); break;
+      case write_refused: add_write(writes_refused_, event); break;
+      case write_failed: add_write(writes_failed_, event); break;
+      case write_unconfirmed: add_write(writes_unconfirmed_, event); break;
+      case write_unknown:
+        if (!was_stopped(event)) unknown_outcomes_.add();
+        add_write(writes_unknown_, event);
+        break;
       default: break;  // run_skipped has no counter, and Metrics::on_event counts the events that belong to no lease
     }
   }
@@ -264,6 +271,13 @@ class LeaseTally {
         .stopped_by_no_progress = stopped_by_no_progress_.read(),
         .last_stopped_by_deadline = stopped_by_deadline_.last(),
         .last_stopped_by_no_progress = stopped_by_no_progress_.last(),
+        .writes_refused = writes_refused_.read(),
+        .writes_failed = writes_failed_.read(),
+        .writes_unconfirmed = writes_unconfirmed_.read(),
+        .writes_unknown = writes_unknown_.read(),
+        .writes_cancelled = writes_cancelled_.read(),
+        .lost_by_unknown_write = lost(LossCause::unknown_write),
+        .last_lost_by_unknown_write = last_lost(LossCause::unknown_write),
     };
   }
 
@@ -327,6 +341,11 @@ class LeaseTally {
     end_hold(event);
   }
 
+  // A write that its caller has stopped is counted apart, because it says nothing about the server.
+  void add_write(Counter& outcome, const Event& event) noexcept {
+    (was_stopped(event) ? writes_cancelled_ : outcome).add();
+  }
+
   void add_if_unknown(const Event& event) noexcept {
     if (event.error != nullptr && event.error->code == Errc::unknown_outcome) unknown_outcomes_.add();
   }
@@ -340,12 +359,13 @@ class LeaseTally {
   Histogram hold_time_;
   Counter renewed_, renew_failed_;
   Histogram renew_slack_;
-  std::array<TimedCounter, 5> lost_;  // indexed by LossCause
+  std::array<TimedCounter, static_cast<std::size_t>(LossCause::unknown_write) + 1> lost_;  // indexed by LossCause
   TimedCounter stopped_by_deadline_, stopped_by_no_progress_;
   Counter released_, release_failed_;
   Counter unknown_outcomes_;
   Counter withdrawn_, withdraw_failed_;
   Counter runs_succeeded_, runs_failed_, runs_interrupted_;
+  Counter writes_refused_, writes_failed_, writes_unconfirmed_, writes_unknown_, writes_cancelled_;
   CallTally calls_;
   CallStreaks streaks_;
   StartTimes hold_starts_, wait_starts_;

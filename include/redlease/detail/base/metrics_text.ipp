@@ -151,12 +151,14 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::lost_by_max_hold, "cause", "max_hold");
   out.by_group(&LeaseMetrics::lost_by_no_progress, "cause", "no_progress");
+  out.by_group(&LeaseMetrics::lost_by_unknown_write, "cause", "unknown_write");
   out.family("last_loss_timestamp_seconds", "gauge", "When a lease was last lost, or 0 if none was.");
   out.by_group(&LeaseMetrics::last_lost_by_deadline, "cause", "deadline");
   out.by_group(&LeaseMetrics::last_lost_gone, "cause", "gone");
   out.by_group(&LeaseMetrics::last_lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::last_lost_by_max_hold, "cause", "max_hold");
   out.by_group(&LeaseMetrics::last_lost_by_no_progress, "cause", "no_progress");
+  out.by_group(&LeaseMetrics::last_lost_by_unknown_write, "cause", "unknown_write");
   out.family("stop_requests_total", "counter",
              "Leases whose work was asked to stop at stop_before, except healthy work that max_hold ends.");
   out.by_group(&LeaseMetrics::stopped_by_deadline, "cause", "deadline");
@@ -169,7 +171,14 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::released, "outcome", "ok");
   out.by_group(&LeaseMetrics::release_failed, "outcome", "failed");
 
-  out.family("unknown_outcomes_total", "counter", "Acquires, renewals and releases sent and never answered.");
+  out.family("write_failures_total", "counter", "Writes under a lease that have not succeeded, by their outcome.");
+  out.by_group(&LeaseMetrics::writes_refused, "outcome", "refused");
+  out.by_group(&LeaseMetrics::writes_failed, "outcome", "failed");
+  out.by_group(&LeaseMetrics::writes_unconfirmed, "outcome", "unconfirmed");
+  out.by_group(&LeaseMetrics::writes_unknown, "outcome", "unknown");
+  out.by_group(&LeaseMetrics::writes_cancelled, "outcome", "cancelled");
+
+  out.family("unknown_outcomes_total", "counter", "Acquires, renewals, releases and writes sent and never answered.");
   out.by_group(&LeaseMetrics::unknown_outcomes);
   out.family("withdrawals_total", "counter", "Withdrawals of tokens that may have stayed on the server.");
   out.by_group(&LeaseMetrics::withdrawn, "outcome", "withdrawn");
