@@ -26,7 +26,7 @@ TEST(Errc, ErrcHasItsOwnErrorCategory) {
 
 TEST(Errc, EveryCodeHasADistinctMessage) {
   std::set<std::string> seen;
-  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::overloaded); ++code) {
+  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::unconfirmed); ++code) {
     const std::string message = category().message(code);
     EXPECT_EQ(message.find("unknown redlease error"), std::string::npos) << code;
     EXPECT_TRUE(seen.insert(message).second) << "said twice: " << message;
@@ -53,6 +53,14 @@ TEST(Errc, ErrcComparesWithStandardErrors) {
   };
   for (const auto& [code, standard] : alike) EXPECT_EQ(make_error_code(code), standard);
   EXPECT_EQ(make_error_code(Errc::lost).default_error_condition().category(), category());
+}
+
+// A program that retries until the error is final would otherwise write twice, or loop for ever under a lost lease.
+TEST(Error, WriteThatHasRunOrLacksItsLeaseIsFinal) {
+  EXPECT_TRUE((Error{Errc::command_failed, ""}.is_final()));
+  EXPECT_TRUE((Error{Errc::unconfirmed, ""}.is_final()));
+  EXPECT_TRUE((Error{.code = Errc::lost, .detail = "", .needs_new_lease = true}.is_final()));
+  EXPECT_FALSE((Error{Errc::lost, ""}.is_final()));
 }
 
 TEST(Result, ResultReturnsValueOrThrowsError) {

@@ -39,7 +39,7 @@ TEST(Format, OutcomesPrintTheirNames) {
   expect_names(AcquireOutcome{}, "acquired busy unknown unavailable");
   expect_names(RenewOutcome{}, "renewed lost unknown unavailable");
   expect_names(ReleaseOutcome{}, "released not_held unknown unavailable");
-  expect_names(LossCause{}, "deadline gone taken max_hold no_progress");
+  expect_names(LossCause{}, "deadline gone taken max_hold no_progress unknown_write");
   expect_names(Share::Kind{}, "exclusive semaphore reader");
   expect_names(Endpoint::Kind{}, "tcp tls unix_socket");
 }
@@ -55,7 +55,7 @@ TEST(Format, ErrorCodesPrintTheirNames) {
   expect_names(Errc::busy,
                "busy unknown_outcome lost timed_out cancelled resolve_failed connect_failed connection_closed "
                "tls_failed denied not_ready not_a_lease no_quorum too_few_acks unsupported server_error bad_reply "
-               "overloaded");
+               "overloaded command_failed unconfirmed");
 }
 
 TEST(Format, EventKindsAndLevelsPrintTheirNames) {
@@ -63,7 +63,8 @@ TEST(Format, EventKindsAndLevelsPrintTheirNames) {
                "acquired busy unknown unavailable wait_started wait_ended renewed renew_failed lost released "
                "release_failed abandoned withdrawn withdraw_failed connected connect_failed polling eviction_risk "
                "tls_reload_failed stalled dropped "
-               "run_succeeded run_failed run_interrupted stop_requested run_skipped");
+               "run_succeeded run_failed run_interrupted stop_requested run_skipped "
+               "write_refused write_failed write_unconfirmed write_unknown");
   expect_names(Logger::Level{}, "debug info warning error");
 }
 

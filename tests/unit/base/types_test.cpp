@@ -166,7 +166,8 @@ TEST(ToString, ToStringHandlesKnownAndUnknownValues) {
   EXPECT_EQ(to_string(LossCause::taken), "taken");
   EXPECT_EQ(to_string(LossCause::max_hold), "max_hold");
   EXPECT_EQ(to_string(LossCause::no_progress), "no_progress");
-  for (const int strange : {5, 255}) {
+  EXPECT_EQ(to_string(LossCause::unknown_write), "unknown_write");
+  for (const int strange : {6, 255}) {
     EXPECT_EQ(to_string(static_cast<AcquireOutcome>(strange)), "?");
     EXPECT_EQ(to_string(static_cast<RenewOutcome>(strange)), "?");
     EXPECT_EQ(to_string(static_cast<ReleaseOutcome>(strange)), "?");
