@@ -1,9 +1,12 @@
 #pragma once
 // if_held(), which wraps an application's Redis commands so that the server runs them only while a lease is held.
+#include <concepts>
 #include <cstddef>
+#include <format>
 #include <initializer_list>
 #include <span>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -92,4 +95,42 @@ REDLEASE_EXPORT GuardedCommand if_held(const Lease&, const std::vector<std::vect
 template <class Holder, class Char>
 void if_held(const Holder&, std::initializer_list<const Char*>) = delete;
 
+namespace detail {
+
+// Formats a GuardedCommand as the list of its commands' names, such as ["HSET", "RPUSH"]. As a range, it would be
+// printed with all its words, which include the owner tokens. `ListFormatter` formats a std::vector<std::string>, so
+// all format specs for ranges work.
+template <class ListFormatter>
+struct CommandNamesFormatter : ListFormatter {
+  template <class Context>
+  auto format(const GuardedCommand& guarded, Context& context) const -> decltype(context.out()) {
+    std::vector<std::string> names;
+    for (const std::vector<std::string>& command : guarded.commands()) names.push_back(command.front());
+    return ListFormatter::format(names, context);
+  }
+};
+
+}  // namespace detail
 }  // namespace redlease::inline v0
+
+/// @cond
+// These formatters are templates, so that only a program that uses them pays for compiling them.
+template <std::same_as<char> Char>
+struct std::formatter<redlease::GuardedCommand, Char>
+    : redlease::detail::CommandNamesFormatter<std::formatter<std::vector<std::string>, Char>> {};
+
+// fmt has no hook by which a range could opt out without naming fmt's templates, and their namespace differs with each
+// version. So this takes effect only if the program has included any header of fmt before this one.
+#ifdef FMT_VERSION
+FMT_BEGIN_NAMESPACE
+template <class, class>
+struct is_range;
+template <class Char>
+struct is_range<redlease::GuardedCommand, Char> : std::false_type {};
+
+template <std::same_as<char> Char>
+struct formatter<redlease::GuardedCommand, Char, void>
+    : redlease::detail::CommandNamesFormatter<formatter<std::vector<std::string>, Char, void>> {};
+FMT_END_NAMESPACE
+#endif
+/// @endcond
