@@ -26,6 +26,17 @@ struct AsyncCoroutine : AsyncTest {
   Coroutine wait() { result = co_await leases->try_acquire(key, long_wait); }
 };
 
+TEST_F(AsyncCoroutine, ReadsAndWrites) {
+  std::optional<std::int64_t> count;
+  const AsyncGuard guard = hold(key, no_wait);
+  const auto body = [&]() -> Coroutine {
+    (co_await leases->write(guard, {{"SET", "count of " + key, 5}, {"INCR", "count of " + key}})).value();
+    count = (co_await leases->read(guard, {{"GET", "count of " + key}})).value().at(0).integer();
+  };
+  const Coroutine running = body();
+  EXPECT_EQ(loop.await(count), 6);
+}
+
 TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
   std::optional<ReleaseOutcome> outcome;
   std::stop_source stop;

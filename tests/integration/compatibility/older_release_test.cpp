@@ -84,6 +84,14 @@ class OldClient {
                         "count"};
     return raw_.command(command).kind == RawReply::Kind::array;
   }
+  // Sends the same command each time. Returns "ran", or the first word of the error.
+  std::string increment_with_window(const std::string& fence) {
+    const RawReply reply = raw_.command({"EVAL", old_script("../d74d37a9/if_held.lua"), "5", "job", meta_, "count",
+                                         "job:{job}writes.lease:seen", "job:{job}absent.lease:seen", "writer", "1",
+                                         "1800000000000", "1200000", "1", token_, fence, "2", "INCR", "count"});
+    return reply.kind == RawReply::Kind::array ? "ran" : reply.text.substr(0, reply.text.find(' '));
+  }
+  const std::string& token() const { return token_; }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
     run("common/record.lua", {"job", "job:{job}lease:once"},
@@ -136,10 +144,28 @@ TEST_F(OlderRelease, GuardedWritesOfBothVersionsTakeTurns) {
     lease.release();
     ASSERT_TRUE(old.try_acquire());
     EXPECT_TRUE(old.increments_if_held());
-    EXPECT_TRUE(data.command({write.begin(), write.end()}).text.starts_with("ALREADYDONE "));
+    EXPECT_EQ(data.command({write.begin(), write.end()}).elements.at(0).integer, 2 * round + 1);
     ASSERT_TRUE(old.release());
   }
   EXPECT_EQ(data.get("count"), "4");
+}
+
+// Commit d74d37a9 recognizes a repeat by a replay window, which is one key for each name.
+TEST_F(OlderRelease, ReplayWindowAndRecordsLeaveEachOtherAlone) {
+  RawClient data(server.url());
+  const std::string fence = std::to_string(old.try_acquire().value());
+  EXPECT_EQ(old.increment_with_window(fence), "ran");
+  Lease adopted = client.adopt("job", OwnerToken(old.token()), one_try);
+  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
+  EXPECT_EQ(client.write(adopted, {{"INCR", "count"}}).value().at(0).integer(), 2);
+  adopted.release();
+  client.update("job", {}, [](const Replies&) -> Commands { return {{"INCR", "count"}}; }, one_try).value();
+  EXPECT_EQ(old.increment_with_window(fence), "ALREADYDONE");
+  EXPECT_EQ(data.get("count"), "3");
+
+  // Each version takes a key with one of these endings for a helper key, and so does not list it as a lease.
+  for (const std::string& key : data.keys("job*"))
+    EXPECT_TRUE(key.ends_with("lease:seen") || key.ends_with("lease:meta")) << key;
 }
 
 TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {

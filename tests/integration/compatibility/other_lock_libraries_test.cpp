@@ -135,8 +135,7 @@ TEST_P(OtherLockLibraries, ScriptsTouchOnlyDeclaredKeys) {
     if (!line.by_script()) continue;
     if (line.name() == "TIME") continue;
     ASSERT_GE(line.argv.size(), 2U) << line.line;
-    EXPECT_TRUE(line.argv[1] == key || line.argv[1] == meta_key_of(key) || line.argv[1] == queue_key_of(key) ||
-                line.argv[1] == detail::helper_name(key, detail::writes_suffix))
+    EXPECT_TRUE(line.argv[1] == key || line.argv[1] == meta_key_of(key) || line.argv[1] == queue_key_of(key))
         << line.line;
   }
 }

@@ -1,1 +1,1 @@
-redlease_test()
+redlease_test(VIRTUAL_TIME update_timing_test.cpp write_faults_test.cpp)

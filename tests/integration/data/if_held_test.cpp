@@ -1,10 +1,7 @@
 // Tests if_held() with real servers: when the guarded commands run, what the reply contains, and which mistakes are
 // refused before anything is sent.
-#include <algorithm>
-#include <cstdlib>
 #include <future>
 #include <iterator>
-#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -14,7 +11,6 @@
 #include "framework/servers/monitor.hpp"
 #include "framework/servers/quorum_servers.hpp"
 #include "framework/servers/test_cluster.hpp"
-#include "redlease/detail/data/command_arity.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {
@@ -100,8 +96,9 @@ TEST_F(IfHeld, NoIntegerIsRounded) {
 TEST_F(IfHeld, PartsMakeUpTheCommand) {
   const auto lease = client.acquire("lock", patient);
   const auto write = if_held(lease, {{"mset", "a", "1", "b", "2"}, {"PUBLISH", "news", "a"}, {"RENAME", "c", "d"}});
-  Words words{"EVAL", write.script(), "8", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
-  words.insert(words.end(), {"app:lock:{app:lock}writes.lease:seen", "app:lock:{app:lock}absent.lease:seen"});
+  Words words{"EVAL", write.script(), "7", "app:lock", meta_key_of("app:lock"), "a", "b", "c", "d"};
+  const std::string& record = words.emplace_back(write.keys().back());
+  EXPECT_TRUE(record.starts_with("app:lock:{app:lock}") && record.ends_with(".write.lease:seen")) << record;
   EXPECT_EQ(Words(write.keys().begin(), write.keys().end()), Words(words.begin() + 3, words.end()));
   words.insert(words.end(), write.arguments().begin(), write.arguments().end());
   EXPECT_EQ(Words(write.begin(), write.end()), words);
@@ -216,8 +213,8 @@ TEST_F(IfHeld, MissingPermissionIsNotTakenForALoss) {
   EXPECT_EQ(reply.kind, RawReply::Kind::error);
   EXPECT_FALSE(contains(reply.text, "LEASELOST")) << reply.text;
   data.command({"ACL", "SETUSER", "app", "+get"});
-  EXPECT_TRUE(contains(send(restricted, increment(lease)).text, "+pttl"));
-  data.command({"ACL", "SETUSER", "app", "+pttl"});
+  EXPECT_EQ(send(restricted, increment(lease)).kind, RawReply::Kind::error);
+  data.command({"ACL", "SETUSER", "app", "+time"});
   EXPECT_TRUE(contains(send(restricted, increment(lease)).text, "+set"));
   data.command({"ACL", "SETUSER", "app", "+set"});
   EXPECT_EQ(to_string(send(restricted, increment(lease))), "[1]");
@@ -235,7 +232,7 @@ TEST_F(IfHeld, FailedCommandEndsTheScriptAndUndoesNothing) {
   EXPECT_TRUE(reply.text.starts_with("WRONGTYPE ")) << to_string(reply);
   EXPECT_TRUE(contains(reply.text, "command 2, RPUSH, has failed, and those before it have run")) << reply.text;
   send(data, increment(lease));
-  EXPECT_TRUE(contains(send(data, write).text, "command 2 has failed")) << "a repeat must not be told that it is done";
+  EXPECT_EQ(send(data, write).text, reply.text) << "a repeat must not be told that it is done";
   EXPECT_EQ(data.get("a"), "1");
   EXPECT_FALSE(data.exists("b"));
 }
@@ -252,7 +249,7 @@ TEST_F(IfHeld, WhatMultiRefusesLeavesNothingBehind) {
     EXPECT_TRUE(refusal_of(data, text).starts_with("ERR wrong number of words")) << text;
   EXPECT_EQ(to_string(send(data, if_held(lease, {{"TIME"}, {"PING"}})).elements.at(1)), "PONG");
 
-  data.command(words_of("ACL SETUSER app on >secret ~app:* ~first ~k +eval +get +set +pttl +incr"));
+  data.command(words_of("ACL SETUSER app on >secret ~app:* ~first ~k +eval +get +set +time +incr"));
   RawClient restricted(server.unix_url());
   restricted.auth("app", "secret");
   EXPECT_TRUE(refusal_of(restricted, "INCR k 5").starts_with("ERR wrong number of words"));
@@ -354,101 +351,6 @@ TEST_F(IfHeld, KnownLossThrows) {
   EXPECT_THROW((void)increment(lease), LeaseLost);
 }
 
-// Compares the tables of command_keys.hpp and command_arity.hpp with what the server says of its commands.
-class CommandTable : public IfHeld {
- protected:
-  // One entry of the reply to COMMAND.
-  struct Entry {
-    explicit Entry(const RawReply& reply)
-        : name(reply.elements.at(0).text),
-          min_words(static_cast<std::size_t>(std::abs(reply.elements.at(1).integer))),
-          has_fixed_size(reply.elements.at(1).integer > 0) {
-      for (const RawReply& flag : reply.elements.at(2).elements) flags.insert(flag.text);
-    }
-    std::string name;
-    std::size_t min_words;
-    bool has_fixed_size;
-    std::set<std::string> flags;
-  };
-
-  std::vector<Entry> table_entries() {
-    const RawReply all = data.command({"COMMAND"});
-    return {all.elements.begin(), all.elements.end()};
-  }
-  void expect_same_keys(const Words& command) {
-    Words question{"COMMAND", "GETKEYS"};
-    question.insert(question.end(), command.begin(), command.end());
-    Words expected;
-    for (const RawReply& key : data.command(question).elements) expected.push_back(key.text);
-    const auto keys = detail::keys_in(command);
-    EXPECT_EQ(Words(keys.begin(), keys.end()), expected) << command.front();
-  }
-};
-
-TEST_F(CommandTable, KnownCommandsNeedAsManyWordsAsTheServerSays) {
-  int known = 0;
-  for (const Entry& entry : table_entries()) {
-    const detail::Arity* const ours = detail::arity_of(detail::Keyword(entry.name));
-    if (ours == nullptr) continue;
-    EXPECT_EQ(ours->min_words(), entry.min_words) << entry.name;
-    // The script asks Redis 6 about every command, so it does not matter that some have fewer options there.
-    const bool may_differ = !entry.has_fixed_size || data.info("redis_version").starts_with("6.");
-    EXPECT_TRUE(may_differ || ours->words > 0) << entry.name;
-    EXPECT_TRUE(entry.has_fixed_size || ours->lenient() < 0 || data.info("redis_version").starts_with("6."))
-        << entry.name;
-    ++known;
-  }
-  EXPECT_GT(known, 140);
-}
-
-TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
-  // The keys of these commands depend on their other words.
-  const std::vector<Words> examples{words_of("msetex 2 a 1 b 2 EX 5"),
-                                    words_of("lmpop 2 a b LEFT"),
-                                    words_of("zmpop 2 a b MIN"),
-                                    words_of("blmpop 0 2 a b LEFT"),
-                                    words_of("bzmpop 0 2 a b MIN"),
-                                    words_of("sintercard 2 a b LIMIT 1"),
-                                    words_of("zdiff 2 a b WITHSCORES"),
-                                    words_of("zinter 2 a b WITHSCORES"),
-                                    words_of("zunion 2 a b WITHSCORES"),
-                                    words_of("zintercard 2 a b LIMIT 1"),
-                                    words_of("zdiffstore to 2 a b"),
-                                    words_of("zinterstore to 2 a b WEIGHTS 1 2"),
-                                    words_of("zunionstore to 2 a b WEIGHTS 1 2"),
-                                    words_of("sort a LIMIT 0 1"),
-                                    words_of("sort_ro a LIMIT 0 1"),
-                                    words_of("georadius a 1 1 1 km"),
-                                    words_of("georadiusbymember a m 1 km"),
-                                    words_of("georadius_ro a 1 1 1 km"),
-                                    words_of("georadiusbymember_ro a m 1 km"),
-                                    words_of("xgroup CREATE a g 0"),
-                                    words_of("xinfo STREAM a"),
-                                    words_of("object ENCODING a"),
-                                    words_of("memory USAGE a")};
-  // if_held() does not find all keys of these commands. That is accepted, because they make no sense in a script or are
-  // meant for operators.
-  const std::set<std::string> left_out{"xread", "xreadgroup", "migrate", "lolwut", "trimslots", "stralgo"};
-
-  int compared = 0;
-  for (const Entry& entry : table_entries()) {
-    const auto example = std::ranges::find(examples, entry.name, [](const Words& words) { return words.front(); });
-    if (example != examples.end()) {
-      expect_same_keys(*example);
-      continue;
-    }
-    const bool uses_data = entry.flags.contains("write") || entry.flags.contains("readonly");
-    if (!uses_data || entry.flags.contains("noscript") || left_out.contains(entry.name)) continue;
-    EXPECT_FALSE(entry.flags.contains("movablekeys")) << entry.name << " needs an example";
-    Words command{entry.name};
-    while (command.size() < entry.min_words + (entry.has_fixed_size ? 0 : 2))
-      command.push_back("word" + std::to_string(command.size()));
-    expect_same_keys(command);
-    ++compared;
-  }
-  EXPECT_GT(compared, 100);
-}
-
 TEST(IfHeldInCluster, KeysMustShareTheSlotOfTheLease) {
   TestCluster cluster;
   const Client client(cluster.url());
@@ -481,8 +383,19 @@ TEST(IfHeldInCluster, MigratingSlotRunsAllCommandsOrNone) {
   EXPECT_EQ(source.command({"LINDEX", "{u}cart", "0"}).text, "old");
   cluster.move_keys("u", to);
   cluster.end_move("u", to);
-  EXPECT_TRUE(send(target, first).text.starts_with("ALREADYDONE "));
+  EXPECT_EQ(to_string(send(target, first)), "[0, 1]");
   EXPECT_EQ(to_string(send(target, second)), "[1, 1]");
+}
+
+// On Valkey 9.1.0, a script's command with keys in two slots makes all later scripts of that node fail.
+TEST(IfHeldInCluster, KeysBehindOptionsAreFoundToo) {
+  TestCluster cluster;
+  const Client client(cluster.url());
+  const auto lease = client.acquire("lock:{a}", patient);
+  for (const char* const text : {"SORT {a}list STORE b", "XREADGROUP GROUP g c STREAMS {a}stream b > >"})
+    EXPECT_TRUE(is_refused(lease, {{"INCR", "{a}count"}, words_of(text)}, "hash tag")) << text;
+  EXPECT_EQ(client.write(lease, {{"INCR", "{a}count"}, {"SORT", "{a}list", "STORE", "{a}to"}}).value(),
+            (Replies{1, 0}));
 }
 
 // The hand-over from an exclusive lease to a reader deletes the key, and then writes it as a hash.

@@ -23,6 +23,30 @@ TEST_F(AsioAcquire, TemporaryArgumentsAreSafe) {
   EXPECT_TRUE(becomes_free());
 }
 
+TEST_F(AsioAcquire, ReadsAndWritesUnderItsGuard) {
+  std::int64_t count = 0;
+  spawn([&]() -> asio::awaitable<void> {
+    const auto guard = *co_await leases.async_try_acquire(key, no_wait, asio::use_awaitable);
+    const auto written = co_await leases.async_write(guard, {{"SET", "count of " + key, 5}}, asio::use_awaitable);
+    EXPECT_EQ(written.value().at(0).text(), "OK");
+    const auto read = co_await leases.async_read(guard, {{"GET", "count of " + key}}, asio::use_awaitable);
+    count = read.value().at(0).integer();
+  });
+  run();
+  EXPECT_EQ(count, 5);
+}
+
+TEST_F(AsioAcquire, CancelledWriteIsNotReportedAsDone) {
+  const auto lease = client->acquire<Lease>(key, {.ttl = 1h, .op_timeout = 15min});
+  std::optional<Result<Replies>> written;
+  server.pause();
+  leases.async_write(lease, {{"INCR", "count"}}, cancellable(into(written)));
+  signal.emit(asio::cancellation_type::terminal);
+  run();
+  server.resume();
+  EXPECT_EQ(written.value().error().code, lease.held() ? Errc::cancelled : Errc::unknown_outcome);
+}
+
 TEST_F(AsioAcquire, LazyTokenCopiesItsArguments) {
 #ifdef REDLEASE_TEST_BOOST
   auto lazy = leases.async_try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::deferred);
