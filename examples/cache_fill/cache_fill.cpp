@@ -3,15 +3,15 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <format>
 #include <functional>
 #include <future>
 #include <iostream>
+#include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
 #include <vector>
-
-#include "data_connection.hpp"
 
 using namespace std::chrono_literals;
 
@@ -30,25 +30,32 @@ struct Keys {
   std::string lease, value;
 };
 
-// Call this after you have changed the database. A fill in progress may have read the old value, so its lease is broken
-// first. That fill then either is refused, or has stored its value already, which DEL removes.
-void invalidate(const redlease::Client& redis, DataConnection& cache, const Keys& keys) {
-  (void)redis.break_lease(keys.lease).value();  // throws if the break has failed
-  cache.send({"DEL", keys.value});
+// A Client reads and writes only under an exclusive lease. Commands that need to exclude nobody get one with a random
+// name, which has the value's hash tag. Without a fence, it leaves nothing on the server.
+redlease::LeaseGuard private_lease(const redlease::Client& redis, const Keys& keys) {
+  std::random_device random;
+  return redis.acquire(std::format("{}:{}-{}", keys.lease, random(), random()), {.wait = 10s, .fenced = false});
 }
 
-std::string get_or_fill(const redlease::Client& redis, DataConnection& cache, const Keys& keys,
-                        const std::function<std::string()>& compute) {
-  if (const auto cached = cache.send({"GET", keys.value})) return *cached;
+// Call this after you have changed the database. A fill in progress may have read the old value, so its lease is broken
+// first. That fill then either is refused, or has stored its value already, which DEL removes.
+void invalidate(const redlease::Client& redis, const Keys& keys) {
+  redis.break_lease(keys.lease).value();  // throws if the break has failed
+  redis.write(private_lease(redis, keys), {{"DEL", keys.value}}).value();
+}
+
+std::string get_or_fill(const redlease::Client& redis, const Keys& keys, const std::function<std::string()>& compute) {
+  const auto look_up = [&] { return redis.read(private_lease(redis, keys), {{"GET", keys.value}}).value().at(0); };
+  if (const auto cached = look_up(); !cached.is_nil()) return cached.text();
 
   const auto fill = [&](const redlease::LeaseGuard& lease) {
-    if (const auto cached = cache.send({"GET", keys.value})) return *cached;  // The last holder may have stored it.
+    // The last holder may have stored the value. If this read fails, as after an invalidation, compute it anyway.
+    const auto cached = redis.read(lease, {{"GET", keys.value}});
+    if (cached.has_value() && !cached.value()[0].is_nil()) return cached.value()[0].text();
     std::string value = compute();
-    try {
-      cache.send(redlease::if_held(lease, {{"SET", keys.value, value, "EX", "300"}}));
-    } catch (const redlease::LeaseLost&) {
-      // Our own caller can use the value, but it may be too old for the cache.
-    }
+    // After a loss, our own caller can use the value, but it may be too old for the cache.
+    const auto stored = redis.write(lease, {{"SET", keys.value, value, "EX", 300}});
+    if (!stored.has_value() && stored.error().code != redlease::Errc::lost) std::cerr << stored.error().detail << '\n';
     return value;
   };
 
@@ -58,7 +65,7 @@ std::string get_or_fill(const redlease::Client& redis, DataConnection& cache, co
 
   // 2. Wait as a reader, because the filler's release wakes all readers together.
   if (auto reader = redis.try_acquire(redlease::shared_lease(keys.lease), {.ttl = 5s, .wait = 1min})) reader->release();
-  if (const auto cached = cache.send({"GET", keys.value})) return *cached;
+  if (const auto cached = look_up(); !cached.is_nil()) return cached.text();
 
   // 3. The fill has failed or was invalidated, so wait for the lease itself. Going back to step 1 would spin for as
   // long as any reader keeps the lease busy. If no fill succeeds in time, do without the cache.
@@ -85,14 +92,10 @@ int main(int argc, char** argv) try {
   const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
   const redlease::Client redis{url};
   if (action == "invalidate") {
-    DataConnection cache{url};
-    invalidate(redis, cache, keys);
+    invalidate(redis, keys);
     return EXIT_SUCCESS;
   }
-  const auto serve = [&] {
-    DataConnection cache{url};  // Threads cannot share a hiredis connection.
-    return get_or_fill(redis, cache, keys, ask_for_forecast);
-  };
+  const auto serve = [&] { return get_or_fill(redis, keys, ask_for_forecast); };
   std::vector<std::future<std::string>> requests(std::stoul(action));
   for (auto& request : requests) request = std::async(std::launch::async, serve);
   for (auto& request : requests) std::cout << request.get() << '\n';

@@ -59,10 +59,14 @@ void LeaseMutex::unlock() noexcept {
 
 void LeaseMutex::ensure_held() const { state_->lease.value().ensure_held(); }
 
-std::vector<std::string> LeaseMutex::if_held(const std::vector<std::vector<std::string>>& commands) const {
-  const auto command = redlease::if_held(state_->lease.value(), commands);
-  return {command.begin(), command.end()};
+std::vector<std::optional<std::string>> LeaseMutex::read(const Commands& commands) const {
+  std::vector<std::optional<std::string>> texts;
+  for (const redlease::CommandReply& reply : state_->redis.read(state_->lease.value(), commands).value())
+    texts.push_back(reply.is_nil() ? std::nullopt : std::optional(reply.text()));
+  return texts;
 }
+
+void LeaseMutex::write(const Commands& commands) const { state_->redis.write(state_->lease.value(), commands).value(); }
 
 std::uint64_t LeaseMutex::fencing_token(const std::string& name) const {
   return redlease::to_integer(state_->lease.value().fencing_token(name));

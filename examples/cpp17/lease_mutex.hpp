@@ -3,12 +3,15 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 // Threads may share one LeaseMutex, as they share a std::mutex. It is not recursive.
 class LeaseMutex {
  public:
+  using Commands = std::vector<std::vector<std::string>>;
+
   explicit LeaseMutex(const std::string& name, std::chrono::milliseconds ttl = std::chrono::seconds(30));
   // Locks all these names together, without a risk of deadlock. They may come in any order, and may repeat.
   explicit LeaseMutex(const std::vector<std::string>& names, std::chrono::milliseconds ttl = std::chrono::seconds(30));
@@ -22,9 +25,12 @@ class LeaseMutex {
   // a lease that has waiters is never free. Give one LeaseMutex both names instead. To try once, wait for 0 ms.
   bool try_lock() = delete;
 
-  // Only the thread that has locked may call these. The first two throw std::system_error if the lease was lost.
+  // Only the thread that has locked may call these. The first three throw std::system_error if the lease was lost, and
+  // read() and write() also for the other errors of redlease::Client::read and write. read() takes no command whose
+  // reply is an array.
   void ensure_held() const;
-  [[nodiscard]] std::vector<std::string> if_held(const std::vector<std::vector<std::string>>& commands) const;
+  std::vector<std::optional<std::string>> read(const Commands& commands) const;
+  void write(const Commands& commands) const;
   std::uint64_t fencing_token(const std::string& name) const;
 
  private:

@@ -10,7 +10,6 @@
 #include <thread>
 #include <vector>
 
-#include "data_connection.hpp"
 #include "example.hpp"
 
 using namespace std::chrono_literals;
@@ -24,6 +23,11 @@ bool throws(const auto& function) {
     return true;
   }
   return false;
+}
+
+// Runs a command under a lease that no mutex of this test has.
+redlease::CommandReply run(const redlease::Client& redis, const redlease::Commands& command) {
+  return redis.write(redis.acquire("lock:test", {.wait = 1min}), command).value().at(0);
 }
 
 bool another_thread_can_lock(LeaseMutex& mutex) {
@@ -48,14 +52,13 @@ void check_longest_wait(const redlease::Client& redis) {
 }
 
 // Each thread stands for a process, and has mutexes of its own.
-void check_transfers(DataConnection& data) {
+void check_transfers(const redlease::Client& redis) {
   const auto transfer = [](const std::string& from, const std::string& to) {
-    DataConnection own{server_url()};
     for (int i = 0; i < 50; ++i) {
       LeaseMutex accounts{{"lock:" + from, "lock:" + to}};
       const std::scoped_lock lock{accounts};
-      const int count = std::stoi(own.send({"GET", "transfers"}).value_or("0"));
-      own.send(accounts.if_held({{"SET", "transfers", std::to_string(count + 1)}}));
+      const int count = std::stoi(accounts.read({{"GET", "transfers"}})[0].value_or("0"));
+      accounts.write({{"SET", "transfers", std::to_string(count + 1)}});
     }
   };
   std::vector<std::jthread> threads;
@@ -65,28 +68,27 @@ void check_transfers(DataConnection& data) {
     threads.emplace_back(transfer, "a", "a");
   }
   threads.clear();
-  expect(data.send({"GET", "transfers"}) == "300", "transfers in both directions neither deadlock nor overlap");
+  expect(run(redis, {{"GET", "transfers"}}) == "300", "transfers in both directions neither deadlock nor overlap");
 }
 
 }  // namespace
 
 int main() {
   const redlease::Client redis{server_url()};
-  DataConnection data{server_url()};
   LeaseMutex mutex{"lock:x", 6s};
   LeaseMutex rival{"lock:x"};
 
   std::unique_lock lock{mutex};
   const auto first_fence = mutex.fencing_token("lock:x");
   expect(!rival.try_lock_for(0ms) && !rival.try_lock_for(20ms), "a held lease is busy");
-  data.send(mutex.if_held({{"SET", "x", "in time"}}));
+  mutex.write({{"SET", "x", "in time"}});
 
-  data.send({"DEL", "lock:x"});
+  run(redis, {{"DEL", "lock:x"}});
   expect(!another_thread_can_lock(mutex), "threads still exclude each other after a loss");
   std::unique_lock rival_lock{rival, 0ms};
   expect(rival_lock && rival.fencing_token("lock:x") > first_fence, "the next holder has a higher fence");
-  expect(throws([&] { data.send(mutex.if_held({{"SET", "x", "late"}})); }), "a late write is refused");
-  expect(data.send({"GET", "x"}) == "in time", "only the holder's write is stored");
+  expect(throws([&] { mutex.write({{"SET", "x", "late"}}); }), "a late write is refused");
+  expect(rival.read({{"GET", "x"}})[0] == "in time", "only the holder's write is stored");
   while (!throws([&] { mutex.ensure_held(); })) std::this_thread::sleep_for(10ms);
   lock.unlock();
   expect(!another_thread_can_lock(mutex), "unlocking after a loss leaves the next holder's lease alone");
@@ -96,13 +98,13 @@ int main() {
   rival_lock.unlock();
   expect(waiter.get(), "a waiter gets the lease");
 
-  data.send({"RPUSH", "lock:x", "not a lease"});
+  run(redis, {{"RPUSH", "lock:x", "not a lease"}});
   expect(throws([&] { mutex.lock(); }) && throws([&] { mutex.try_lock_for(0ms); }),
          "a failure is not reported as busy");
-  data.send({"DEL", "lock:x"});
+  run(redis, {{"DEL", "lock:x"}});
   expect(another_thread_can_lock(mutex), "a failure leaves the mutex unlocked");
 
   check_longest_wait<std::chrono::milliseconds>(redis);
   check_longest_wait<std::chrono::hours>(redis);
-  check_transfers(data);
+  check_transfers(redis);
 }

@@ -3,14 +3,14 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 #include <iostream>
 #include <mutex>
+#include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
 #include <thread>
-
-#include "data_connection.hpp"
 
 using namespace std::chrono_literals;
 
@@ -19,43 +19,42 @@ namespace {
 volatile std::sig_atomic_t stopping = 0;
 std::timed_mutex working;  // locked while do_next_job() runs
 
-// This is a script so that no producer can add a job between the check and the removal.
-constexpr const char* remove_idle_customer =
-    "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('SREM', KEYS[2], ARGV[1]) end";
-
 std::string work(const std::string& job) {
   if (!job.starts_with("invoice-")) throw std::invalid_argument("unknown kind of job");
   std::this_thread::sleep_for(100ms);  // your work goes here
   return "receipt of " + job;
 }
 
-void do_next_job(DataConnection& data, const std::string& customer, const redlease::LeaseGuard& lease) {
+void do_next_job(const redlease::Client& redis, const std::string& customer, const redlease::LeaseGuard& lease) {
   const std::scoped_lock lock{working};
+  // The stop token ends the repeats of these calls at a loss, so that an outage is not taken for a job that hangs.
+  const auto read = [&](const redlease::Commands& all) { return redis.read(lease, all, lease.stop_token()).value(); };
+  const auto write = [&](const redlease::Commands& all) { redis.write(lease, all, lease.stop_token()).value(); };
   const std::string queue = "jobs:" + customer;
   const std::string attempts = "attempts:" + customer;
-  const auto job = data.send({"LINDEX", queue, "0"});
-  if (!job) {
-    data.send({"EVAL", remove_idle_customer, "2", queue, "customers", customer});
+  const redlease::Replies next = read({{"LINDEX", queue, 0}, {"ZSCORE", "customers", customer}});
+  if (next[0].is_nil()) {
+    // The customer stays if a producer has raised its score since the read.
+    write({{"ZINCRBY", "customers", -next[1].integer_or(0), customer}, {"ZREMRANGEBYSCORE", "customers", "-inf", 0}});
     return;
   }
+  const std::string job = next[0].text();
   const auto move_to = [&](const std::string& list, const std::string& value) {
-    const auto move =
-        redlease::if_held(lease, {{"RPUSH", list, value}, {"LREM", queue, "1", *job}, {"HDEL", attempts, *job}});
-    data.write(move, 10s);
+    write({{"RPUSH", list, value}, {"LREM", queue, 1, job}, {"HDEL", attempts, job}});
   };
-  if (data.send({"HGET", attempts, *job}) == "3") {
-    move_to("dead-letters:" + customer, *job);
-    std::cout << "gives up " << customer << ' ' << *job << std::endl;
+  if (read({{"HGET", attempts, job}})[0].integer_or(0) >= 3) {
+    move_to("dead-letters:" + customer, job);
+    std::cout << "gives up " << customer << ' ' << job << std::endl;
     return;
   }
   // The attempt is counted first, since the job may hang or crash the process.
-  data.write(redlease::if_held(lease, {{"HINCRBY", attempts, *job, "1"}}), 10s);
-  std::cout << "begins " << customer << ' ' << *job << std::endl;
+  write({{"HINCRBY", attempts, job, 1}});
+  std::cout << "begins " << customer << ' ' << job << std::endl;
   try {
-    move_to("results:" + customer, work(*job));
-    std::cout << "finished " << customer << ' ' << *job << std::endl;
+    move_to("results:" + customer, work(job));
+    std::cout << "finished " << customer << ' ' << job << std::endl;
   } catch (const std::exception& error) {
-    std::cout << "failed " << customer << ' ' << *job << ": " << error.what() << std::endl;
+    std::cout << "failed " << customer << ' ' << job << ": " << error.what() << std::endl;
     std::this_thread::sleep_for(1s);  // While this consumer keeps the lease, no other repeats the job.
   }
 }
@@ -67,13 +66,17 @@ void end_process_if_hung(redlease::LossCause) {
   std::_Exit(EXIT_FAILURE);
 }
 
-void consume(const redlease::Client& redis, DataConnection data) {
+void consume(const redlease::Client& redis) {
+  // A Client reads only under a lease, so each consumer has one with a random name, under which it picks customers.
+  std::random_device random;
+  const auto own = redis.acquire(std::format("consumer:{}-{}", random(), random()), {.ttl = 5s});
   const redlease::LeaseOptions options{.ttl = 5s, .max_hold = 10s, .on_lost = end_process_if_hung};
   while (stopping == 0) {
-    if (const auto customer = data.send({"SRANDMEMBER", "customers"})) {
-      const redlease::AcquireResult result = redis.try_acquire("customer:" + *customer, options);
+    const redlease::CommandReply customer = redis.read(own, {{"ZRANDMEMBER", "customers"}}).value().at(0);
+    if (!customer.is_nil()) {
+      const redlease::AcquireResult result = redis.try_acquire("customer:" + customer.text(), options);
       if (!result.busy()) {
-        do_next_job(data, *customer, *result);  // If the acquire has failed, *result throws.
+        do_next_job(redis, customer.text(), *result);  // If the acquire has failed, *result throws.
         continue;
       }
     }
@@ -85,16 +88,13 @@ void consume(const redlease::Client& redis, DataConnection data) {
 
 int main() try {
   std::signal(SIGTERM, [](int) { stopping = 1; });
-  // hiredis raises SIGPIPE on a closed connection. Unlike SIG_IGN, an empty handler is not passed on to child
-  // processes.
-  std::signal(SIGPIPE, [](int) {});
   const char* from_environment = std::getenv("REDLEASE_URL");
   const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
   const redlease::Client redis{url};
   while (stopping == 0) {
     try {
-      consume(redis, DataConnection{url});
-    } catch (const std::exception& error) {  // A Redis command or an acquire has failed.
+      consume(redis);
+    } catch (const std::exception& error) {  // A read, a write or an acquire has failed.
       std::cerr << error.what() << '\n';
       std::this_thread::sleep_for(1s);
     }

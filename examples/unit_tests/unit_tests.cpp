@@ -7,6 +7,7 @@
 #include <redlease/redlease.hpp>
 #include <redlease/testing/manual_clock.hpp>
 #include <string>
+#include <vector>
 
 using namespace std::chrono_literals;
 
@@ -20,31 +21,35 @@ static int send_letters(const redlease::Client& redis, int letters, const std::f
   return sent;
 }
 
-// The second function under test. In production, `Store` wraps your Redis client.
-template <class Store>
-static void withdraw(const redlease::Client& redis, Store& store, const std::string& account, int amount) {
-  const auto lease = redis.acquire("lock:" + account);
-  const int balance = std::stoi(store.get(account));
-  store.write(redlease::if_held(lease, {{"SET", account, std::to_string(balance - amount)}}));
+// The second function under test.
+static redlease::Result<redlease::Replies> withdraw(const redlease::Client& redis, const std::string& key, int amount) {
+  return redis.update("lock:" + key, {{"GET", key}}, [&](const redlease::Replies& old) -> redlease::Commands {
+    return {{"SET", key, old[0].integer() - amount}};
+  });
 }
-
-struct FakeStore {
-  std::string get(const std::string& key) {
-    const std::string value = values.at(key);
-    after_read();
-    return value;
-  }
-  void write(const redlease::GuardedCommand& guarded) {
-    for (const auto& words : guarded.commands()) values[words.at(1)] = words.at(2);  // Each command here is a SET.
-  }
-
-  std::map<std::string, std::string> values{{"account:7", "100"}};
-  std::function<void()> after_read = [] {};
-};
 
 static void check(bool holds, const char* what) {
   std::cout << (holds ? "ok      " : "FAILED  ") << what << '\n';
   if (!holds) std::exit(EXIT_FAILURE);
+}
+
+static void check_withdrawals() {
+  std::map<std::string, std::string> values{{"account:7", "100"}};
+  std::function<void()> during_read = [] {};
+  const auto store = [&](const std::vector<std::string>& words) -> redlease::CommandReply {
+    if (words.at(0) == "SET") {
+      values[words.at(1)] = words.at(2);
+      return "OK";
+    }
+    during_read();
+    return values.at(words.at(1));
+  };
+  const redlease::Client redis{"memory:", {.store = store}};
+
+  check(withdraw(redis, "account:7", 5).has_value() && values["account:7"] == "95", "the holder's write is stored");
+  during_read = [&] { redis.break_lease("lock:account:7").value(); };
+  check(withdraw(redis, "account:7", 5).error().code == redlease::Errc::lost, "a late write is refused");
+  check(values["account:7"] == "95", "it changes nothing");
 }
 
 int main() {
@@ -64,14 +69,5 @@ int main() {
   check(send_letters(redis, 3, pause_at_second) == 2, "no letter is sent after the lease was lost");
   check(send_letters(other_process, 3, [](int) {}) == 3, "another process can go on");
 
-  FakeStore store;
-  withdraw(redis, store, "account:7", 5);
-  check(store.values["account:7"] == "95", "the holder's write is stored");
-  store.after_read = [&] { (void)other_process.break_lease("lock:account:7"); };
-  try {
-    withdraw(redis, store, "account:7", 5);
-    check(false, "a late write is refused");
-  } catch (const redlease::LeaseLost&) {
-    check(store.values["account:7"] == "95", "a late write is refused");
-  }
+  check_withdrawals();
 }

@@ -11,8 +11,8 @@ include(GoogleTest)
 gtest_discover_tests(invoices_test)
 
 add_executable(bank bank.cpp)
-target_link_libraries(bank PRIVATE redlease::redlease hiredis)
+target_link_libraries(bank PRIVATE redlease::redlease)
 
 add_executable(bank_test bank_test.cpp)
-target_link_libraries(bank_test PRIVATE redlease::redlease redlease::testing hiredis GTest::gtest_main)
+target_link_libraries(bank_test PRIVATE redlease::redlease redlease::testing GTest::gtest_main)
 gtest_discover_tests(bank_test)

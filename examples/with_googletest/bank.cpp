@@ -9,12 +9,11 @@
 int main(int argc, char** argv) try {
   if (argc != 6) throw std::invalid_argument("usage: bank URL ID FROM TO AMOUNT");
   const std::string_view digits = argv[5];
-  long long amount = 0;
+  std::int64_t amount = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), amount);
   if (error != std::errc{} || *end != '\0') throw std::invalid_argument("the amount must be a whole number below 2^63");
   const redlease::Client redis{argv[1]};
-  Data data{argv[1]};
-  const bool moved = transfer(redis, data, argv[2], argv[3], argv[4], amount);
+  const bool moved = transfer(redis, argv[2], argv[3], argv[4], amount);
   std::cout << (moved ? "transferred\n" : "not enough money\n");
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
