@@ -88,8 +88,8 @@ int main(int argc, char** argv) try {
   if (argc != 3) throw std::invalid_argument("usage: cache_fill NAME THREADS, or cache_fill NAME invalidate");
   const Keys keys{argv[1]};
   const std::string action = argv[2];
-  const char* from_environment = std::getenv("REDLEASE_URL");
-  const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
+  const char* url = std::getenv("REDLEASE_URL");
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   const redlease::Client redis{url};
   if (action == "invalidate") {
     invalidate(redis, keys);

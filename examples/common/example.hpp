@@ -12,7 +12,9 @@
 
 inline std::string server_url() {
   const char* url = std::getenv("REDLEASE_URL");
-  return url != nullptr ? url : "redis://127.0.0.1:6379";
+  if (url != nullptr) return url;
+  std::println(stderr, "REDLEASE_URL is not set. examples/common/with_server runs a program with a server of its own.");
+  std::exit(1);
 }
 
 inline void expect(bool truth, const char* what) {

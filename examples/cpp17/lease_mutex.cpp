@@ -6,13 +6,15 @@
 #include <mutex>
 #include <optional>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <utility>
 
 namespace {
 
 const redlease::Client& shared_client() {
   static const char* const url = std::getenv("REDLEASE_URL");
-  static const redlease::Client client{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  static const redlease::Client client{url};
   return client;
 }
 

@@ -9,6 +9,7 @@
 #include <exception>
 #include <iostream>
 #include <redlease/boost_asio.hpp>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -94,8 +95,9 @@ asio::awaitable<void> accept_all(const Service& service, tcp::acceptor& acceptor
 
 int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  redlease::Client redis{url};
   asio::io_context io;
   const Service service{{redis, io}, redlease::Millis(argc > 2 ? std::stoi(argv[2]) : 500)};
 

@@ -8,6 +8,7 @@
 #include <iostream>
 #include <mutex>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <stop_token>
 #include <thread>
 
@@ -56,7 +57,8 @@ std::stop_token stop_on_signal() {
 int main() try {
   const std::stop_token shutdown = stop_on_signal();
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   const redlease::LeaseOptions options{
       .ttl = 5s, .progress_timeout = 10s, .stop_before = 1s, .on_lost = end_process_if_hung};
   redlease::run_as_leader(redis, "leader:billing", options, shutdown, lead);

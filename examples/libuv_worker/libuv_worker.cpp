@@ -134,8 +134,9 @@ void close_handle(uv_handle_t* handle, void*) { uv_close(handle, nullptr); }
 
 int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  redlease::Client redis{url};
   uv_loop_t loop{};
   check(uv_loop_init(&loop));
   Mailbox mailbox{&loop};

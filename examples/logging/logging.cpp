@@ -6,6 +6,7 @@
 #include <exception>
 #include <memory>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <string_view>
 
 using namespace std::chrono_literals;
@@ -26,7 +27,8 @@ int main() try {
   const auto logger = std::make_shared<redlease::Logger>(write_to(spdlog::default_logger()));
   const auto metrics = std::make_shared<redlease::Metrics>();
   const char* url = std::getenv("REDLEASE_URL");
-  const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {metrics, logger}}};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  const redlease::Client redis{url, {.observer = {metrics, logger}}};
 
   const redlease::AcquireResult result = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
   if (result.busy()) {

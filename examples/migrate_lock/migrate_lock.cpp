@@ -28,7 +28,8 @@ void add_one(const char* path) {
 int main(int argc, char** argv) try {
   const char* path = argc > 1 ? argv[1] : "balance";
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   std::minstd_rand random{std::random_device{}()};
   std::uniform_int_distribution<int> milliseconds{5, 20};
   for (int added = 0; added < 20;) {

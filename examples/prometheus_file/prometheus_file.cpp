@@ -14,7 +14,8 @@ namespace {
 
 void work(const std::shared_ptr<redlease::Metrics>& metrics) {
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = metrics}};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url, {.observer = metrics}};
   const auto lease = redis.acquire("report:monthly", {.ttl = 30s, .wait = 5s});
   lease.ensure_held();
   std::cout << "report written, fence " << lease.fencing_token() << '\n';

@@ -18,7 +18,8 @@ static std::string ask_for_price() {
 
 int main() try {
   const char* url = std::getenv("REDLEASE_URL");
-  const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  const redlease::Client redis{url};
   const bool published = publish_price(redis, "tea", ask_for_price);
   std::cout << (published ? "Published.\n" : "Skipped: another process is publishing the price.\n");
   return EXIT_SUCCESS;

@@ -88,8 +88,8 @@ void consume(const redlease::Client& redis) {
 
 int main() try {
   std::signal(SIGTERM, [](int) { stopping = 1; });
-  const char* from_environment = std::getenv("REDLEASE_URL");
-  const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
+  const char* url = std::getenv("REDLEASE_URL");
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   const redlease::Client redis{url};
   while (stopping == 0) {
     try {

@@ -5,6 +5,7 @@
 #include <exception>
 #include <iostream>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <string>
 
 using namespace std::chrono_literals;
@@ -23,7 +24,8 @@ void for_each_item(const char* action, const auto& lease) {
 
 int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   if (argc > 1 && std::string(argv[1]) == "write") {
     const auto writer = redis.acquire("catalog", {.wait = 1min});
     for_each_item("writes", writer);

@@ -1,11 +1,13 @@
 #include <chrono>
 #include <iostream>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 
 using namespace std::chrono_literals;
 
 int main(int argc, char** argv) try {
-  redlease::Client redis{argc > 1 ? argv[1] : "redis://127.0.0.1:6379"};
+  if (argc != 2) throw std::invalid_argument("usage: report URL");
+  redlease::Client redis{argv[1]};
   // Waits for the lease, at most 5 s. Renews it in the background, and releases it at the end of the block.
   const auto lease = redis.acquire("lock:report:monthly", {.ttl = 30s, .wait = 5s});
   for (int page = 1; page <= 3; ++page) {

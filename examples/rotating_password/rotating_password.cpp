@@ -19,7 +19,8 @@ int main(int argc, char** argv) try {
     return redlease::Credentials{.user = "app", .password = token, .valid_for = 15min};
   };
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.credentials = read_token}};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url, {.credentials = read_token}};
 
   const auto lease = redis.acquire("export", {.ttl = 4s, .wait = 10s});
   for (int page = 1; page <= 6; ++page) {

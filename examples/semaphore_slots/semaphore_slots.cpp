@@ -4,13 +4,15 @@
 #include <exception>
 #include <iostream>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <string>
 
 using namespace std::chrono_literals;
 
 int main() try {
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   const auto permit = redis.acquire(redlease::semaphore("gpu", {.limit = 2}), {.wait = 1min});
   const redlease::SemaphoreGuard::Slot gpu = permit.slot().value();
   for (std::string frame; std::getline(std::cin, frame);) {

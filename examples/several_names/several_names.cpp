@@ -106,7 +106,8 @@ int main(int argc, char** argv) try {
   const std::unique_ptr<PGconn, decltype(&PQfinish)> db{PQconnectdb(""), PQfinish};
   if (PQstatus(db.get()) != CONNECTION_OK) throw std::runtime_error(PQerrorMessage(db.get()));
   const char* url = std::getenv("REDLEASE_URL");
-  const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  const redlease::Client redis{url};
 
   for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words{line};

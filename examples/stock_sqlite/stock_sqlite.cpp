@@ -57,7 +57,8 @@ int main(int argc, char** argv) try {
   run(opened, "INSERT OR IGNORE INTO stock VALUES (42, 10, 0)");
 
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   const auto lease = redis.acquire("lock:stock:42", {.ttl = 5s, .wait = 20s, .max_hold = 10min});
   const bool corrected = correct_stock(opened, lease.fencing_token());
   std::cout << (corrected ? "corrected" : "refused: somebody else has counted since") << '\n';

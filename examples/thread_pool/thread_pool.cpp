@@ -47,7 +47,8 @@ void work(redlease::Client& redis, const std::filesystem::path& folder, std::ato
 int main(int argc, char** argv) try {
   const std::filesystem::path folder = argc > 1 ? argv[1] : ".";
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   std::atomic<int> next{0};
   std::atomic<int> made{0};
   std::vector<std::future<void>> pool;

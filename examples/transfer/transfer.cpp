@@ -14,8 +14,8 @@ int main(int argc, char** argv) try {
   if (argc != 3) throw std::invalid_argument("usage: transfer FROM TO");
   const std::string from = argv[1], to = argv[2];
   if (from == to) throw std::invalid_argument("the two accounts must differ");
-  const char* from_environment = std::getenv("REDLEASE_URL");
-  const std::string url = from_environment != nullptr ? from_environment : "redis://127.0.0.1:6379";
+  const char* url = std::getenv("REDLEASE_URL");
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   const redlease::Client redis{url};
 
   const auto both = redis.acquire(redlease::multi_lease("lock:" + from, "lock:" + to), {.wait = 1min});

@@ -6,6 +6,7 @@
 #include <exception>
 #include <iostream>
 #include <redlease/redlease.hpp>
+#include <stdexcept>
 #include <string>
 
 using namespace std::chrono_literals;
@@ -43,7 +44,8 @@ class Cache {
 
 int main() try {
   const char* url = std::getenv("REDLEASE_URL");
-  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
+  redlease::Client redis{url};
   Cache cache{redis};
   for (std::string request; std::getline(std::cin, request);) cache.refresh();  // each line is a request
   return EXIT_SUCCESS;
