@@ -21,7 +21,8 @@ class GuardedCommandBuilder;
 }
 
 /// The `EVAL` command that if_held() has built, as a range of its words. Send it with your own Redis client. It owns
-/// its words, and its const members are thread-safe. It contains the owner tokens, so do not log it.
+/// its words, and its const members are thread-safe. It contains the owner tokens, so do not log its words.
+/// std::format shows only the names of its commands. So does fmt, if you include it before redlease.
 class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
  public:
   /// An iterator over the words.
@@ -34,8 +35,8 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
   /// The script's text, for a client that takes script, keys and arguments separately, as cluster clients do. It is the
   /// same for every command, so you may load it once and use `EVALSHA`.
   const std::string& script() const noexcept { return words_[1]; }
-  /// The script's keys: those of the leases, unless they are in `memory:`, those of the commands, and two helper
-  /// keys. The span lives as long as this object.
+  /// The script's keys: those of the leases, unless they are in `memory:`, those of the commands, and that of the
+  /// write's record. The span lives as long as this object.
   std::span<const std::string> keys() const noexcept { return std::span(words_).subspan(first_key, key_count_); }
   /// The script's arguments. The span lives as long as this object.
   std::span<const std::string> arguments() const noexcept { return std::span(words_).subspan(first_key + key_count_); }
@@ -54,37 +55,36 @@ class [[nodiscard]] [[gnu::warn_unused]] GuardedCommand {
   std::size_t first_command_;  // how many of the arguments come before the commands
 };
 
-/// Builds one command that runs `commands` at the server only if all leases of the guard are still held there. It sends
-/// nothing. Send the result to the leases' server and database with your own Redis client:
+/// Builds one command that does what Client::write does, for a program that must send it with a Redis client of its
+/// own. It sends nothing. Send the result to the leases' server and database:
 ///
 ///     const auto write = if_held(lease, {{"HSET", "account:42", "balance", "95"}, {"RPUSH", "log", "paid 5"}});
 ///     data.command(write.begin(), write.end());  // redis-plus-plus
 ///
 /// The reply is the array of the commands' replies. If a lease is not held there, the reply is an error that begins
-/// with `LEASELOST`, and that attempt has written nothing. If the commands do run, nobody else has held the names since
+/// with `LEASELOST`, and no attempt has written anything. If the commands do run, nobody else has held the names since
 /// their grant; "Guarded writes" in docs/guarantees.md gives the exceptions.
 ///
-/// The commands run at most once, however often the result is sent. So if it gets no reply, send it again until it gets
-/// one. If an earlier attempt has run them, the reply is an error that begins with `ALREADYDONE`, even after the lease
-/// has ended, unless a later holder has written since. To run the commands again, call this function again. "Guarded
-/// writes" in docs/protecting-data.md lists all replies, and docs/acl.md the permissions that your client needs.
+/// The commands run at most once, however often the result is sent, and a repeat gets the same reply. So if it gets no
+/// reply, send it again. It must arrive within one ttl of this call, but has at least 30 s and at most 10 minutes, and
+/// gets the error `TOOOLD` afterwards. To run the commands again, call this function again. docs/if-held.md lists all
+/// replies, and docs/acl.md the permissions that your client needs.
 ///
 /// If a command is unknown or has the wrong number of words, none runs. From Redis 7 on, that holds for a forbidden
 /// command too. If a command fails while it runs, the reply is its error, with its position. Those before it have run,
-/// and the rest have not. An integer from 2^53 on, or down from -2^53, is returned as text if it is the reply of
-/// `INCR`, `HINCRBY` or the like. Any other such integer is replaced by an error that begins with `INEXACT`.
+/// and the rest have not.
 ///
-/// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. A command's key is taken to be its
-/// second word, unless Redis or Valkey has it elsewhere, as in `DEL`, `MSET`, `RENAME` and `ZUNIONSTORE`.
+/// Words may contain any bytes. Your keys do not get ClientOptions::key_prefix. The key of a command that redlease does
+/// not know, as of most modules, is taken to be its second word.
 ///
 /// With the URL `memory:`, this function itself checks that the leases are still held, and the result runs its commands
 /// at any server without checking the leases again. That is meant for unit tests.
 ///
 /// Throws LeaseLost unless the guard is held(), and if `memory:` no longer has one of its leases. Throws
 /// std::invalid_argument for a quorum, a semaphore or a reader, for a command with no words or more than 7,990, for a
-/// common command with too few words or half a pair, for a command at one of the lease's own keys, and for keys
-/// in different slots of a cluster. Throws std::system_error if the kernel gives no randomness. It may be called
-/// whenever the guard's const members may.
+/// known command with too few words or half a pair, for one that scripts may not run, for one at the lease's own keys,
+/// and for keys in different slots of a cluster. Throws std::system_error if the kernel gives no randomness. It may be
+/// called whenever the guard's const members may.
 REDLEASE_EXPORT GuardedCommand if_held(const Guard&, const std::vector<std::vector<std::string>>& commands);
 /// Builds one command that runs `commands` at the server only if this Lease is still held there. Its reply and its
 /// exceptions are those of the overload for a guard.

@@ -103,7 +103,7 @@ TEST_F(FarUpdate, OnlyAWriteCanBeUnknown) {
     return add_one_to_count(old);
   };
   EXPECT_EQ(code_of(client.update("lock", {{"GET", "count"}}, decide, {.wait = 5s})), Errc::unknown_outcome);
-  EXPECT_EQ(events->kinds().at(0), "write_unknown");
+  EXPECT_EQ(events->kinds(), (std::vector<std::string>{"write_unknown", "lost", "release_failed"}));
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ class GuardedCall {
   Next on_not_done(Error);
   Error server_says(Errc, const GuardedReply&) const;
   Error unknown(Error cause) const;
-  void report(const Error&) const noexcept;
+  void report(Error, bool was_stopped) const noexcept;
 
   Core& core_;
   const std::string_view call_;

@@ -77,7 +77,8 @@ Task<Unit> GuardedCall::run(const std::stop_token& stop) {
   for (;;) {
     // A write in doubt is repeated even without the lease, since only the server can say what became of it.
     if (!is_in_doubt_ && !ran_ && leases_->is_lost()) {
-      const std::string reason = error_.code ? "it has ended while " + error_.detail : "it has ended meanwhile";
+      std::string reason = "it has ended during this call";
+      if (error_.code) reason += ". The last attempt failed: " + error_.detail;
       error_ = lost_for_good(no_longer_held(key_.str(), core_.server, reason));
       break;
     }
@@ -93,7 +94,7 @@ Task<Unit> GuardedCall::run(const std::stop_token& stop) {
     const Cancellation whole_call{give_up_at_, stop};
     co_await loop.sleep_until(loop.cached_now() + loop.jittered(backoff.next()), whole_call);
     if (stop.stop_requested() && error_.code != Errc::cancelled)
-      error_ = {Errc::cancelled, "a stop was requested after " + error_.detail};
+      error_ = {Errc::cancelled, "a stop was requested. The last attempt failed: " + error_.detail};
     if (loop.expired(whole_call) || (!is_in_doubt_ && !ran_ && leases_->may_have_expired())) break;
   }
   co_return Unit{};
@@ -198,6 +199,7 @@ Result<Replies> GuardedCall::finish() {
   if (loss_) leases_->on_not_held(*loss_);
   if (ran_ && ran_->has_value()) return *std::move(ran_);
 
+  const bool was_stopped = error_.code == Errc::cancelled;
   Error error = std::move(error_);
   if (ran_) {
     // If a failover has undone the write, the repeat in doubt could do it again after a later read.
@@ -209,7 +211,7 @@ Result<Replies> GuardedCall::finish() {
     error.detail = with_sentence(std::move(error.detail), "The write was not done");
   }
   error = named(call_, key_.str(), std::move(error));
-  if (is_write_) report(error);
+  if (is_write_) report(error, was_stopped);
   return error;
 }
 
@@ -218,9 +220,12 @@ Error GuardedCall::abort(std::string_view why) const {
   return named(call_, key_.str(), is_write_ && leases_ ? unknown(std::move(error)) : std::move(error));
 }
 
-void GuardedCall::report(const Error& error) const noexcept {
+// The observers must not blame the server for what a stop request has caused.
+void GuardedCall::report(Error error, bool was_stopped) const noexcept {
   if (!core_.observer) return;
-  Event event{.kind = event_for(error),
+  const Event::Kind kind = event_for(error);
+  if (was_stopped) error.code = Errc::cancelled;
+  Event event{.kind = kind,
               .key = key_.str(),
               .holder = core_.holder.get(),
               .elapsed = core_.reported_at() - begun_,

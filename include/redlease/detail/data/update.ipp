@@ -168,6 +168,9 @@ Result<Replies> Client::write_and_release(const Guard& guard, const Commands& wr
   GuardRelease release(first, ReleasedBy::call);
   core.run([&](Backend& backend) { return write_then_release(backend.loop(), write, release, stop); });
   Result<Replies> result = as_result_of_update(write.finish());
+  if (!result.has_value() && result.error().code == Errc::unknown_outcome) {
+    for (GuardRelease::Pending& each : release.pending) each.name->lease.on_unknown_write(each.releasing);
+  }
   (void)release.end();
   end.call_missed_on_lost();
   return result;

@@ -117,6 +117,8 @@ struct LeaseState {
   std::optional<Releasing> begin_release(ReleasedBy) noexcept;
   Task<Released> send_release(Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
+  // Call this before the third step if the outcome of a write in front of the release is unknown.
+  void on_unknown_write(Releasing&) noexcept;
   // Carries out the second and the third step on this thread.
   ReleaseOutcome await_release(Releasing&, ReleasedBy) noexcept;
 

@@ -231,6 +231,12 @@ Task<Released> LeaseState::send_release(Releasing& releasing) const {
   return backend.release(releasing.request, releasing.cancellation);
 }
 
+void LeaseState::on_unknown_write(Releasing& releasing) noexcept {
+  if (std::exchange(releasing.too_late, true)) return;
+  cause = LossCause::unknown_write;
+  report_loss(releasing.begun);
+}
+
 // Leaves the token to the background, because the release has failed or an acquire in doubt may still store it again.
 void LeaseState::withdraw_after(const Releasing& releasing) {
   std::optional<Millis> release_hold = releasing.request.min_hold;
