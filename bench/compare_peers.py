@@ -4,15 +4,12 @@ The results go into docs/performance.md and docs/images/peers.svg, but only if a
 """
 import argparse
 import math
-import socket
-import subprocess
-import sys
-import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import mean, median, quantiles
 
+from drivers import in_rotation, read_line, start_delay, start_driver, start_server
 from page import LowerBound, draw_rows, duration, number, replace_section, table
 
 CLIENTS = 4
@@ -24,34 +21,6 @@ THREADS = 16, 64
 THREADS_NS = 500_000_000
 # A selection of the drivers, by their short names in main().
 WITH_THREADS = "fenced", "unfenced", "unawaited", "try_lock"
-
-
-def start(stack, command, **options):
-    process = stack.enter_context(subprocess.Popen(command, text=True, **options))
-    stack.callback(process.kill)
-    return process
-
-
-def start_server(stack):
-    """Returns the port of a new server that has the token for peer_floor."""
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = str(probe.getsockname()[1])
-    folder = stack.enter_context(tempfile.TemporaryDirectory())
-    server = start(stack, ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", ""],
-                   cwd=folder, stdout=subprocess.PIPE)
-    if not any("Ready to accept connections" in line for line in server.stdout):
-        raise SystemExit(f"redis-server did not start on port {port}")
-    subprocess.check_output(["redis-cli", "-p", port, "LPUSH", "token", "1"])
-    return port
-
-
-def start_delay(stack, program, port):
-    """Returns the port of a proxy through which the server is 1 ms away."""
-    return read_line(start(stack, [program, port], stdin=subprocess.PIPE, stdout=subprocess.PIPE)).strip()
-
-
-def read_line(driver):
-    return driver.stdout.readline() or sys.exit(f"{driver.args[0]} ended early")
 
 
 def ask(drivers, request):
@@ -102,7 +71,7 @@ class Turns:
 
 class Library:
     def __init__(self, stack, command):
-        self.drivers = [start(stack, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) for _ in range(CLIENTS)]
+        self.drivers = [start_driver(stack, command) for _ in range(CLIENTS)]
         for driver in self.drivers:
             self.name = read_line(driver).strip()
             for _ in range(5):  # for JIT compilers
@@ -136,13 +105,6 @@ class Library:
             if grant < release:
                 raise SystemExit(f"{self.name}: two clients held the lock at once")
         self.turns[longest_pause].add_round(clients, end / 1e9)
-
-
-def in_rotation(libraries, rounds):
-    """Yields each library once in every round, so that a slow moment of the machine does not fall on one of them alone."""
-    for index in range(rounds):
-        first = index % len(libraries)
-        yield from libraries[first:] + libraries[:first]
 
 
 class Comparison:

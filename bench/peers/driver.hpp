@@ -57,6 +57,25 @@ inline Numbers count_cycles(std::size_t threads, std::int64_t end, const std::fu
   return {completed.load()};
 }
 
+// The arguments of the line `updates`.
+struct Updates {
+  explicit Updates(std::istream& words) { words >> threads >> accounts >> end; }
+
+  // Carries out the line. `add_one` gets the number of its thread and the key of its account.
+  Numbers count(const std::string& key, const std::function<void(std::size_t, const std::string&)>& add_one) const {
+    std::vector<std::atomic<std::int64_t>> done(accounts);
+    count_cycles(threads, end, [&](std::size_t thread) {
+      add_one(thread, key + ":account:" + std::to_string(thread % accounts));
+      ++done[thread % accounts];
+    });
+    return {done.begin(), done.end()};
+  }
+
+  std::size_t threads{0};
+  std::size_t accounts{0};
+  std::int64_t end{0};
+};
+
 // Carries out the line `turns`, whose arguments are in `words`.
 inline Numbers take_turns(std::istream& words, const std::function<void()>& acquire,
                           const std::function<void()>& release) {

@@ -70,8 +70,20 @@ void run(Way way, const std::string& port, const std::string& key, std::chrono::
   const auto turns = [&](std::istream& words) {
     return bench::take_turns(words, [&] { acquire(key); }, [&] { mutex->unlock(); });
   };
+  const auto updates = [&](std::istream& words) {
+    const bench::Updates line(words);
+    while (redis_of_thread.size() < line.threads) redis_of_thread.push_back(connect());
+    return line.count(key, [&](std::size_t thread, const std::string& account) {
+      const auto& client = redis_of_thread[thread];
+      sw::redis::RedMutex own(client, account + ":lock", /*auto_extend_err_callback=*/nullptr, options, watcher);
+      take(own, way);
+      const auto old = client->hget(account, "balance");
+      client->hset(account, "balance", std::to_string((old ? std::stoll(*old) : 0) + 1));
+      own.unlock();
+    });
+  };
   bench::drive(name_and_version() + (way == Way::plain_lock ? ", plain `lock()`" : ", `try_lock()` first"),
-               {{"cycles", cycles}, {"threads", threads}, {"turns", turns}});
+               {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"updates", updates}});
 }
 
 }  // namespace

@@ -134,6 +134,17 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
     const auto acquire = [&] { lease.emplace(client, key, waiting); };
     return bench::take_turns(words, acquire, [&] { lease.reset(); });
   };
+  const auto updates = [&](std::istream& words) {
+    const bench::Updates line(words);
+    redlease::LeaseOptions own = options;
+    if (line.accounts < line.threads) own.wait = redlease::forever;
+    return line.count(key.str(), [&](std::size_t, const std::string& account) {
+      const auto add_one = [&](const redlease::Replies& old) -> redlease::Commands {
+        return {{"HSET", account, "balance", old[0].integer_or(0) + 1}};
+      };
+      client.update(account + ":lock", {{"HGET", account, "balance"}}, add_one, own).value();
+    });
+  };
   const auto contend = [&](std::istream& words) -> bench::Numbers {
     unsigned seed = 0;
     std::string file;
@@ -145,7 +156,8 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
   std::string name = "redlease " + version;
   if (!options.fenced) name += ", no fence";
   if (!options.await_release) name += ", `await_release = false`";
-  bench::drive(name, {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"contend", contend}});
+  bench::drive(
+      name, {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"updates", updates}, {"contend", contend}});
 }
 
 }  // namespace
