@@ -43,6 +43,20 @@ void renew_lease(const redlease::Client& client, int count) {
   for (int i = 0; i < count; ++i) bench::require(lease.renew() == redlease::RenewOutcome::renewed, "a renewal failed");
 }
 
+void write_under_guard(const redlease::Client& client, int count) {
+  const redlease::LeaseGuard guard(client, "order:42", patient);
+  for (int i = 0; i < count; ++i) client.write(guard, {{"HSET", "account:42", "balance", i}}).value();
+}
+
+void update_balance(const redlease::Client& client, int count) {
+  const auto add_one = [](const redlease::Replies& old) -> redlease::Commands {
+    return {{"HSET", "account:42", "balance", old[0].integer_or(0) + 1}};
+  };
+  for (int i = 0; i < count; ++i) {
+    client.update("order:42", {{"HGET", "account:42", "balance"}}, add_one, patient).value();
+  }
+}
+
 // Two threads take turns. Each holds the lease for long enough that the other has joined the queue by then, so that
 // each release is a hand-over. They use the default ttl, since a longer one costs each waiter one more request.
 void hand_over(const redlease::Client& client, int count) {
@@ -74,6 +88,10 @@ int main(int argc, char** argv) {
     try_held_lease(client, count);
   } else if (kind == "renewal") {
     renew_lease(client, count);
+  } else if (kind == "write") {
+    write_under_guard(client, count);
+  } else if (kind == "update") {
+    update_balance(client, count);
   } else if (kind == "hand-over") {
     hand_over(client, count);
   } else if (kind.starts_with("semaphore:")) {
