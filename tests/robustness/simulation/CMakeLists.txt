@@ -2,8 +2,8 @@ if(NOT TARGET redlease_sim_server)  # tests/framework/sim/CMakeLists.txt says wh
   return()
 endif()
 add_executable(simulate history.cpp main.cpp world.cpp
-  call.cpp checker.cpp formats.cpp ledger.cpp write_check.cpp
-  convoy.cpp counter_update.cpp exclusive.cpp kinds.cpp process.cpp value_update.cpp worker.cpp
+  call.cpp checker.cpp data_check.cpp formats.cpp ledger.cpp write_check.cpp
+  convoy.cpp counter_update.cpp data_calls.cpp exclusive.cpp kinds.cpp process.cpp value_update.cpp worker.cpp
   fault.cpp server_faults.cpp topology_faults.cpp
   connection_experiments.cpp crowd.cpp experiment.cpp lease_experiments.cpp load_experiments.cpp
   quorum_experiments.cpp)

@@ -213,6 +213,7 @@ void Checker::on_changes(Node& node, const Changes& changes) {
 }
 
 void Checker::on_data_loss(const Node& node) {
+  rollback.of_shard(servers_.shard_with(node)).extend({});
   if (!scenario_.is(Topology::quorum)) return exclusion.of_shard(servers_.shard_with(node)).extend({});
   for (const auto& [name, key] : keys_) {
     if (key.ledger.depends_on(node, scenario_.majority())) exclusion.of_name(name).extend({});
@@ -262,7 +263,7 @@ void Checker::check_leftovers() const {
       const auto lease = keys_.find(name_of(name));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
-      if (name.ends_with(detail::writes_suffix)) continue;  // it outlasts the lease, as `meta` does
+      if (name.ends_with(detail::write_suffix)) continue;  // the record of a write outlasts its lease
       // If a server's clock is behind the arrival time of a waiter, the waiter writes its heartbeat (the key `seen`)
       // earlier than usual. The library does not remove that key, but lets it expire.
       if (name.ends_with(":seen") && max_lag_ > 0s && scenario_.is_replicated()) continue;

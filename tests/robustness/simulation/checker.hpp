@@ -72,7 +72,12 @@ class Checker {
   };
 
   Checker(const Scenario& scenario, Deployment& servers)
-      : exclusion(servers), cleanup(servers), meta(servers), scenario_(scenario), servers_(servers) {}
+      : exclusion(servers),
+        cleanup(servers),
+        meta(servers),
+        rollback(servers),
+        scenario_(scenario),
+        servers_(servers) {}
 
   void on_request(const Call& call) { keys_[call.key].users.insert(&call.machine); }
   /// Notes that a call for this name uses a fence_floor, which may put the name's fences ahead of the clocks.
@@ -108,6 +113,7 @@ class Checker {
   NameWaivers exclusion;  ///< applies while the servers may lose a lease or end it early
   NameWaivers cleanup;    ///< applies while a release may be lost, or never be sent
   NameWaivers meta;       ///< applies while a server may run a renewal, but refuse the command that extends `meta`
+  NameWaivers rollback;   ///< applies while the servers may lose writes, or bring lost ones back
   Waiver availability;    ///< applies while calls may fail, which is during a fault and the recovery from it
 
  private:

@@ -21,14 +21,14 @@ struct Attempt {
   void contend() const {
     if (worker.is_async) return contend_on_loop();
     if (options.wait == 0ms) {
-      auto result = worker.client.try_acquire<Lease>(call.key, of_lease());
+      auto result = worker.client.try_acquire<Lease>(call.key, without_guard_options(options));
       call.expect_within(options.op_timeout_or_default(), "try_acquire");
       if (!result) worker.check_refusal(call, options, result.outcome());
       if (result.busy() != nullptr) return try_again_at_expiry(*result.busy());
       return on_result(std::move(result));
     }
     const RandomStop stop(worker);
-    auto result = worker.client.try_acquire<Lease>(call.key, of_lease(), stop.token());
+    auto result = worker.client.try_acquire<Lease>(call.key, without_guard_options(options), stop.token());
     call.expect_within(acquire_limit(options), "acquire");
     stop.on_return(call);
     if (!result && !stop.is_requested()) worker.check_refusal(call, options, result.outcome());
@@ -44,7 +44,8 @@ struct Attempt {
     sleep_for(*busy.remaining + dice().up_to(2ms));
     const Call again = worker.begin(call.key);
     again.record("is tried again at its expiry");
-    Attempt{worker, again, options}.on_result(worker.client.try_acquire<Lease>(call.key, of_lease()));
+    Attempt{worker, again, options}.on_result(
+        worker.client.try_acquire<Lease>(call.key, without_guard_options(options)));
   }
 
   void contend_on_loop() const {
@@ -123,7 +124,7 @@ struct Attempt {
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
-      LeaseOptions of_adoption = of_lease();
+      LeaseOptions of_adoption = without_guard_options(options);
       of_adoption.fence_floor.reset();
       Lease adopted = worker.client.adopt(call.key, lease.token(), of_adoption);
       lease.abandon();
@@ -196,19 +197,6 @@ struct Attempt {
       return to_string(released);
     });
     call.record(fmt::format("release: {}", outcome));
-  }
-
-  // Returns the options without those that only a guard supports, since acquiring a plain Lease with them is refused.
-  // They apply later, if a guard takes the lease over.
-  LeaseOptions of_lease() const {
-    LeaseOptions plain = options;
-    plain.renew.reset();
-    plain.renew_interval.reset();
-    plain.max_hold.reset();
-    plain.progress_timeout.reset();
-    plain.stop_before = 0ms;
-    plain.await_release = true;
-    return plain;
   }
 
   void expect_fault(std::string_view what) const { worker.expect_fault(call, options, what); }

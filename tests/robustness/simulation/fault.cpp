@@ -62,7 +62,7 @@ void stall_connections(Fault& fault) {
 // Simulates what follows an outage. The kernel has backed off on the open connections, and retransmits their requests
 // only after seconds, even if the client has closed them. New connections work at once.
 //
-// Few requests are writes of a fenced value, so the fault waits a while for one of those.
+// Few requests are writes of data, so the fault waits a while for one of those.
 void retransmit_late(Fault& fault) {
   constexpr Duration max_backoff = 4s;
   Process& process = pick(fault.world.processes);

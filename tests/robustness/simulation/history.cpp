@@ -43,6 +43,8 @@ std::string readable(std::string_view word) {
       {S::shares_release_uncontended, "shares/release_uncontended"},
       {S::exclusive_adopt, "adopt"},
       {S::exclusive_touch, "touch"},
+      {S::if_held, "if_held"},
+      {S::touch_record, "touch_record"},
       {S::keep_meta, "keep_meta"},
       {S::quorum_acquire, "acquire"},
       {S::quorum_raise, "raise"},

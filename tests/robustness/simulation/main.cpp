@@ -57,6 +57,12 @@ void add(Summary& total, const Summary& run) {
   total.faults += run.faults;
   total.losses += run.losses;
   total.excused_overlaps += run.excused_overlaps;
+  total.reads += run.reads;
+  total.writes += run.writes;
+  total.async_reads += run.async_reads;
+  total.async_writes += run.async_writes;
+  total.updates += run.updates;
+  total.unknown_writes += run.unknown_writes;
 }
 
 class Campaign {
@@ -120,10 +126,21 @@ class Campaign {
       add(all, totals_[topology]);
     }
     print_row("all", all);
+    fmt::print("{} reads, {} writes, {} and {} asynchronous ones, {} updates, {} unknown outcomes\n", all.reads,
+               all.writes, all.async_reads, all.async_writes, all.updates, all.unknown_writes);
     fmt::print("{} runs failed\n", failures_);
     const bool enough = all.acquisitions >= arguments_.min_acquisitions;
     if (!enough) fmt::print("expected at least {} acquisitions\n", arguments_.min_acquisitions);
-    return failures_ == 0 && enough;
+    const bool lacks_calls =
+        expects_data_calls() && std::min({all.reads, all.writes, all.async_reads, all.async_writes, all.updates}) == 0;
+    if (lacks_calls) fmt::print("expected each kind of read, write and update to succeed at least once\n");
+    return failures_ == 0 && enough && !lacks_calls;
+  }
+
+  // A single seed, as for the repeat of a failure, need not have these calls. A quorum refuses them.
+  bool expects_data_calls() const {
+    const std::vector only_quorum{static_cast<std::size_t>(Topology::quorum)};
+    return arguments_.min_acquisitions > 0 && arguments_.topologies != only_quorum;
   }
 
   const Arguments arguments_;

@@ -44,6 +44,7 @@ void restart_server(Fault& fault) {
     // While the server is down, its replicas still have the data. They lose it when the server comes back empty, so
     // exclusion is waived until then.
     if (fault.scenario.is_replicated()) fault.waive(fault.checker.exclusion.of_shard(shard));
+    fault.waive(fault.checker.rollback.of_shard(shard));
   }
   node.kill(power_failure ? Host::Peers::unaware : Host::Peers::notified);
   fault.sleep_for_duration();

@@ -24,7 +24,10 @@ void promote(Fault& fault, Node& replica, bool synced) {
   // acknowledged.
   const bool acknowledged = fault.scenario.acks > 0 && !exclusion.applies_since({});
   if (!(synced || acknowledged) || checker.clock_lag() > 0s) fault.waive(exclusion);
-  if (!synced) fault.waive(checker.cleanup.of_shard(shard));
+  if (!synced) {
+    fault.waive(checker.cleanup.of_shard(shard));
+    fault.waive(checker.rollback.of_shard(shard));
+  }
   // `acks` does not protect keys that have migrated. Also, a promotion aborts a running migration, and leaves the
   // slot's keys where they are.
   for (const std::string& key : fault.state.migrated) {
@@ -32,6 +35,7 @@ void promote(Fault& fault, Node& replica, bool synced) {
     if (!fault.servers.has_hosted(shard, key) || (synced && !moving)) continue;
     fault.waive(checker.exclusion.of_name(key));
     fault.waive(checker.cleanup.of_name(key));
+    fault.waive(checker.rollback.of_name(key));
   }
   record_milestone(fmt::format("{} is promoted, {}", replica.host().ip, synced ? "in sync" : "not in sync"));
   fault.servers.promote(replica);
@@ -67,8 +71,9 @@ void reuse_address(Fault& fault, const Node& dead) {
   fault.world.observe(stranger, [&fault, cluster](std::string_view client, auto words, std::string_view) {
     if (!cluster || !words[0].starts_with("EVAL")) return;
     const Process* const process = fault.world.process_at(client);
-    if (process != nullptr && may_mistake_cluster(fault, *process))
-      fault.checker.exclusion.of_name(words[3]).extend({});
+    if (process == nullptr || !may_mistake_cluster(fault, *process)) return;
+    fault.checker.exclusion.of_name(words[3]).extend({});
+    fault.checker.rollback.of_name(words[3]).extend({});
   });
   std::swap(stranger.host().ip, dead.host().ip);
   other.inform_all();
@@ -143,6 +148,7 @@ void stale_sentinel(Fault& fault) {
     if (!fault.state.discovery.applies_since(begin - 1min)) continue;
     if (fault.scenario.acks == 0) fault.checker.exclusion.of_all().extend(2ms);
     fault.checker.cleanup.of_all().extend(2ms);
+    fault.checker.rollback.of_all().extend(2ms);
   }
   fault.servers.inform_all();
 }

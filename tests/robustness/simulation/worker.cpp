@@ -60,12 +60,14 @@ void contend_for(const Worker& worker, std::string key, const LeaseOptions& opti
   if (options.progress_timeout) call.record(fmt::format("with progress_timeout {}", options.progress_timeout->count()));
   if (options.fence_floor) worker.world.checker.on_floor(call.key, *options.fence_floor);
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
-  if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
+  const bool uses_data = one_in(worker.world.scenario.is(Topology::quorum) ? 100 : 4);
+  const auto workload = uses_data ? work_with_data : contend_exclusively;
+  if (options.min_hold || options.fence_floor || !one_in(4)) return workload(worker, call, options);
   LeaseOptions plain = options;
   plain.fenced = false;
   plain.label.clear();
   call.record("without a fence");
-  contend_exclusively(worker, call, plain);
+  workload(worker, call, plain);
 }
 
 void contend(const Worker& worker) {
@@ -143,6 +145,16 @@ RandomStop::RandomStop(const Worker& worker) {
 
 void RandomStop::on_return(const Call& call, Duration clean_up) const {
   if (is_requested()) call.expect_by(state_->at + 60ms + clean_up, "the return after a stop request");
+}
+
+LeaseOptions without_guard_options(LeaseOptions options) {
+  options.renew.reset();
+  options.renew_interval.reset();
+  options.max_hold.reset();
+  options.progress_timeout.reset();
+  options.stop_before = 0ms;
+  options.await_release = true;
+  return options;
 }
 
 void run_random_calls(const Worker& worker) {

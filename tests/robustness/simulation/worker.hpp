@@ -61,6 +61,9 @@ class RandomStop {
   const std::shared_ptr<State> state_{std::make_shared<State>()};
 };
 
+/// Returns the options without those that only a guard supports, since acquiring a plain Lease with them is refused.
+LeaseOptions without_guard_options(LeaseOptions);
+
 /// Makes random calls while the faults are injected, and checks fairness before and after them. Returns early if the
 /// process exits.
 void run_random_calls(const Worker&);
@@ -70,6 +73,9 @@ void run_long_holds(const Worker&);
 /// Makes one call for an exclusive lease and, if it is granted, works under it and releases it. The lease is held as a
 /// manually renewed Lease, in a guard, or through an AsyncClient.
 void contend_exclusively(const Worker&, const Call&, const LeaseOptions&);
+/// Reads and writes the data of an exclusive lease, either with Client::update, or with read and write under a guard or
+/// a Lease. At a quorum, it checks that these calls are refused.
+void work_with_data(const Worker&, const Call&, const LeaseOptions&);
 /// Makes one call of a random kind, for a semaphore, a read lock, several names, a leadership or a periodic job.
 void contend_with_any_kind(const Worker&, const Call&, LeaseOptions);
 /// Acquires and releases several shares of one name with different ttls, so that live shares are present when the

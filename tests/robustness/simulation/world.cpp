@@ -49,6 +49,7 @@ void run_phases(World& world) {
 
   sleep_for(8s);  // lets the last calls end, and withdrawals that are in backoff be retried
   world.checker.check_leftovers();
+  world.data.check_final_logs();
   for (Process& process : world.processes) process.exiting = true;
   for (Process& process : world.processes) {
     process.thread.join();
@@ -88,7 +89,10 @@ World::World(Topology topology, bool renew_intervals)
 }
 
 void World::observe(Node& node, Redis::Observer on_command) {
-  node.on_changes = [this, &node](const Changes& changes) { checker.on_changes(node, changes); };
+  node.on_changes = [this, &node](const Changes& changes) {
+    checker.on_changes(node, changes);
+    data.on_changes(node, changes);
+  };
   node.observer = [&node, also = std::move(on_command)](auto... command) {
     record_command(node.host().ip, command...);
     also(command...);

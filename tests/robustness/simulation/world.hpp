@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "checker.hpp"
+#include "data_check.hpp"
 
 namespace redlease::sim {
 
@@ -28,7 +29,7 @@ struct Process : Machine {
   std::jthread thread{};
   bool exiting{false};
   Duration started{0};
-  std::function<void()> before_next_write{};  ///< lets a fault strike just before a call of fenced_set
+  std::function<void()> before_next_write{};  ///< lets a fault strike just before a call of fenced_set or write
   /// The most that this process's Client has got from the real cluster so far. reuse_address() in topology_faults.cpp
   /// uses it to decide whether the Client may mistake another cluster for the real one.
   enum class Contact : std::uint8_t { none, was_sent_slot_map, ran_script } contact{Contact::none};
@@ -41,7 +42,7 @@ struct World {
 
   std::string url(const Process&);
   /// Records the node's commands in the history and passes them to `on_command`. Also reports each change of the node's
-  /// data to the checker.
+  /// data to the checks.
   void observe(Node&, Redis::Observer on_command);
   /// Returns the running process that has a connection from this ip:port, or null.
   Process* process_at(std::string_view address);
@@ -54,6 +55,7 @@ struct World {
   const Scenario scenario;
   Deployment servers;
   Checker checker{scenario, servers};
+  DataCheck data{scenario, servers, checker};
   std::deque<Process> processes;
   std::vector<Node*> nodes;  ///< all servers, including the sentinels
   std::vector<std::string> host_names;

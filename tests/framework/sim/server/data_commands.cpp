@@ -91,6 +91,10 @@ std::string set(ServerState& server, Session&, Words words) {
   return resp::ok;
 }
 
+std::string append(ServerState& server, Session&, Words words) {
+  return resp::integer(std::ssize(write_key(server, words[1], Type::string).text.append(words[2])));
+}
+
 std::string incr(ServerState& server, Session&, Words words) {
   const bool exists = server.find(words[1]) != nullptr;
   Entry& entry = write_key(server, words[1], Type::string);
@@ -297,6 +301,7 @@ constexpr Command data_table[]{
     {"pexpireat", 3, writing, pexpireat},
     {"hmget", -3, reading, hmget},
     {"hgetall", 2, reading, hgetall},
+    {"append", 3, growing, append},
 };
 
 }  // namespace

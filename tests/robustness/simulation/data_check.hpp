@@ -1,0 +1,66 @@
+#pragma once
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "checker.hpp"
+#include "redlease/commands.hpp"
+
+namespace redlease::sim {
+
+/// Compares what Client::read, write and update report with what the servers have done.
+///
+/// The data of a lease is a log, to which each write appends its own number. So one value shows which writes have run,
+/// how often and in which order, even after a failover or a migration has brought it to another server.
+class DataCheck {
+ public:
+  /// What a holder has read, and bases its next write on.
+  struct Basis {
+    std::string log;
+    Duration read_at{now()};
+  };
+
+  struct Write {
+    enum class State : std::uint8_t { pending, done, unconfirmed, not_done, unknown };
+
+    std::string actor, name;
+    std::string entry;   ///< what it appends to the log
+    Duration requested;  ///< when the call for the lease began
+    bool is_fenced;
+    Basis basis;
+    Duration begin{now()}, end{Duration::max()};
+    State state{State::pending};
+    std::vector<std::int64_t> replies{};  ///< what APPEND has replied in each run
+  };
+
+  DataCheck(const Scenario& scenario, Deployment& servers, const Checker& checker)
+      : scenario_(scenario), servers_(servers), checker_(checker) {}
+
+  static std::string log_key(std::string_view name);
+
+  /// Checks the reply to a GET of the log, in a read that began at `begin`.
+  Basis on_read(const Call&, Duration begin, const CommandReply&) const;
+  /// Announces a write, whose first command must append Write::entry to the log. The result lasts for the whole run.
+  Write& begin_write(const Call&, bool is_fenced, Basis);
+  void end_write(Write&, const Result<Replies>&) const;
+
+  /// Call it for every change of a server's data.
+  void on_changes(Node&, const Changes&);
+  /// Checks that the primaries have all confirmed writes. Call it after the last fault.
+  void check_final_logs() const;
+
+ private:
+  void on_run(const Node&, std::string_view log);
+  void check_basis(const Write&, std::string_view log_before) const;
+  void check_is_kept(const Write&, std::string_view log) const;
+  bool may_be_rolled_back(const Write&) const;
+
+  const Scenario& scenario_;
+  Deployment& servers_;
+  const Checker& checker_;
+  std::deque<Write> writes_;
+};
+
+}  // namespace redlease::sim
