@@ -1344,6 +1344,14 @@ script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.c
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
 simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not (has_token and has_fence) then/if false then/'
 simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
+simulated 'write: a repeat does not run again' lua/if_held.lua 's/^  if record then/  if false then/'
+simulated 'write: a record expires' lua/if_held.lua "s/'PX', record_ttl_ms/'KEEPTTL'/"
+simulated 'write: one without an answer is in doubt' data/guarded_call.ipp '/if (is_write_ && reply.is_in_doubt)/d'
+simulated 'write: an unknown outcome gives the lease up' data/guarded_call.ipp '/^  leases_->give_up();/d'
+simulated 'write: it needs its acks' backend/redis/redis_guarded.ipp 's/if (config_.acks > 0 && /if (false \&\& /'
+simulated 'loss: the release of update does not overtake its write' lua/queue/release.lua '/^if KEYS\[6\] and /d'
+simulated 'release: update repeats a release that came before its write' data/update.ipp \
+  's/co_return co_await release.send();/co_return Unit{};/'
 simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'
 simulated 'fenced_set: an accepted write is stored' lua/fenced/set.lua 's/if last_sequence > /if last_sequence ~= /'
 simulated 'exclusion: a held lease is not granted' lua/acquire.lua "s/'EXISTS', key, queue_key/'EXISTS', queue_key/; s/'NX', //" 2
@@ -1452,7 +1460,7 @@ simulated 'leftover: a call that gets only some names releases them' lease/guard
 simulated 'meta: keep_meta.lua extends it' lua/common/keep_meta.lua '/^if remaining_ms/d'
 simulated "meta: a quorum's renewal extends it" lua/quorum/renew.lua '/^  extend_meta(/d'
 simulated 'meta: it is extended after SCRIPT FLUSH' resp/encoder.ipp 's/missing |= ~connection.cached/missing = ~connection.cached/'
-simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/if (!granted.handed_over) lease.meta/lease.meta/'
+simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/ && !granted.handed_over) lease.meta/) lease.meta/'
 simulated 'meta: a renewal by hand extends it' lease/lease_state.ipp '/request.beyond_meta = /d'
 simulated 'meta: a waiter that claims its reservation extends it' lua/lib/extend.lua '/^  extend_meta(request.ttl_ms/d'
 simulated 'meta: a new share does not shorten it' lua/lib/meta.lua '/if min_meta_ttl_ms then/d'
