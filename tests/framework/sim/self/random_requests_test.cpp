@@ -88,7 +88,7 @@ class RedisModel {
 
     if (denied) at_both({"ACL", "SETUSER", "default", "+@all"});
     if (full) at_both({"CONFIG", "SET", "maxmemory", "0"});
-    out_.command({"EVAL", dump_script, "4", key, names_.meta(), names_.queue(), names_.seen()});
+    out_.command({"EVAL", dump_script, "6", key, names_.meta(), names_.queue(), names_.seen(), data_key, record_key});
     compared.expected += "\n    " + forward(server);
     server.mark();
     reader_.feed(simulated_.request(listener, ""));
@@ -104,7 +104,9 @@ class RedisModel {
 
  private:
   static constexpr ClientId caller = 1, listener = 2;
-  static constexpr std::string_view key = "lease", dump_script = R"lua(
+  static constexpr std::string_view key = "lease", data_key = "data", record_key = "record";
+  // Of the last key, which is a write's record, only the expiry is compared. The simulation encodes it in its own way.
+  static constexpr std::string_view dump_script = R"lua(
     local all = {}
     for i, key in ipairs(KEYS) do
       local value = redis.pcall('GET', key)
@@ -115,7 +117,7 @@ class RedisModel {
         for k = 1, #fields, 2 do value[#value + 1] = fields[k] .. '=' .. fields[k + 1] end
         table.sort(value)
       end
-      all[i] = {redis.call('PTTL', key), value}
+      all[i] = {redis.call('PTTL', key), i < #KEYS and value}
     end
     return all)lua";
   static constexpr Millis ttl{50}, lifetime{200}, retention{100};
@@ -177,7 +179,7 @@ class RedisModel {
                                        simulated_.now + pick(dice, {-10'001, 0, 10'001}));
       }
     }
-    switch (dice.one_of(20)) {
+    switch (dice.one_of(25)) {
       case 0: return encode_renew(out_, retention, {key, token, ttl});
       case 1: return out_.script(Scripts::exclusive_adopt, 2, {key, names_.meta(), channel, "50", "100"});
       case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only, {}, deadline);
@@ -197,8 +199,34 @@ class RedisModel {
       case 7: return encode_release(out_, kind, retention, {.key = key, .token = token, .fence = fence});
       case 8:
       case 9: return encode_release(out_, kind, retention, {key, token, ReleaseKind::release, min_hold, entry});
+      case 10:
+        return encode_release(out_, ScriptKind::queue, retention,
+                              {.key = key, .token = channel, .write_record = record_key});
+      case 11: return encode_touch(out_, record_key, {});
+      case 12:
+      case 13:
+      case 14: return encode_guarded(dice, token);
       default: return encode_acquire(out_, kind, retention, request, deadline, queue);
     }
+  }
+
+  // Encodes a read or a write, for a Client or as if_held() does. All writes share one record, so some are repeats.
+  void encode_guarded(Dice& dice, std::string_view token) {
+    const std::string deadline = std::to_string(simulated_.now / 1'000 + pick(dice, {-1, 0, 50, 30'000}));
+    if (dice.chance(20)) {
+      // An application sends no request ID, which Encoder::script() would add.
+      return out_.command({"EVAL", Scripts::if_held.source(), "4", key, names_.meta(), data_key, record_key, deadline,
+                           "any", "1", token, "none", "3", "APPEND", data_key, "1"});
+    }
+    const bool reads = dice.chance(40);
+    const std::array<std::string_view, 4> keys{key, names_.meta(), data_key, reads ? "absent" : record_key};
+    std::vector<std::string_view> arguments{reads ? "read" : std::string_view(deadline),
+                                            pick(dice, {"40", "999", "999"})};
+    const auto add = [&](std::initializer_list<std::string_view> words) { arguments.append_range(words); };
+    // A random token seldom holds the lease, so half of the requests check none, and always get to their commands.
+    dice.chance(50) ? add({"0"}) : add({"1", token, pick(dice, {"none", "none", "5"})});
+    reads ? add({"2", "GET", data_key}) : add({"3", "APPEND", data_key, pick(dice, {"1", "x"}), "2", "INCR", data_key});
+    out_.script(Scripts::if_held, keys, arguments);
   }
 
   // Encodes a random plain command. It uses the lease's own keys, so that later scripts also find foreign values and
@@ -216,7 +244,8 @@ class RedisModel {
       case 6: return out_.command({"KEYS", "l?a*se"});
       case 7:
       case 8:
-        return out_.command({pick(dice, {"HGET", "HMGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
+        return out_.command(
+            {pick(dice, {"APPEND", "HGET", "HMGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
       default: return out_.command({pick(dice, {"GET", "DEL", "EXISTS", "INCR", "PERSIST", "ZCARD", "ZPOPMIN"}), name});
     }
   }
@@ -233,8 +262,9 @@ class RedisModel {
 };
 
 TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
-  ServerComparison<RedisModel>().run(600, {"['busy'", "['gone'", "['granted'", "['late'", "['queued'", "['released'",
-                                           "['taken'", "OK", "error", "nil", "refused"});
+  ServerComparison<RedisModel>().run(
+      600, {"['busy'", "['done'", "['touched'", "['write_pending'", "['gone'", "['granted'", "['late'", "['queued'",
+            "['released'", "['taken'", "OK", "error", "nil", "refused"});
 }
 
 }  // namespace
