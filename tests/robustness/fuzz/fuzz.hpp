@@ -9,7 +9,7 @@ namespace redlease::fuzz {
 
 // Aborts the program unless `holds` is true. It first prints the rule that was violated, and `seen`, the data that
 // violated it.
-inline void check(bool holds, std::string_view rule, std::string_view seen = {}) {
+inline void check(bool holds, std::string_view rule, std::string_view seen = "") {
   if (holds) return;
   std::fprintf(stderr, "Broken rule: %.*s\nSeen: %.*s\n", static_cast<int>(rule.size()), rule.data(),
                static_cast<int>(seen.size()), seen.data());

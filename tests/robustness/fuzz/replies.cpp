@@ -1,11 +1,13 @@
 // Fuzzes the decoding of the replies to the library's requests. Whatever a server or a proxy sends, an error reply must
 // never count as a grant, a renewal or a release, and each failure must have an explanation.
+#include <array>
 #include <memory>
 #include <optional>
 #include <variant>
 
 #include "fuzz.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/redis/redis_backend.hpp"
 #include "redlease/detail/backend/redis/replica_acks.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
@@ -74,16 +76,37 @@ Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, 
   co_return std::move(reply.outcome);
 }
 
-// Acquires and adopts a lease on a quorum of three fake servers. Each server answers scripts with the replies in
-// `lines`, and repeats the last reply when they run out.
-void use_quorum(std::string_view lines, bool error_reply) {
-  static const auto servers = parse_quorum("quorum:redis://a,redis://b,redis://c");
-  const auto server = [lines, reply = std::string()](std::string_view command) mutable -> std::string {
+// Returns a fake server that answers scripts with the replies in `lines`, and repeats the last reply when they run out.
+fuzz::FakeSystem::Server answering_scripts(std::string_view lines) {
+  return [lines, reply = std::string()](std::string_view command) mutable -> std::string {
     if (command == "TIME") return fuzz::replies_in("[\n$1700000000\n$0\n]");
     if (!command.starts_with("EVAL")) return "+OK\r\n";
     if (!lines.empty()) reply = fuzz::take_reply(lines);
     return reply;
   };
+}
+
+// Sends a guarded write of two commands to a fake server.
+void write_guarded(std::string_view lines, bool only_errors) {
+  static const ServerConfig endpoint = parse_server("redis://server");
+  fuzz::FakeSystem system(answering_scripts(lines));
+  const Cancellation cancellation = system.cancellation();
+  RedisBackend backend(std::make_unique<SingleRouter>(std::make_unique<Dialer>(system.loop(), endpoint), NodeConfig{}),
+                       "server");
+  const std::array words{key};
+  const GuardedRequest request{
+      .kind = GuardedRequest::Kind::write, .keys = words, .arguments = words, .command_count = 2};
+  const GuardedReply reply = system.loop().run([&] { return backend.run_guarded(request, cancellation); });
+  if (reply.outcome == GuardedReply::Outcome::no_answer) return check_failure(reply.error);
+  check(!only_errors, "an error reply must not count as the outcome of a write");
+  check(reply.replies.size() == (reply.outcome == GuardedReply::Outcome::done ? request.command_count : 0),
+        "a write must have a reply for each command if it is done, and otherwise none");
+}
+
+// Acquires and adopts a lease on a quorum of three fake servers.
+void use_quorum(std::string_view lines, bool only_errors) {
+  static const auto servers = parse_quorum("quorum:redis://a,redis://b,redis://c");
+  const fuzz::FakeSystem::Server server = answering_scripts(lines);
   const ManualClock clock;
   const auto call = [&](auto start) {
     fuzz::FakeSystem system(server);
@@ -92,10 +115,6 @@ void use_quorum(std::string_view lines, bool error_reply) {
                           "quorum");
     return system.loop().run([&] { return start(backend, cancellation); });
   };
-  // After an error, the library may retry and succeed with the next reply. So a failure is required only if the error
-  // is the input's only reply.
-  fuzz::take_reply(lines);
-  const bool only_errors = error_reply && lines.empty();
 
   const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
   const auto acquire = [&](Backend& backend, const Cancellation& cancellation) {
@@ -131,7 +150,13 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   ServerClock clock;
   clock.on_sample(sent, sent, acquired.server_time);
   check(clock.upper_bound(sent + Millis(1'000)) > 0, "the estimate of a server's time must be positive");
-  use_quorum(lines, error_reply);
+  // After an error, the library may retry and succeed with the next reply. So a failure is required only if the error
+  // is the input's only reply.
+  std::string_view later_lines = lines;
+  fuzz::take_reply(later_lines);
+  const bool only_errors = error_reply && later_lines.empty();
+  use_quorum(lines, only_errors);
+  write_guarded(lines, only_errors);
   check_renewal(decode_renew(make_response()), sent, error_reply);
   check_renewal(decode_adopt(make_response()), sent, error_reply);
   for (const ReleaseKind kind : {ReleaseKind::release, ReleaseKind::withdraw}) {

@@ -54,6 +54,13 @@ inline std::optional<detail::Reply> first_reply(std::string_view lines) {
   return std::move(reader.reply());
 }
 
+// Appends a request ID to an array, as a script does. The IDs are random, so no input could guess them, and the library
+// would reject each reply before it has decoded it.
+inline std::string with_request_id(const std::string& array, const std::string& id) {
+  return "*" + std::to_string(std::stoul(array.substr(1)) + 1) + array.substr(array.find('\r')) + "$" +
+         std::to_string(id.size()) + "\r\n" + id + "\r\n";
+}
+
 // Provides an event loop that uses no sockets, threads or real time. Each connection, to whatever address, is served by
 // its own copy of the given Server function.
 class FakeSystem final : public detail::System {
@@ -95,7 +102,10 @@ class FakeSystem final : public detail::System {
     detail::Transfer send(std::string_view bytes) noexcept override {
       commands_.feed(bytes);
       while (!closed_ && commands_.next() == detail::ReplyReader::State::ready) {
-        const std::string reply = server_(commands_.reply().items[0].text);
+        const detail::Reply& command = commands_.reply();
+        std::string reply = server_(command.items[0].text);
+        if (command.items[0].text.starts_with("EVAL") && reply.starts_with('*'))
+          reply = with_request_id(reply, command.items[command.elements - 1].text);
         closed_ = reply.empty();
         replies_ += reply;
       }
