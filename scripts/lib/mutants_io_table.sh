@@ -114,7 +114,7 @@ script 'release.lua leaves a lease with waiters alone' release "/return {'waiter
   scripts_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
 script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_ttl_ms then/d' \
   leases_virtual_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
-mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/if (!granted.handed_over) lease.meta/lease.meta/' \
+mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/ && !granted.handed_over) lease.meta/) lease.meta/' \
   leases_virtual_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
 mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
   waiting_virtual_test PausedWaiter.LongTtlIsClaimedAfterAQuickHandOver/server
@@ -123,63 +123,51 @@ mutant 'a waiter holds no name behind the one that it waits for' lease/guard_bui
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
   leases_virtual_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
 script 'if_held compares the token' if_held 's/not (has_token and has_fence)/not has_fence/' \
-  fencing_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
+  data_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
 script 'if_held compares the fence' if_held 's/not (has_token and has_fence)/not has_token/' \
-  fencing_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
+  data_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
 script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 1/' \
-  fencing_test IfHeld.EachOfSeveralNamesMustBeHeld
-script 'a repeat of if_held is told that it is done' if_held '/ALREADYDONE/d' \
-  fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
-script 'the window belongs to one owner token' if_held 's/ or stored_token ~= owner_token//' \
-  fencing_test AtMostOnce.RepeatIsToldThatItIsDoneUntilALaterHolderHasWritten
-script 'an overtaken command still runs' if_held 's/gap(highest + 1, block)/gap(block, block)/' \
-  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'a command that has run leaves its gap' if_held '/^bitmap = bitmap + own_bit/d' \
-  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'the window remembers each writer' if_held 's/^  if from then/  if nil then/' \
-  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'the window outlasts the lease' if_held 's/remaining_ms + retention_ms/retention_ms/' \
-  fencing_test AtMostOnce.WindowOfALeaseWithoutAFenceOutlastsIt
-script 'the window lasts as long as meta' if_held "s/try('PTTL', keys\[2\])/0/" \
-  fencing_test AtMostOnce.WindowLastsUntilTheRenewerExtendsItWhoeverHasWritten
-script 'a block that has run leaves the window' if_held 's/bitmap < 2^46 - 1/bitmap/' \
-  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'a block keeps the gap before it' if_held 's/ .. gap(first, block - 1)//' \
-  fencing_test AtMostOnce.CommandsRunInAnyOrderWhoeverSharesTheToken
-script 'a block keeps the gap after it' if_held 's/gap(block + 1, last) .. //' \
-  fencing_test AtMostOnceWithGaps.HundredThousandCommandsRunInAnyOrder
-script 'the window has room for 100,000 commands' if_held 's/last < 2200/last < 2100/' \
-  fencing_test AtMostOnceWithGaps.HundredThousandCommandsRunInAnyOrder
-script 'the gaps are bounded' if_held 's/#gaps <= 60000 and //' \
-  fencing_test AtMostOnceWithGaps.CommandIsTooOldAfterThousandsOfFailures
-script 'a dropped gap does not count as done' if_held 's/ and block > forgotten//' \
-  fencing_test AtMostOnceWithGaps.OldOnesAreDroppedOnlyIfThereAreMany
-script 'many old gaps are dropped' if_held 's/ and highest - last < 2200//' \
-  fencing_test AtMostOnceWithGaps.OldOnesAreDroppedOnlyIfThereAreMany
-script 'the writers are bounded' if_held 's/writers > 200 or //' \
-  fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
-script 'a dropped writer repeats nothing' if_held 's/ or built_ms <= horizon_ms//' \
-  fencing_test AtMostOnce.ForgottenAdopterRepeatsNothingButGoesOnWriting
-script 'a full server stores the window after the commands' if_held '/^if refused then store_window/d' \
-  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'a full server publishes nothing that it cannot record' if_held '/^    if refused then return refusal/d' \
-  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'a full server publishes after a write that frees memory' if_held '/^    refused = store_window/d' \
-  fencing_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'nothing runs if the window cannot be stored' if_held 's/^if refused and/if nil and/' \
-  fencing_test IfHeld.MissingPermissionIsNotTakenForALoss
-script 'a failed write is not reported as done' if_held '/^    if store_window() and/d' \
-  fencing_test IfHeld.FailedCommandEndsTheScriptAndUndoesNothing
-script 'a failure that is not recorded is a refusal' if_held 's/if store_window() and refused/if store_window() and nil/' \
-  fencing_test AtMostOnce.FullServerReportsAFailureOnlyIfItHasRecordedThat
+  data_test IfHeld.EachOfSeveralNamesMustBeHeld
+script 'a repeat gets the first outcome' if_held 's/^  if record then/  if nil then/' \
+  data_test AtMostOnce.RepeatGetsTheSameReplyEvenAfterALaterHolderHasWritten
+script 'a write is refused after its deadline' if_held 's/elseif now_ms > deadline_ms then/elseif nil then/' \
+  data_test AtMostOnce.WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain
+script 'a record outlasts the deadline' if_held 's/, 0) + MARGIN_MS)/, 1))/' \
+  data_test AtMostOnce.RecordLastsAMinuteLongerThanOneTtlWithinLimits
+script 'a refusal is recorded' if_held 's/^if is_first_attempt then/if is_first_attempt and not word then/' \
+  data_test AtMostOnce.RefusedWriteNeverRunsEvenIfItsTokenReturns
+script 'a script that dies halfway leaves a record' if_held 's/^if is_first_attempt then/if is_first_attempt and word then/' \
+  data_test AtMostOnce.ScriptThatDiesHalfwayDoesNotLookDone
+script 'large replies are not kept' if_held 's/if must_be_fetched then/if true then/' \
+  data_test AtMostOnce.LargeRepliesAreNotKept
+script 'large replies wait for their Client' if_held 's/if must_be_fetched then/if nil then/' \
+  data_test ReadWrite.LargeValuesUseAConnectionOfTheirOwn
+script 'a replica does not answer a read' if_held '/probe.err:find/d' \
+  data_test ReadWrite.ReadLeavesAFormerPrimary
+script 'a read runs no unknown command that may write' if_held '/flags.readonly/d' \
+  data_test ReadWrite.ServerDecidesWhetherAnUnknownCommandOnlyReads
+script 'a full server stores the record as soon as it can' if_held '/^    if unrecorded then unrecorded = store/d' \
+  data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
+script 'a full server publishes nothing that it cannot record' if_held '/PUBLISH/d' \
+  data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
+script 'nothing runs if the record cannot be stored' if_held 's/^  if unrecorded and not/  if nil and not/' \
+  data_test IfHeld.MissingPermissionIsNotTakenForALoss
+script 'a failed write is recorded' if_held "s/(word == 'failed' or word/(word/" \
+  data_test IfHeld.FailedCommandEndsTheScriptAndUndoesNothing
+script 'a failure that is not recorded is a refusal' if_held '/^      if unrecorded then word/d' \
+  data_test AtMostOnce.FullServerReportsAFailureOnlyIfItHasRecordedThat
+mutant 'the release of an update waits for its write' lua/queue/release.lua "/return {'write_pending'/d" \
+  data_test Update.ReleaseDoesNotOvertakeAWriteThatMustBeRepeated
+mutant 'an early read counts only under the same fence' data/update.ipp 's/if (!has_fence || token/if ((has_fence \&\& false) || token/' \
+  data_test Update.ReadUnderAnEarlierGrantIsNotUsed
 script 'if_held checks the number of words first' if_held 's/ or arity > 0 and count ~= arity//' \
-  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
 script 'if_held finds an unknown command first' if_held '/if not is_known/d' \
-  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
 script 'if_held finds a forbidden command first' if_held '/if not is_allowed/d' \
-  fencing_test IfHeld.WhatMultiRefusesLeavesNothingBehind
+  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
 script 'if_held returns no rounded integer' if_held '/INEXACT this/d' \
-  fencing_test IfHeld.NoIntegerIsRounded
+  data_test IfHeld.NoIntegerIsRounded
 script 'a late break does nothing' common/break "/return {'late'/d" \
   scripts_test ScriptRules.LateBreakDoesNothing
 script 'a late break does nothing at a quorum' quorum/break "/return {'late'/d" \
@@ -236,7 +224,7 @@ script 'the expiry is written again only for the holder' exclusive/touch "/retur
 # --- Releasing ---
 script 'only the holder releases' queue/release "/return 'taken'/d" \
   waiting_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
-script 'a release without waiters frees the key' queue/release "/redis.call('DEL'/d" \
+script 'a release without waiters frees the key' queue/release "/^  redis.call('DEL'/d" \
   waiting_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
 script 'a release with waiters does not free the key' queue/release "/if outcome == 'notified'/d" \
   waiting_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel

@@ -2,14 +2,28 @@
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
--- KEYS[6], if there is one, is the record of a guarded write that this release must not overtake.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
---   write_pending          that write has not run yet, and the lease is unchanged
+--   write_pending          the write below has not run yet, and the lease is unchanged
+
+local token, retention_ms, entry, min_hold_ms = unpack(ARGV)
+local request_id = ARGV[#ARGV]
+
+-- Client::update sends this script right behind a write, whose record is the sixth key, and must not overtake it. The
+-- client cannot know whether somebody waits. If nobody does, this ends as ../release.lua does, with its meta_expiry_ms
+-- as the fifth argument, because creating the functions below would double the cost.
+if KEYS[6] then
+  if redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
+  if min_hold_ms == 'none' and redis.call('EXISTS', KEYS[3]) == 0 and redis.pcall('GET', KEYS[1]) == token then
+    redis.call('DEL', KEYS[1])
+    if ARGV[5] ~= 'keep' then redis.pcall('PEXPIREAT', KEYS[2], ARGV[5]) end
+    return {'released', request_id}
+  end
+end
 
 -- include lib/lease.lua
 -- include lib/meta.lua
@@ -18,7 +32,6 @@
 -- include lib/queue.lua
 -- include lib/hand_over.lua
 
-local token, retention_ms, entry, min_hold_ms, request_id = unpack(ARGV)
 retention_ms = tonumber(retention_ms)
 
 local function release()
@@ -57,7 +70,6 @@ local function release()
   return 'released'
 end
 
-if KEYS[6] and redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
 local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}

@@ -168,12 +168,12 @@ void TestCluster::move_keys(const std::string& key, std::size_t to) {
   RawClient from(nodes_[owner(key)].unix_url());
   const std::string slot = std::to_string(detail::slot_of(key));
   for (;;) {
-    const RawReply keys = throw_if_error(from.command({"CLUSTER", "GETKEYSINSLOT", slot, "10"}));
+    const RawReply keys = throw_if_error(from.command({"CLUSTER", "GETKEYSINSLOT", slot, "1000"}));
     if (keys.elements.empty()) return;
-    for (const RawReply& each : keys.elements) {
-      throw_if_error(
-          from.command({"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), each.text, "0", "5000", "REPLACE"}));
-    }
+    std::vector<std::string> migrate{"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), "", "0", "5000",
+                                     "REPLACE", "KEYS"};
+    for (const RawReply& each : keys.elements) migrate.push_back(each.text);
+    throw_if_error(from.command(migrate));
   }
 }
 

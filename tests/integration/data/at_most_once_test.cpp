@@ -159,7 +159,7 @@ TEST_F(AtMostOnce, WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain) {
   EXPECT_EQ(send(unsent), "TOOOLD");
   EXPECT_EQ(send(done), "[1]");
   server_clock.set_ahead(12min);
-  EXPECT_FALSE(data.exists(done.keys().back()));
+  EXPECT_TRUE(eventually([&] { return !data.exists(done.keys().back()); }, 20s));  // a server may cache its time
   EXPECT_EQ(send(done), "TOOOLD");
   EXPECT_EQ(data.get("count"), "1");
 }
@@ -203,7 +203,7 @@ TEST_F(AtMostOnce, ScriptThatDiesHalfwayDoesNotLookDone) {
   const auto lease = client.acquire("lock", patient);
   const auto write = if_held(lease, {{"INCR", "count"}, {"INCR", "count"}});
   std::vector<std::string> dying(write.begin(), write.end());
-  const std::string step = "at = ends[position]\n";
+  const std::string step = "local exact_reply";
   ASSERT_TRUE(contains(dying[1], step));
   dying[1].insert(dying[1].find(step), "error('died')\n");
   EXPECT_TRUE(contains(data.command(dying).text, "died"));

@@ -197,7 +197,12 @@ TEST_F(ExactlyOnce, AtOneServer) {
 TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
   TestCluster cluster(3, /*replicas=*/false, nullptr, {}, /*proxied=*/true);
   std::size_t owner = cluster.owner("a");
+  // Nothing is written during a move, which takes longer as the records add up. So the writers get twice its time.
+  Deadline next_move = Deadline::min();
+  int moves = 0;
   const auto move_slot = [&] {
+    if (LeaseClock::now() < next_move) return;
+    const Stopwatch watch;
     const std::size_t to = (owner + 1) % 3;
     cluster.begin_move("a", to);
     std::this_thread::sleep_for(20ms);
@@ -208,6 +213,8 @@ TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
       return cluster.owner("a", 0) == to && cluster.owner("a", 1) == to && cluster.owner("a", 2) == to;
     };
     EXPECT_TRUE(eventually(all_agree, 30s));
+    next_move = LeaseClock::now() + 2 * watch.elapsed();
+    RecordProperty("moves", ++moves);
   };
   const int increments =
       run(Client(cluster.url()), {&cluster.proxy(0), &cluster.proxy(1), &cluster.proxy(2)}, move_slot);

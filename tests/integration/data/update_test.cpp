@@ -43,6 +43,8 @@ TEST_F(Update, FunctionRunsOnceUnderItsGuard) {
   EXPECT_EQ(client.update("lock", read_count, decide, unhurried).value(), (Replies{8, "OK"}));
   EXPECT_EQ(calls, 1);
   EXPECT_FALSE(data.exists("lock"));
+  EXPECT_GT(Millis(data.pttl(meta_key_of("lock"))), 9min);
+  EXPECT_LT(Millis(data.pttl(meta_key_of("lock"))), 11min);
   EXPECT_TRUE(events->kinds().empty());
 }
 

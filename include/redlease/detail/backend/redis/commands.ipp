@@ -55,25 +55,47 @@ void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& reques
 }
 
 // Appends a script that uses the queue. Such a script may empty a key and use it again, so in a cluster it declares
-// the key that never exists: see absent_suffix. Only queue/release.lua takes the record of a write, as its sixth key.
+// the key that never exists: see absent_suffix.
 void encode_with_queue(Encoder& out, const Script& script, std::string_view key,
-                       std::initializer_list<std::string_view> arguments, std::string_view write_record = {}) {
+                       std::initializer_list<std::string_view> arguments) {
   const HelperNames names(key);
-  std::size_t key_count = out.in_cluster ? 5 : 4;
-  if (!write_record.empty()) key_count = 6;
-  const std::string absent = key_count > 4 ? helper_name(key, absent_suffix) : std::string();
-  const std::array<std::string_view, 6> keys{key, names.meta(), names.queue(), names.seen(), absent, write_record};
-  out.script(script, std::span(keys).first(key_count), arguments);
+  const std::string absent = out.in_cluster ? helper_name(key, absent_suffix) : std::string();
+  const std::array<std::string_view, 5> keys{key, names.meta(), names.queue(), names.seen(), absent};
+  out.script(script, std::span(keys).first(out.in_cluster ? 5 : 4), arguments);
 }
+
+// The argument meta_expiry_ms of release.lua. A lease without a fence has not written the helper key `meta`. That key
+// may still store the fence of an earlier lease, so its expiry is left alone.
+class MetaExpiryText {
+ public:
+  MetaExpiryText(const ReleaseRequest& request, Millis retention) noexcept
+      : fence_(request.fence.value_or(FencingToken{})), expiry_(meta_expiry(fence_, request.held_for, retention)) {}
+  operator std::string_view() const noexcept { return fence_ == FencingToken{} ? "keep" : std::string_view(expiry_); }
+
+ private:
+  FencingToken fence_;
+  Decimal expiry_;
+};
 
 void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
   const HelperNames names(request.key);
-  const FencingToken fence = request.fence.value_or(FencingToken{});
-  const Decimal expiry(meta_expiry(fence, request.held_for, retention));
-  // A lease without a fence has not written the helper key `meta`. That key may still store the fence of an earlier
-  // lease, so its expiry is left alone.
-  const std::string_view meta_expiry_ms = fence == FencingToken{} ? "keep" : std::string_view(expiry);
-  out.script(Scripts::release, 3, {request.key, names.meta(), names.queue(), request.token, meta_expiry_ms});
+  out.script(Scripts::release, 3,
+             {request.key, names.meta(), names.queue(), request.token, MetaExpiryText(request, retention)});
+}
+
+void encode_queue_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
+  const Decimal retention_ms(retention), min_hold(request.min_hold.value_or(Millis(0)));
+  const std::string_view min_hold_ms = request.min_hold ? std::string_view(min_hold) : "none";
+  if (request.write_record.empty()) {
+    encode_with_queue(out, Scripts::queue_release, request.key,
+                      {request.token, retention_ms, request.queue_entry, min_hold_ms});
+    return;
+  }
+  const HelperNames names(request.key);
+  out.script(Scripts::queue_release, 6,
+             {request.key, names.meta(), names.queue(), names.seen(), helper_name(request.key, absent_suffix),
+              request.write_record, request.token, retention_ms, request.queue_entry, min_hold_ms,
+              MetaExpiryText(request, retention)});
 }
 
 }  // namespace
@@ -178,11 +200,7 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
                       {request.token, Decimal(retention), request.queue_entry});
     return;
   }
-  const Decimal min_hold(request.min_hold.value_or(Millis(0)));
-  encode_with_queue(
-      out, Scripts::queue_release, request.key,
-      {request.token, Decimal(retention), request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"},
-      request.write_record);
+  encode_queue_release(out, retention, request);
 }
 
 void encode_touch(Encoder& out, std::string_view key, std::string_view token) {

@@ -1382,49 +1382,61 @@ local NOTHING_WRITTEN = ', so this attempt has written nothing'
 
 
 
+local word, detail, number
 
-local unchecked_fences = {}
-local function check_leases()
+
+local record_ttl_ms
+if deadline_ms then
+local time = redis.call('TIME')
+local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
+record_ttl_ms = string.format('%.0f', math.max(deadline_ms - now_ms, 0) + MARGIN_MS)
+local record = redis.call('GET', record_key)
+if record then
+word, detail, number = cmsgpack.unpack(record)
+elseif now_ms > deadline_ms then
+word, detail, number = 'too_old', 'TOOOLD the deadline of this write has passed' .. NOTHING_WRITTEN, now_ms
+end
+end
+local is_first_attempt = deadline_ms and not word
+
+
+local unchecked_fences = not deadline_ms and {}
 for i = 1, lease_count do
+if word then break end
 local key, token, fence = keys[2 * i - 1], args[2 * i + 2], args[2 * i + 3]
 local meta = redis.call('GET', keys[2 * i])
 
 local stored_token = try('GET', key)
+local has_token, has_fence = stored_token == token, true
+if fence == 'none' then
+if unchecked_fences then unchecked_fences[#unchecked_fences + 1] = meta and meta:match('^v1 (%d+)') or '0' end
+elseif meta then
 
 
-local stored_fence = meta and meta:match('^v1 (%d+) %S+ %d+ ')
-local has_token, has_fence = stored_token == token, not meta or fence == 'none' or stored_fence == fence
+has_fence = meta:match('^v1 (%d+) [^ ]+ %d+ ') == fence
+end
 if not (has_token and has_fence) then
-local text = 'LEASELOST the lease ' .. key .. ' is not held here, so no attempt has written anything'
-return stored_token and 'taken' or 'gone', text, i
-end
-if fence == 'none' then unchecked_fences[#unchecked_fences + 1] = stored_fence or 0 end
-end
-end
-
-local function has_flag(info, flag)
-for _, each in ipairs(info and info[3] or {}) do
-if (each.ok or each) == flag then return true end
+detail = 'LEASELOST the lease ' .. key .. ' is not held here, so no attempt has written anything'
+word, number = stored_token and 'taken' or 'gone', i
 end
 end
 
 
 
 
-local ends = {}
-local function check_commands()
 local may_run = redis.acl_check_cmd
 local at = first_command
-while at <= last_argument do
+while not word and at <= last_argument do
 local count, arity, name = tonumber(args[at]), -1, args[at + 1]
 local is_in_doubt, full_name, mistake = not count, nil, nil
 if is_in_doubt then count, arity, full_name = args[at]:match('(%d+) (%S+) (.*)') end
 local follows_write = deadline_ms and at > first_command
 if is_in_doubt or follows_write and not may_run then
-local info = try('COMMAND', 'INFO', may_run and full_name or name)[1]
+local info, flags = try('COMMAND', 'INFO', may_run and full_name or name)[1], {}
+for _, flag in ipairs(info and info[3] or {}) do flags[flag.ok or flag] = true end
 count, arity = count + 0, info and info[2] or arity + 0
-if not (deadline_ms or has_flag(info, 'readonly')) then mistake = 'ERR not known to be read-only: ' end
-if has_flag(info, 'noscript') then mistake = 'ERR a script may not run ' end
+if not (deadline_ms or flags.readonly) then mistake = 'ERR not known to be read-only: ' end
+if flags.noscript then mistake = 'ERR a script may not run ' end
 if count < -arity or arity > 0 and count ~= arity then mistake = 'ERR wrong number of words for ' end
 if info == false then mistake = 'ERR unknown command ' end
 end
@@ -1433,106 +1445,86 @@ local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
 if not is_allowed then mistake = 'NOPERM this user may not run this ' end
 if not is_known then mistake = 'ERR unknown command ' end
 end
-if mistake then return 'refused', mistake .. name .. NOTHING_WRITTEN end
+if mistake then word, detail = 'refused', mistake .. name .. NOTHING_WRITTEN end
+args[at] = count
 at = at + count + 1
-ends[#ends + 1] = at
 end
+
+
+local function store(ttl_ms, ...)
+return redis.pcall('SET', KEYS[#KEYS], cmsgpack.pack(...), 'PX', ttl_ms).err
 end
 
 
 
-local size = 0
-local function measured(reply, at, depth)
-if type(reply) == 'number' and math.abs(reply) >= 2^53 then
-local name = args[at + 1]:upper()
-if name == 'HINCRBY' then reply = try('HGET', args[at + 2], args[at + 3]) end
-if name:find('^[DI][EN]CRB?Y?$') then reply = try('GET', args[at + 2]) end
-if type(reply) ~= 'string' then reply = {err = 'INEXACT this has run, but Lua has rounded its reply'} end
-end
-local text = reply
-if type(reply) == 'table' then
-text = reply.ok or reply.err
-if not text and depth > 7 then size = math.huge end
-for i = 1, #reply do reply[i] = measured(reply[i], at, depth + 1) end
-end
-size = size + 32 + (type(text) == 'string' and #text or 0)
-return reply
-end
-
-
-local record_ttl_ms
-local function store(...)
-return try('SET', record_key, cmsgpack.pack(...), 'PX', record_ttl_ms).err
-end
 
 
 
 local unrecorded
-local function run_commands()
-local replies, at = {}, first_command
-for position = 1, #ends do
+if is_first_attempt then
+unrecorded = store(record_ttl_ms, word or 'started', detail, number)
+if unrecorded and not unrecorded:find('OOM ') then word, detail = 'unrecorded', unrecorded end
+end
 
-if unrecorded and args[at + 1]:upper():find('^S?PUBLISH$') then return 'unrecorded', unrecorded end
-local reply = try(unpack(args, at + 1, ends[position] - 1))
-if unrecorded then unrecorded = store('started') end
+
+
+local function measured(reply, start, depth)
+local kind = type(reply)
+if kind == 'string' then return reply, 32 + #reply end
+if kind == 'number' and math.abs(reply) >= 2^53 then
+local name = ARGV[start + 1]:upper()
+if name == 'HINCRBY' then reply = redis.pcall('HGET', ARGV[start + 2], ARGV[start + 3]) end
+if name:find('^[DI][EN]CRB?Y?$') then reply = redis.pcall('GET', ARGV[start + 2]) end
+if type(reply) ~= 'string' then reply = {err = 'INEXACT this has run, but Lua has rounded its reply'} end
+return reply, 96
+end
+if kind ~= 'table' then return reply, 32 end
+if reply.ok or reply.err then return reply, 32 + #(reply.ok or reply.err) end
+local size = depth > 7 and math.huge or 32
+for i = 1, #reply do
+local element, element_size = measured(reply[i], start, depth + 1)
+reply[i], size = element, size + element_size
+end
+return reply, size
+end
+
+
+if not word then
+word, detail, number, at = 'done', {}, 0, first_command
+while at <= last_argument do
+local name, position = args[at + 1], #detail + 1
+
+if unrecorded and name:upper():find('^S?PUBLISH$') then word, detail = 'unrecorded', unrecorded break end
+local reply = try(unpack(args, at + 1, at + args[at]))
+if unrecorded then unrecorded = store(record_ttl_ms, 'started') end
 if type(reply) == 'table' and reply.err then
-if unrecorded then return 'unrecorded', reply.err end
-local command = ' (command ' .. position .. ', ' .. args[at + 1]
-return 'failed', reply.err .. command .. ', has failed, and those before it have run)', position
+if unrecorded then word, detail = 'unrecorded', reply.err break end
+detail = reply.err .. ' (command ' .. position .. ', ' .. name .. ', has failed, and those before it have run)'
+word, number = 'failed', position
+break
 end
-replies[position] = measured(reply, at, 1)
-at = ends[position]
+local exact_reply, size = measured(reply, at, 1)
+detail[position], number, at = exact_reply, number + size, at + args[at] + 1
 end
-return 'done', replies, size
+if deadline_ms and (word == 'failed' or word == 'done' and number <= MAX_KEPT) then
+store(record_ttl_ms, word, detail, number)
 end
-
-local function read()
-local word, detail, number = check_leases()
-if not word then word, detail, number = check_commands() end
-if not word then word, detail, number = run_commands() end
-
-local probe = try('PEXPIRE', record_key, '1')
-if type(probe) == 'table' and probe.err:find('READONLY ') then return 'unrecorded', probe.err end
-return word, detail, number
 end
 
-local function first_attempt()
-local word, detail, number = check_leases()
-if not word then word, detail, number = check_commands() end
 
-
-if word then unrecorded = store(word, detail, number) else unrecorded = store('started') end
-if unrecorded and not unrecorded:find('OOM ') then return 'unrecorded', unrecorded end
-if word then return word, detail, number end
-word, detail, number = run_commands()
-if word == 'failed' or word == 'done' and number <= MAX_KEPT then store(word, detail, number) end
-return word, detail, number
-end
-
-local function write()
-local time = redis.call('TIME')
-local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
-record_ttl_ms = string.format('%.0f', math.max(deadline_ms - now_ms, 0) + MARGIN_MS)
-
-local word, detail, number
-local record = redis.call('GET', record_key)
-if record then
-word, detail, number = cmsgpack.unpack(record)
-elseif now_ms > deadline_ms then
-return 'too_old', 'TOOOLD the deadline of this write has passed' .. NOTHING_WRITTEN, now_ms
-else
-word, detail, number = first_attempt()
-end
-if word == 'done' and number > MAX_KEPT then
-
+if deadline_ms and word == 'done' and number > MAX_KEPT then
 local must_be_fetched = max_size and number > max_size and number <= MAX_FETCHED
-if must_be_fetched then store(word, detail, number) else store('not_kept') end
-if max_size and number > MAX_FETCHED then return 'not_kept' end
-end
-return word, detail, number
+if must_be_fetched then store(record_ttl_ms, word, detail, number) else store(record_ttl_ms, 'not_kept') end
+if max_size and number > MAX_FETCHED then word, number = 'not_kept', 0 end
 end
 
-local word, detail, number = (deadline_ms and write or read)()
+
+if not deadline_ms then
+local probe = try('PEXPIRE', record_key, '1')
+if type(probe) == 'table' and probe.err:find('READONLY ') then word, detail = 'unrecorded', probe.err end
+end
+
+
 if word == 'unrecorded' then
 detail = detail:gsub('^@user_script: %d+: %-?', '')
 if detail:find('ACL ') or detail:find('The user ') then detail = 'NOPERM ' .. detail .. ' (a write needs +set)' end
@@ -1547,11 +1539,11 @@ local request_id = args[#args]
 if word ~= 'done' then return {word, detail, number or 0, request_id} end
 if number > max_size then return {'large', '', 0, request_id} end
 table.insert(detail, 1, word)
-detail[#detail + 1] = table.concat(unchecked_fences, ' ')
+detail[#detail + 1] = unchecked_fences and table.concat(unchecked_fences, ' ') or ''
 detail[#detail + 1] = request_id
 return detail
 )lua";
-inline constexpr std::string_view if_held_sha = "8465176abdeab37e4c0c4896ae33a863ed29ffdd";
+inline constexpr std::string_view if_held_sha = "2a0782fd0e639c30e70d1b7f5e30db453a4f2bd1";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
@@ -1625,14 +1617,28 @@ inline constexpr std::string_view queue_release_script = R"lua(-- Releases an ex
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
--- KEYS[6], if there is one, is the record of a guarded write that this release must not overtake.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
---   write_pending          that write has not run yet, and the lease is unchanged
+--   write_pending          the write below has not run yet, and the lease is unchanged
+
+local token, retention_ms, entry, min_hold_ms = unpack(ARGV)
+local request_id = ARGV[#ARGV]
+
+-- Client::update sends this script right behind a write, whose record is the sixth key, and must not overtake it. The
+-- client cannot know whether somebody waits. If nobody does, this ends as ../release.lua does, with its meta_expiry_ms
+-- as the fifth argument, because creating the functions below would double the cost.
+if KEYS[6] then
+  if redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
+  if min_hold_ms == 'none' and redis.call('EXISTS', KEYS[3]) == 0 and redis.pcall('GET', KEYS[1]) == token then
+    redis.call('DEL', KEYS[1])
+    if ARGV[5] ~= 'keep' then redis.pcall('PEXPIREAT', KEYS[2], ARGV[5]) end
+    return {'released', request_id}
+  end
+end
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
@@ -1641,7 +1647,6 @@ inline constexpr std::string_view queue_release_script = R"lua(-- Releases an ex
 )lua" REDLEASE_LUA_QUEUE R"lua(
 )lua" REDLEASE_LUA_HAND_OVER R"lua(
 
-local token, retention_ms, entry, min_hold_ms, request_id = unpack(ARGV)
 retention_ms = tonumber(retention_ms)
 
 local function release()
@@ -1680,12 +1685,11 @@ local function release()
   return 'released'
 end
 
-if KEYS[6] and redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
 local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "b469c32bfb2301dc081e7d7abf5c8c89e85f630c";
+inline constexpr std::string_view queue_release_sha = "f181006471b798b92d887a139f88eb1427d78675";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
