@@ -1333,11 +1333,11 @@ simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
 simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not (has_token and has_fence) then/if false then/'
 simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
 simulated 'write: a repeat does not run again' lua/if_held.lua 's/^  if record then/  if false then/'
-simulated 'write: a record expires' lua/if_held.lua "s/'PX', record_ttl_ms/'KEEPTTL'/"
+simulated 'write: a record expires' lua/if_held.lua "s/'PX', ttl_ms/'KEEPTTL'/"
 simulated 'write: one without an answer is in doubt' data/guarded_call.ipp '/if (is_write_ && reply.is_in_doubt)/d'
 simulated 'write: an unknown outcome gives the lease up' data/guarded_call.ipp '/^  leases_->give_up();/d'
 simulated 'write: it needs its acks' backend/redis/redis_guarded.ipp 's/if (config_.acks > 0 && /if (false \&\& /'
-simulated 'loss: the release of update does not overtake its write' lua/queue/release.lua '/^if KEYS\[6\] and /d'
+simulated 'loss: the release of update does not overtake its write' lua/queue/release.lua "/return {'write_pending'/d"
 simulated 'release: update repeats a release that came before its write' data/update.ipp \
   's/co_return co_await release.send();/co_return Unit{};/'
 simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'
