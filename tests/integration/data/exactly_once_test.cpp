@@ -64,6 +64,10 @@ class Incrementers {
   }
 
   int least() const { return std::min(writes_.load(), updates_.load()); }
+  // Updates are the slowest. The other threads would otherwise take the processors, and pile up records to migrate.
+  void keep_pace(int increments) const {
+    if (increments > updates_ + 1'000) std::this_thread::sleep_for(10ms);
+  }
   // Ends the threads, each of which compares its counter once more. The updates also share a counter.
   void check() {
     threads_.clear();
@@ -89,7 +93,7 @@ class Incrementers {
       if (!stored.has_value()) continue;
       counter.on_read(stored.value()[0]);
       is_last = stop.stop_requested();
-      while (!stop.stop_requested() && counter.on_result(client_.write(*lease, increment))) ++writes_;
+      while (!stop.stop_requested() && counter.on_result(client_.write(*lease, increment))) keep_pace(++writes_);
       if (!stop.stop_requested()) ++others_;
     }
   }
@@ -127,7 +131,7 @@ class ExactlyOnce : public ::testing::Test {
     std::vector<std::jthread> senders;
     senders.reserve(2);
     for (int i = 0; i < 2; ++i)
-      senders.emplace_back([&](const std::stop_token& stop) { send_increments(lease, proxies, stop); });
+      senders.emplace_back([&](const std::stop_token& stop) { send_increments(lease, proxies, incrementers, stop); });
 
     std::mt19937 random(1);
     const char* const wanted = std::getenv("REDLEASE_INCREMENTS");
@@ -153,7 +157,8 @@ class ExactlyOnce : public ::testing::Test {
   }
 
  private:
-  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies, const std::stop_token& stop) {
+  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies, const Incrementers& others,
+                       const std::stop_token& stop) {
     std::size_t server = 0;
     std::optional<RawClient> connection;
     const auto is_answered = [&](const GuardedCommand& write) {
@@ -176,7 +181,7 @@ class ExactlyOnce : public ::testing::Test {
       return false;
     };
     while (!stop.stop_requested()) {
-      ++begun_;
+      others.keep_pace(++begun_);
       const auto write = if_held(lease, {{"INCR", "{a}count"}, {"DEL", "{a}list"}, {"RPUSH", "{a}list", "item"}});
       while (!is_answered(write)) {
       }
