@@ -122,7 +122,7 @@ class REDLEASE_EXPORT CommandReply {
   /// Makes a text.
   CommandReply(std::string text) noexcept : kind_(Kind::text), text_(std::move(text)) {}
   /// Makes a text from a C string, or nil from null.
-  CommandReply(const char* text) : kind_(text != nullptr ? Kind::text : Kind::nil), text_(text != nullptr ? text : "") {}
+  CommandReply(const char* text) : CommandReply(text != nullptr ? CommandReply(std::string(text)) : CommandReply()) {}
   /// Makes an array.
   static CommandReply from_array(std::vector<CommandReply> elements) noexcept;
   /// Makes an error. If a fake store returns one, its command has failed with this message.
