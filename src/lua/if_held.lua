@@ -89,7 +89,6 @@ while not word and at <= last_argument do
     if not is_known then mistake = 'ERR unknown command ' end
   end
   if mistake then word, detail = 'refused', mistake .. name .. NOTHING_WRITTEN end
-  args[at] = count
   at = at + count + 1
 end
 
@@ -98,8 +97,8 @@ local function store(ttl_ms, ...)
   return redis.pcall('SET', KEYS[#KEYS], cmsgpack.pack(...), 'PX', ttl_ms).err
 end
 
--- 4. The record is stored before the commands, so 'started' remains if the script dies halfway. A refusal is stored too,
--- so that no late copy of the write can run after its sender has been told otherwise.
+-- 4. The record is stored before the commands, so 'started' remains if the script dies halfway. A refusal is stored
+-- too, so that no late copy of the write can run after its sender has been told otherwise.
 --
 -- A full server refuses only a script's first write. So commands that free memory can still run, and the record is
 -- stored as soon as one of them has. Until then, `unrecorded` is the refusal, and a repeat does no harm.
@@ -136,9 +135,10 @@ if not word then
   word, detail, number, at = 'done', {}, 0, first_command
   while at <= last_argument do
     local name, position = args[at + 1], #detail + 1
+    local last = at + (tonumber(args[at]) or args[at]:match('%d+'))
     -- A message is no write, but must not be sent twice either.
     if unrecorded and name:upper():find('^S?PUBLISH$') then word, detail = 'unrecorded', unrecorded break end
-    local reply = try(unpack(args, at + 1, at + args[at]))
+    local reply = try(unpack(args, at + 1, last))
     if unrecorded then unrecorded = store(record_ttl_ms, 'started') end
     if type(reply) == 'table' and reply.err then
       if unrecorded then word, detail = 'unrecorded', reply.err break end
@@ -147,7 +147,7 @@ if not word then
       break
     end
     local exact_reply, size = measured(reply, at, 1)
-    detail[position], number, at = exact_reply, number + size, at + args[at] + 1
+    detail[position], number, at = exact_reply, number + size, last + 1
   end
   if deadline_ms and (word == 'failed' or word == 'done' and number <= MAX_KEPT) then
     store(record_ttl_ms, word, detail, number)

@@ -1446,7 +1446,6 @@ if not is_allowed then mistake = 'NOPERM this user may not run this ' end
 if not is_known then mistake = 'ERR unknown command ' end
 end
 if mistake then word, detail = 'refused', mistake .. name .. NOTHING_WRITTEN end
-args[at] = count
 at = at + count + 1
 end
 
@@ -1493,9 +1492,10 @@ if not word then
 word, detail, number, at = 'done', {}, 0, first_command
 while at <= last_argument do
 local name, position = args[at + 1], #detail + 1
+local last = at + (tonumber(args[at]) or args[at]:match('%d+'))
 
 if unrecorded and name:upper():find('^S?PUBLISH$') then word, detail = 'unrecorded', unrecorded break end
-local reply = try(unpack(args, at + 1, at + args[at]))
+local reply = try(unpack(args, at + 1, last))
 if unrecorded then unrecorded = store(record_ttl_ms, 'started') end
 if type(reply) == 'table' and reply.err then
 if unrecorded then word, detail = 'unrecorded', reply.err break end
@@ -1504,7 +1504,7 @@ word, number = 'failed', position
 break
 end
 local exact_reply, size = measured(reply, at, 1)
-detail[position], number, at = exact_reply, number + size, at + args[at] + 1
+detail[position], number, at = exact_reply, number + size, last + 1
 end
 if deadline_ms and (word == 'failed' or word == 'done' and number <= MAX_KEPT) then
 store(record_ttl_ms, word, detail, number)
@@ -1543,7 +1543,7 @@ detail[#detail + 1] = unchecked_fences and table.concat(unchecked_fences, ' ') o
 detail[#detail + 1] = request_id
 return detail
 )lua";
-inline constexpr std::string_view if_held_sha = "2a0782fd0e639c30e70d1b7f5e30db453a4f2bd1";
+inline constexpr std::string_view if_held_sha = "92986b6db3eb1272d20d59429fcc15f2219b1283";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
