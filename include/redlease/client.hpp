@@ -186,7 +186,7 @@ class REDLEASE_EXPORT Client {
   /// |------------------------|--------------------------------------------------------------------------------|
   /// | the replies            | done                                                                           |
   /// | Errc::command_failed   | done up to Error::failed_command, which has failed. Nothing is rolled back     |
-  /// | Errc::unconfirmed      | done, but not confirmed by ClientOptions::acks                                 |
+  /// | Errc::unconfirmed      | done, but not confirmed by ClientOptions::acks. Its replies are not returned   |
   /// | Errc::unknown_outcome  | unknown. The guard is now lost, so look under a new lease whether it was done  |
   /// | any other error        | certainly not done. With Errc::lost, the guard counts as lost from now on      |
   ///

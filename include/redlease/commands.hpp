@@ -60,8 +60,8 @@ class CommandWord {
 ///     redlease::Commands writes{{"HSET", account, "balance", balance - 5}, {"RPUSH", "log", "paid 5"}};
 ///     writes.push_back({"INCR", "payments"});
 ///
-/// Even a single command needs two pairs of braces. The list owns copies of its words, and is a range of
-/// `std::vector<std::string>`. Its const members are thread-safe.
+/// A list needs two pairs of braces even for a single command, and push_back() takes one. The list owns copies of its
+/// words, and is a range of `std::vector<std::string>`. Its const members are thread-safe.
 class Commands {
  public:
   /// An iterator over the commands.
@@ -74,7 +74,8 @@ class Commands {
     for (const std::initializer_list<detail::CommandWord> words : commands) push_back(words);
   }
   /// Makes a list from commands whose words are strings already.
-  Commands(std::vector<std::vector<std::string>> commands) noexcept : commands_(std::move(commands)) {}
+  template <std::same_as<std::vector<std::vector<std::string>>> Lists>
+  Commands(Lists commands) noexcept : commands_(std::move(commands)) {}
 
   /// Appends a command in braces. Throws std::invalid_argument if a word is a null pointer.
   void push_back(std::initializer_list<detail::CommandWord> words) {
@@ -84,7 +85,10 @@ class Commands {
     commands_.push_back(std::move(command));
   }
   /// Appends a command whose number of words is known only at run time.
-  void push_back(std::vector<std::string> words) { commands_.push_back(std::move(words)); }
+  template <std::same_as<std::vector<std::string>> Words>
+  void push_back(Words words) {
+    commands_.push_back(std::move(words));
+  }
 
   const_iterator begin() const noexcept { return commands_.begin(); }  ///< the first command
   const_iterator end() const noexcept { return commands_.end(); }      ///< the position after the last command
@@ -94,6 +98,8 @@ class Commands {
   friend bool operator==(const Commands&, const Commands&) = default;
 
  private:
+  // The members that take vectors are templates, so that braces never make such a vector. With one pair too many,
+  // std::string would take two words for iterators.
   std::vector<std::vector<std::string>> commands_;
 };
 

@@ -94,6 +94,9 @@ REDLEASE_EXPORT GuardedCommand if_held(const Lease&, const std::vector<std::vect
 // words for iterators.
 template <class Holder, class Char>
 void if_held(const Holder&, std::initializer_list<const Char*>) = delete;
+// With three pairs, std::string would do the same.
+template <class Holder, class Char>
+void if_held(const Holder&, std::initializer_list<std::initializer_list<std::initializer_list<const Char*>>>) = delete;
 
 namespace detail {
 

@@ -105,7 +105,7 @@ end
 local unrecorded
 if is_first_attempt then
   unrecorded = store(record_ttl_ms, word or 'started', detail, number)
-  if unrecorded and not unrecorded:find('OOM ') then word, detail = 'unrecorded', unrecorded end
+  if unrecorded and not unrecorded:find('OOM command') then word, detail = 'unrecorded', unrecorded end
 end
 
 -- Returns a reply of the command at `start`, and its size, in which each element counts 32 bytes more than its text.
@@ -164,7 +164,7 @@ end
 -- 7. A replica may lack the holder's own writes. It gives itself away by refusing this command, which changes nothing.
 if not deadline_ms then
   local probe = try('PEXPIRE', record_key, '1')
-  if type(probe) == 'table' and probe.err:find('READONLY ') then word, detail = 'unrecorded', probe.err end
+  if type(probe) == 'table' and probe.err:find('READONLY You') then word, detail = 'unrecorded', probe.err end
 end
 
 -- 8. The answer.

@@ -1,11 +1,13 @@
 -- Writes the record of a guarded write again without changing it, because WAIT counts only what its own connection has
--- written. A server that has the record also has the write.
+-- written. A server has the write if its record says that commands have run.
 --
 -- The replies are "touched, remaining_ms" and not_held.
 local record_key = KEYS[1]
 local request_id = ARGV[1]
 
+local word = cmsgpack.unpack(redis.call('GET', record_key) or '')
+local has_run = word == 'done' or word == 'not_kept' or word == 'failed'
 local remaining_ms = redis.call('PTTL', record_key)
-if remaining_ms <= 0 then return {'not_held', request_id} end
+if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end
 redis.call('PEXPIRE', record_key, string.format('%.0f', remaining_ms))
 return {'touched', remaining_ms, request_id}

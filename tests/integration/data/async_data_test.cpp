@@ -84,6 +84,17 @@ TEST_F(AsyncData, StopMakesAPendingWriteUnknown) {
   proxy.heal();
 }
 
+TEST_F(AsyncData, UnknownWriteEndsTheGuardThatHasTakenItsLeaseOver) {
+  auto lease = client.acquire<Lease>("lock", unhurried);
+  std::stop_source stop;
+  ASSERT_NO_FATAL_FAILURE(start_unanswered_write(lease, stop.get_token()));
+  const LeaseGuard guard(client, std::move(lease), unrenewed);
+  stop.request_stop();
+  EXPECT_EQ(code_of(caller.loop.await(result)), Errc::unknown_outcome);
+  EXPECT_EQ(guard.loss(), LossCause::unknown_write);
+  proxy.heal();
+}
+
 TEST_F(AsyncData, EndOfTheAsyncClientMakesAPendingWriteUnknown) {
   const auto guard = client.acquire("lock", unrenewed);
   ASSERT_NO_FATAL_FAILURE(start_unanswered_write(guard));

@@ -23,6 +23,12 @@ template <class Text>
 concept MakesCommandsWithOnePairOfBraces = requires(Text word) { Commands{word, word}; };
 static_assert(!MakesCommandsWithOnePairOfBraces<const char*>);
 
+template <class Text>
+concept TakesOnePairOfBracesTooMany = requires(Text word, Commands list) { list.push_back({{word, word}}); } ||
+                                      requires(Text word) { Commands({{{word, word}}, {{word, word}}}); } ||
+                                      requires(Text word, const Lease& lease) { if_held(lease, {{{word, word}}}); };
+static_assert(!TakesOnePairOfBracesTooMany<const char*>);
+
 TEST(CommandWords, MayBeStringsViewsAndIntegers) {
   const std::string bytes("a\0b", 3);
   Commands commands{{"MSET", bytes, std::string_view(bytes), "", 0},

@@ -74,6 +74,7 @@ TEST_F(ReadWrite, FailedCommandIsNamedAndNotTakenForARefusal) {
   EXPECT_EQ(error.failed_command, 2U);
   EXPECT_TRUE(error.is_final());
   EXPECT_TRUE(contains(error.detail, "WRONGTYPE"));
+  EXPECT_TRUE(contains(error.detail, "the key \"a\""));
   EXPECT_FALSE(contains(error.detail, "nothing"));
   expect_helpful_error(error, "lock", server.socket_path());
   EXPECT_EQ(data.get("a"), "1");
@@ -236,6 +237,34 @@ TEST_F(ReadWrite, ReadLeavesAFormerPrimary) {
   EXPECT_TRUE(balanced.read(lease, {{"GET", "value"}}).value() == Replies{after});
 }
 
+// The former primary still believes to be one, and keeps the connection for large values open.
+TEST_F(ReadWrite, LargeValuesFollowTheOtherCommandsToANewPrimary) {
+  const RedisServer next;
+  FaultProxy balancer(server.url());
+  const Client balanced(balancer.url(), {.call_timeout = 20s});
+  ASSERT_TRUE(reachable(balanced));
+  const std::string clients = data.command({"CLIENT", "LIST"}).text;
+  const std::size_t id = clients.rfind("\nid=") + 4;
+  const std::string large(100'000, 'a');
+  const auto store = [&](const Replies&) -> Commands { return {{"SET", "value", large}}; };
+  balanced.update("lock", {}, store, unhurried).value();
+
+  balancer.retarget(next.url());
+  ASSERT_EQ(data.command({"CLIENT", "KILL", "ID", clients.substr(id, clients.find(' ', id) - id)}).integer, 1);
+  balanced.update("lock", {}, store, unhurried).value();
+  EXPECT_TRUE(RawClient(next.url()).exists("value"));
+}
+
+TEST_F(ReadWrite, NameOfAUserIsNotTakenForAnError) {
+  data.command({"ACL", "SETUSER", "ZOOM", "on", ">secret", "~*", "+@all", "-set"});
+  RawClient restricted(server.unix_url());
+  restricted.auth("ZOOM", "secret");
+  const auto lease = client.acquire("lock", unhurried);
+  const auto write = if_held(lease, {{"INCR", "count"}});
+  EXPECT_TRUE(restricted.command({write.begin(), write.end()}).text.starts_with("NOPERM "));
+  EXPECT_FALSE(data.exists("count"));
+}
+
 using DataInEachTopology = TopologyTest;
 
 TEST_P(DataInEachTopology, ReadsWritesAndUpdates) {
@@ -252,6 +281,7 @@ TEST_P(DataInEachTopology, ReadsWritesAndUpdates) {
   if (!cluster_) return;
   const auto across_slots = [&] { return client.update(multi_lease("a", "b"), {}, add_one); };
   EXPECT_TRUE(contains(mistake_in(across_slots), "hash tag"));
+  EXPECT_EQ(code_of(client.update("lock:{}", {}, add_one, unhurried)), Errc::unsupported);
 }
 
 INSTANTIATE_TEST_SUITE_P(, DataInEachTopology, ::testing::Values("single", "sentinel", "cluster"));

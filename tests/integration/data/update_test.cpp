@@ -94,8 +94,10 @@ TEST_F(Update, HonoursTheOptionsOfItsLease) {
 TEST_F(Update, TakesLargeValues) {
   const std::string large(std::size_t{2} << 20, 'a');
   data.set("value", large);
+  add_one().value();  // loads the scripts
   const auto append = [](const Replies& old) -> Commands { return {{"SET", "value", old[0].text() + "b"}}; };
-  client.update("lock", {{"GET", "value"}}, append, unhurried).value();
+  client.update("lock", {{"GETRANGE", "value", 0, -1}}, append, unhurried).value();
+  EXPECT_TRUE(contains(data.command({"INFO", "commandstats"}).text, "cmdstat_getrange:calls=2,"));
   const auto take = [](const Replies&) -> Commands { return {{"GETSET", "value", ""}}; };
   EXPECT_TRUE(client.update("lock", {}, take, unhurried).value() == Replies{large + "b"});
   EXPECT_FALSE(data.exists("lock"));

@@ -1,6 +1,8 @@
 // Tests that ClientOptions::acks covers writes, with a real primary and replica.
+#include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +21,9 @@ class WriteAcks : public ::testing::Test {
   // The replica may not yet confirm anything, so the first attempts can fail.
   Lease acquire(Millis op_timeout) {
     return client.acquire<Lease>("lock", {.ttl = 1min, .wait = 20s, .op_timeout = op_timeout});
+  }
+  bool waits_for_replica() {
+    return eventually([&] { return at_primary.info("blocked_clients") == "1"; }, 20s);
   }
 
   RedisServer primary{{"repl-diskless-sync-delay 0"}};
@@ -62,18 +67,49 @@ TEST_F(WriteAcks, ReplyToARepeatNeedsTheReplicasToo) {
   balancer.heal();
 }
 
-TEST_F(WriteAcks, WriteThatAFailoverUndoesBeforeItsConfirmationIsDoneAgain) {
+TEST_F(WriteAcks, RepliesOutlastAConfirmationWithoutAnAnswer) {
+  const std::string job(10'000, 'a');
+  at_primary.command({"RPUSH", "jobs", job});
   const Lease lease = acquire(20s);
   replication.stall();
-  auto write = std::async(std::launch::async, [&] { return client.write(lease, {{"INCR", "count"}}); });
-  ASSERT_TRUE(eventually([&] { return at_primary.info("blocked_clients") == "1"; }, 20s));
-  at_replica.command({"REPLICAOF", "NO", "ONE"});
-  at_replica.config_set("repl-diskless-sync-delay", "0");
-  const RedisServer next_replica({"replicaof 127.0.0.1 " + std::to_string(replica.port())});
-  balancer.retarget(replica.url());
-  primary.kill();
-  EXPECT_EQ(write.get().value(), Replies{1});
-  EXPECT_EQ(RawClient(next_replica.unix_url()).get("count"), "1");
+  auto pop = std::async(std::launch::async, [&] { return client.write(lease, {{"LPOP", "jobs"}}); });
+  ASSERT_TRUE(waits_for_replica());
+  balancer.cut_all();
+  replication.heal();
+  EXPECT_EQ(pop.get().value(), Replies{job});
+}
+
+// The primary dies while an update waits for the replica, which has only the grant.
+class WriteAcksInAFailover : public WriteAcks {
+ protected:
+  Result<Replies> update(const std::function<void()>& at_promotion) {
+    const auto decide = [&](const Replies&) -> Commands {
+      replication.stall();
+      return {{"INCR", "count"}};
+    };
+    auto result = std::async(std::launch::async, [&] { return client.update("lock", {}, decide, unhurried); });
+    EXPECT_TRUE(eventually([&] { return at_primary.exists("count"); }, 20s) && waits_for_replica());
+    at_replica.command({"REPLICAOF", "NO", "ONE"});
+    at_replica.config_set("repl-diskless-sync-delay", "0");
+    at_promotion();
+    next_replica.emplace(std::vector{"replicaof 127.0.0.1 " + std::to_string(replica.port())});
+    balancer.retarget(replica.url());
+    primary.kill();
+    return result.get();
+  }
+
+  std::optional<RedisServer> next_replica;
+};
+
+TEST_F(WriteAcksInAFailover, WriteAndReleaseAreDoneAgain) {
+  EXPECT_EQ(update([] {}).value(), Replies{1});
+  EXPECT_EQ(RawClient(next_replica->unix_url()).get("count"), "1");
+  EXPECT_TRUE(eventually([&] { return !at_replica.exists("lock"); }, 20s));
+}
+
+TEST_F(WriteAcksInAFailover, WriteIsNotDoneIfItsLeaseIsGoneToo) {
+  EXPECT_EQ(code_of(update([&] { at_replica.del("lock"); })), Errc::lost);
+  EXPECT_FALSE(at_replica.exists("count"));
 }
 
 }  // namespace

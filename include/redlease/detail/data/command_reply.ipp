@@ -51,7 +51,7 @@ void CommandReply::throw_is_not(std::string_view wanted) const {
     case Kind::nil: found = "is nil. If the value may be missing, use is_nil(), text_or() or integer_or()"; break;
     case Kind::integer: found = "is an integer"; break;
     case Kind::text: found = fmt::format("is some other text of {} bytes", text_.size()); break;
-    case Kind::array: found = fmt::format("is an array of {} elements", elements_.size()); break;
+    case Kind::array: found = fmt::format("is an array of {} elements. Use array()", elements_.size()); break;
     case Kind::error: found = "is not available: " + text_; break;
   }
   detail::throw_system_error({Errc::bad_reply, fmt::format("redlease: a reply is read as {}, but {}", wanted, found)});

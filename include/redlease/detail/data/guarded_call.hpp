@@ -29,6 +29,10 @@ class GuardedCall {
   // may call it at any time.
   Error abort(std::string_view why) const;
 
+  // Call this before run() if the replies are known to be large.
+  void expect_large_replies() {
+    if (script_) script_->use_bulk_connection();
+  }
   // Returns whether a release can follow this write in one pipeline.
   bool can_precede_release() const noexcept {
     return script_ && !script_->is_bulk() && !core_.backend().is_in_process();
@@ -47,7 +51,8 @@ class GuardedCall {
   Next on_too_old(const GuardedReply&);
   Next on_not_done(Error);
   Error server_says(Errc, const GuardedReply&) const;
-  Error unknown(Error cause) const;
+  Error failure_in(const GuardedReply&) const;
+  Error unknown(const Error& last) const;
   void report(Error, bool was_stopped) const noexcept;
 
   Core& core_;
@@ -64,6 +69,9 @@ class GuardedCall {
   Error error_;  // why the latest attempt has not succeeded
   // What an answer has said of commands that have run. Further attempts can only fetch their replies or confirm them.
   std::optional<Result<Replies>> ran_;
+  std::optional<Replies> unconfirmed_replies_;  // are kept here, since a repeat does not get large ones again
+  bool may_have_failed_over_{false};            // the wait for the replicas got no answer
+  bool precedes_release_{false};
   bool is_in_doubt_{false};  // a write has been sent, and no answer has said since what became of it
   std::optional<HeldLeases::Loss> loss_;
 };

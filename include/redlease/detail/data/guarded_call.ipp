@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <stdexcept>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/loss.hpp"
+#include "redlease/detail/data/command_check.hpp"
 #include "redlease/detail/data/fake_store.hpp"
 
 namespace redlease::inline v0::detail {
@@ -52,6 +55,7 @@ GuardedCall::GuardedCall(Core& core, std::string_view call, Use use, const Lease
 }
 
 std::string_view GuardedCall::precede_release() noexcept {
+  precedes_release_ = true;
   leases_->on_renewals_ended();
   return script_->keys().back();
 }
@@ -118,8 +122,11 @@ GuardedCall::Next GuardedCall::on_reply(GuardedReply& reply) {
   using enum GuardedReply::Outcome;
   if (is_write_ && reply.is_in_doubt) is_in_doubt_ = true;
   switch (reply.outcome) {
-    case done: return on_commands_run(std::move(reply.replies), reply.error);
-    case not_kept: return on_commands_run(replies_not_kept(commands_.size()), reply.error);
+    case done:
+      if (reply.error.code) unconfirmed_replies_ = reply.replies;
+      return on_commands_run(std::move(reply.replies), reply.error);
+    case not_kept:
+      return on_commands_run(unconfirmed_replies_.value_or(replies_not_kept(commands_.size())), reply.error);
     case large:
       if (script_->is_bulk()) {
         return on_not_done({Errc::unsupported, fmt::format("the replies of {} have more than {} MiB, or more than 7 "
@@ -129,12 +136,7 @@ GuardedCall::Next GuardedCall::on_reply(GuardedReply& reply) {
       if (is_write_) (void)on_commands_run(replies_not_kept(commands_.size()), reply.error);
       script_->use_bulk_connection();
       return Next::repeat;
-    case failed: {
-      if (!is_write_) return on_not_done(server_says(Errc::server_error, reply));
-      Error error = server_says(Errc::command_failed, reply);
-      error.failed_command = static_cast<std::uint32_t>(reply.number);
-      return on_commands_run(std::move(error), reply.error);
-    }
+    case failed: return is_write_ ? on_commands_run(failure_in(reply), reply.error) : on_not_done(failure_in(reply));
     case refused:
       return on_not_done(server_says(reply.text.starts_with("NOPERM") ? Errc::denied : Errc::unsupported, reply));
     case gone:
@@ -161,7 +163,9 @@ GuardedCall::Next GuardedCall::on_commands_run(Result<Replies> result, const Err
   Error error = result.has_value() ? Error{Errc::unconfirmed, "the write is done"} : result.error();
   error.detail = with_sentence(std::move(error.detail), "A failover can undo that, because " + unconfirmed.detail);
   ran_ = std::move(error);
-  return unconfirmed.code == Errc::too_few_acks || unconfirmed.is_final() ? Next::end : Next::back_off;
+  if (unconfirmed.code == Errc::too_few_acks || unconfirmed.is_final()) return Next::end;
+  may_have_failed_over_ = true;
+  return Next::back_off;
 }
 
 // The server's clock is far ahead of what the lease has learned of it. A later deadline is safe only if no attempt can
@@ -175,8 +179,9 @@ GuardedCall::Next GuardedCall::on_too_old(const GuardedReply& reply) {
   return Next::back_off;
 }
 
-// The server has recorded this answer, so it holds for all attempts.
+// The server has recorded this answer, so it holds for all attempts. If one has run before, a failover has undone it.
 GuardedCall::Next GuardedCall::on_not_done(Error error) {
+  ran_.reset();
   is_in_doubt_ = false;
   error_ = std::move(error);
   return Next::end;
@@ -186,17 +191,29 @@ Error GuardedCall::server_says(Errc code, const GuardedReply& reply) const {
   return {code, fmt::format("{} answered {}", core_.server, reply.text)};
 }
 
-Error GuardedCall::unknown(Error cause) const {
+Error GuardedCall::failure_in(const GuardedReply& reply) const {
+  Error error = server_says(is_write_ ? Errc::command_failed : Errc::server_error, reply);
+  if (reply.number < 1 || reply.number > std::ssize(commands_)) return error;
+  if (is_write_) error.failed_command = static_cast<std::uint32_t>(reply.number);
+  std::vector<std::string_view> keys;
+  (void)check_command(commands_[static_cast<std::size_t>(reply.number - 1)], /*in_cluster=*/false, keys);
+  const std::string key = keys.empty() ? "no key" : "the key " + in_quotes(keys.front().substr(0, LeaseKey::max_size));
+  error.detail += fmt::format(". That {} has {}", is_write_ ? "write" : "read", key);
+  return error;
+}
+
+Error GuardedCall::unknown(const Error& last) const {
   leases_->give_up();
   return {Errc::unknown_outcome,
-          with_sentence(std::move(cause.detail),
-                        "The write may have been done, so its lease is given up. Acquire it again, and look whether "
-                        "the write is there before you redo it")};
+          "the write may have been done, so its lease is given up. Acquire it again, and look whether the write is "
+          "there before you redo it. The last attempt: " +
+              last.detail};
 }
 
 Result<Replies> GuardedCall::finish() {
   Loop::assert_none_locked();
   if (loss_) leases_->on_not_held(*loss_);
+  if (precedes_release_ && may_have_failed_over_) leases_->withdraw();  // the release may have been undone too
   if (ran_ && ran_->has_value()) return *std::move(ran_);
 
   const bool was_stopped = error_.code == Errc::cancelled;
@@ -206,7 +223,7 @@ Result<Replies> GuardedCall::finish() {
     if (is_in_doubt_) leases_->give_up();
     error = ran_->error();
   } else if (is_in_doubt_) {
-    error = unknown(std::move(error));
+    error = unknown(error);
   } else if (is_write_) {
     error.detail = with_sentence(std::move(error.detail), "The write was not done");
   }
@@ -216,8 +233,8 @@ Result<Replies> GuardedCall::finish() {
 }
 
 Error GuardedCall::abort(std::string_view why) const {
-  Error error{Errc::cancelled, fmt::format("{} while it waited for {}", why, core_.server)};
-  return named(call_, key_.str(), is_write_ && leases_ ? unknown(std::move(error)) : std::move(error));
+  const Error error{Errc::cancelled, fmt::format("{} while it waited for {}", why, core_.server)};
+  return named(call_, key_.str(), is_write_ && leases_ ? unknown(error) : error);
 }
 
 // The observers must not blame the server for what a stop request has caused.

@@ -123,9 +123,11 @@ void GuardedScript::add_record_key() {
   keys_.push_back(own(helper_name(beside, suffix)));
 }
 
+// A helper key is in its lease's slot, unless the name is one that a cluster refuses to acquire.
 void GuardedScript::check_slots() const {
   const std::uint16_t slot = slot_of(keys_.front());
-  const auto other = std::ranges::find_if(keys_, [slot](std::string_view key) { return slot_of(key) != slot; });
+  const auto other = std::ranges::find_if(
+      keys_, [slot](std::string_view key) { return !is_helper_name(key) && slot_of(key) != slot; });
   if (other == keys_.end()) return;
   refuse(
       fmt::format("the keys {} and {} are in different slots of the cluster, and a script can use only one. Give the "

@@ -55,6 +55,8 @@ class HeldLeases {
   // Tells the holder that all its leases are lost, and has them withdrawn. The server then refuses a write that is in
   // doubt, if it still arrives. No loop may be locked.
   void give_up() const;
+  // Has the leases removed from the server in the background. No loop may be locked.
+  void withdraw() const;
 
   // Fills in the event's fence and label.
   void describe(Event&) const noexcept;
@@ -67,7 +69,7 @@ class HeldLeases {
   std::vector<Name> names_;
   ClockOffset clock_offset_;
   Deadline deadline_;
-  std::shared_ptr<AtomicLoss> loss_of_lease_;  // null for a guard
+  std::shared_ptr<FoundLoss> loss_of_lease_;  // null for a guard
   std::optional<FencingToken> public_fence_;
   std::string label_;
 };

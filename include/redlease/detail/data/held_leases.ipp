@@ -15,7 +15,7 @@ namespace {
 constexpr Millis min_write_timeout = std::chrono::seconds(30);
 constexpr Millis max_write_timeout = std::chrono::minutes(10);
 
-void withdraw(const HeldLeases::Name& name) {
+void withdraw_name(const HeldLeases::Name& name) {
   const Millis min_hold = name.context.min_hold;
   name.context.withdraw_later(name.token, {}, min_hold > Millis(0) ? std::optional(min_hold) : std::nullopt);
 }
@@ -75,7 +75,7 @@ void HeldLeases::on_renewals_ended() noexcept {
 
 void HeldLeases::tell_holder(const Name& name, LossCause cause) const noexcept {
   if (name.registration) core().services.get().renewer.declare_lost(*name.registration, cause);
-  if (loss_of_lease_ && !loss_of_lease_->load()) loss_of_lease_->store(cause);
+  if (loss_of_lease_) loss_of_lease_->store(cause);
 }
 
 HeldLeases::Loss HeldLeases::loss_in(const GuardedReply& reply) const noexcept {
@@ -94,13 +94,17 @@ void HeldLeases::on_not_held(Loss loss) const {
   const Name& name = names_[loss.index];
   tell_holder(name, loss.cause);
   // The key may have our own token, with another fence. A guard does not release a lease that it believes to be taken.
-  if (name.registration && loss.cause == LossCause::taken) withdraw(name);
+  if (name.registration && loss.cause == LossCause::taken) withdraw_name(name);
 }
 
 // The Renewer withdraws a guard's leases itself, once the work has had a moment to stop.
 void HeldLeases::give_up() const {
   for (const Name& name : names_) tell_holder(name, LossCause::unknown_write);
-  if (loss_of_lease_) withdraw(names_.front());
+  if (loss_of_lease_) withdraw();
+}
+
+void HeldLeases::withdraw() const {
+  for (const Name& name : names_) withdraw_name(name);
 }
 
 void HeldLeases::describe(Event& event) const noexcept {

@@ -55,6 +55,8 @@ class EarlyRead {
 
   bool is_possible() const noexcept { return !backend_.is_in_process() && !script_.is_bulk(); }
 
+  bool has_found_large_replies() const noexcept { return reply_.outcome == GuardedReply::Outcome::large; }
+
   void prepare(const GuardBuilder& builder) {
     tokens_.clear();
     builder.for_each_token([this](const OwnerToken& token) { tokens_.push_back(token.str()); });
@@ -150,7 +152,9 @@ BasicAcquireResult<Guard> Client::acquire_and_read(TargetView target, const Comm
   } else if (std::optional<Replies> replies = early_read.take_replies(*guard)) {
     old = *std::move(replies);
   } else {
-    old = as_result_of_update(GuardedCall(*core, update_call, Use::read, *guard, reads).block(stop));
+    GuardedCall read(*core, update_call, Use::read, *guard, reads);
+    if (early_read.has_found_large_replies()) read.expect_large_replies();
+    old = as_result_of_update(read.block(stop));
     if (!old.has_value()) waive_min_hold(*guard);  // no work has run
   }
   return guard;

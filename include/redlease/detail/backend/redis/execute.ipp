@@ -278,6 +278,7 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
       refusal = co_await router.discover(cancellation);
       continue;
     }
+    if (command.is_bulk) node->retire_outdated_bulk();
     Link& link = attempts.link_to(*node);
     if (loop.cached_now() >= cancellation.deadline || cancellation.stop.stop_requested()) {
       if (!execution.error.code) execution.error = not_sent(link.server(), cancellation.stop.stop_requested());

@@ -1237,18 +1237,20 @@ return {'time', tonumber(time[1]) * 1000000 + tonumber(time[2]), request_id}
 inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
 
 inline constexpr std::string_view common_touch_record_script = R"lua(-- Writes the record of a guarded write again without changing it, because WAIT counts only what its own connection has
--- written. A server that has the record also has the write.
+-- written. A server has the write if its record says that commands have run.
 --
 -- The replies are "touched, remaining_ms" and not_held.
 local record_key = KEYS[1]
 local request_id = ARGV[1]
 
+local word = cmsgpack.unpack(redis.call('GET', record_key) or '')
+local has_run = word == 'done' or word == 'not_kept' or word == 'failed'
 local remaining_ms = redis.call('PTTL', record_key)
-if remaining_ms <= 0 then return {'not_held', request_id} end
+if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end
 redis.call('PEXPIRE', record_key, string.format('%.0f', remaining_ms))
 return {'touched', remaining_ms, request_id}
 )lua";
-inline constexpr std::string_view common_touch_record_sha = "83532b6207a0d7ec2c5168084513b995c4df7c5c";
+inline constexpr std::string_view common_touch_record_sha = "2b125f269e449e6ebf8aef9c9a9d8221c17b95a9";
 
 inline constexpr std::string_view exclusive_adopt_script = R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
 -- script too, since its key remains after the release, and only meta says that its token is revoked.
@@ -1462,7 +1464,7 @@ end
 local unrecorded
 if is_first_attempt then
 unrecorded = store(record_ttl_ms, word or 'started', detail, number)
-if unrecorded and not unrecorded:find('OOM ') then word, detail = 'unrecorded', unrecorded end
+if unrecorded and not unrecorded:find('OOM command') then word, detail = 'unrecorded', unrecorded end
 end
 
 
@@ -1521,7 +1523,7 @@ end
 
 if not deadline_ms then
 local probe = try('PEXPIRE', record_key, '1')
-if type(probe) == 'table' and probe.err:find('READONLY ') then word, detail = 'unrecorded', probe.err end
+if type(probe) == 'table' and probe.err:find('READONLY You') then word, detail = 'unrecorded', probe.err end
 end
 
 
@@ -1543,7 +1545,7 @@ detail[#detail + 1] = unchecked_fences and table.concat(unchecked_fences, ' ') o
 detail[#detail + 1] = request_id
 return detail
 )lua";
-inline constexpr std::string_view if_held_sha = "92986b6db3eb1272d20d59429fcc15f2219b1283";
+inline constexpr std::string_view if_held_sha = "f39cced8a08b6cdf358cfa614a50c4697d57eab9";
 
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --

@@ -55,6 +55,14 @@ struct Node {
     return connection->state().clock.time_since(micros, response.sent_at);
   }
 
+  // Gives up the connection for large values if that for commands was opened after it. Behind a load balancer or a host
+  // name, the newer one may have reached a new primary, while the former one goes on answering.
+  void retire_outdated_bulk() noexcept {
+    Connection* const older = bulk.open_connection();
+    Connection* const newer = commands.open_connection();
+    if (older != nullptr && newer != nullptr && older->state().id < newer->state().id) older->retire();
+  }
+
   const std::unique_ptr<Dialer> dialer;
   Link commands;
   // Large values have their own connection. On the connection that all calls share, they would delay the commands
