@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <CLI/CLI.hpp>
 
 #include <cstdlib>
 #include <filesystem>
@@ -57,6 +58,10 @@ auto password_provider(const std::string& file) {
 Context::Context(CLI::App& app, const Inherited& given) : inherited(given) { add_settings(app, settings_); }
 
 void Context::complete(const CLI::App& app) {
+  // This cannot be left to the library, because suggested command lines name these files too.
+  if (const auto mistake = text_in_place_of_tls_file(app); mistake && !app.got_subcommand("help"))
+    throw Failure(Exit::usage, "usage", *mistake);
+
   const bool is_file_given = is_on_command_line(app, "--password-file");
   const std::optional<std::string> scope = inherited_scope_of(settings_.password_file);
   is_password_file_bound_ = is_file_given || scope;

@@ -21,6 +21,7 @@
 #include "cli/base/output.hpp"
 #include "cli/base/quantity.hpp"
 #include "cli/base/stop_on_signal.hpp"
+#include "redlease/detail/resp/tls_text.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -141,10 +142,7 @@ bool can_be_read_again(const std::string& path) {
   return !descriptor_in(path) && (::stat(path.c_str(), &status) != 0 || S_ISREG(status.st_mode));
 }
 
-bool looks_like_path(const std::string& text) {
-  struct stat status{};
-  return descriptor_in(text) || ::lstat(text.substr(0, text.find('/', 1)).c_str(), &status) == 0;
-}
+bool looks_like_path(const std::string& text) { return descriptor_in(text) || detail::first_component_exists(text); }
 
 std::string path_in_memory(const std::string& content) {
   const int descriptor = ::memfd_create("redlease", MFD_CLOEXEC);

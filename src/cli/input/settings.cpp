@@ -1,10 +1,13 @@
 #include "cli/input/settings.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdlib>
 
 #include "cli/input/duration_option.hpp"
 #include "cli/input/number_option.hpp"
+#include "redlease/detail/resp/tls_text.hpp"
 
 namespace redlease::cli {
 
@@ -57,6 +60,19 @@ void add_settings(CLI::App& app, Settings& settings) {
 
 bool is_on_command_line(const CLI::App& app, const std::string& option) {
   return std::ranges::count(app.parse_order(), app.get_option_no_throw(option)) > 0;
+}
+
+std::optional<std::string> text_in_place_of_tls_file(const CLI::App& app, const std::vector<std::string>& stray_words) {
+  const bool is_split = std::ranges::any_of(stray_words, detail::has_pem_marker);
+  const auto is_text = [&](const std::string& value) {
+    return detail::may_be_tls_text(value) || (is_split && !detail::path_exists(value));
+  };
+  for (const char* name : {"--tls-key", "--tls-cert", "--tls-ca"}) {
+    const CLI::Option& option = *app.get_option(name);
+    if (std::ranges::any_of(option.results(), is_text))
+      return fmt::format("{} or {} {}", name, option.get_envname(), detail::tls_path_expected);
+  }
+  return std::nullopt;
 }
 
 std::string_view from_environment(const char* name) {

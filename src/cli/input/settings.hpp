@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/base/printer.hpp"
 #include "redlease/options.hpp"
@@ -31,6 +32,11 @@ void add_settings(CLI::App&, Settings& settings);
 
 /// Whether the parsed command line has this option itself, so that its value does not come from the environment.
 bool is_on_command_line(const CLI::App&, const std::string& option);
+
+/// Returns the error if an option for a TLS file, or its variable, seems to have the file's content, which no message
+/// may show. A shell splits an unquoted text, so that the option gets only its first word. `stray_words` are the words
+/// for which the tool has no use.
+std::optional<std::string> text_in_place_of_tls_file(const CLI::App&, const std::vector<std::string>& stray_words = {});
 
 /// Returns the value of an environment variable, or an empty text if it is not set. The two cases are treated alike,
 /// because a service's configuration may set a variable to nothing when it has no value for it.

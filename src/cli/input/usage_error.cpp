@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cli/base/exit_code.hpp"
@@ -72,6 +73,7 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
 
 std::string what_is_wrong(const CLI::App& app, const std::string& command, const CLI::ParseError& error) {
   std::vector<std::string> left = app.remaining(/*recurse=*/true);  // the words that CLI11 did not recognise
+  if (auto mistake = text_in_place_of_tls_file(app, left)) return *std::move(mistake);
   const auto is_option = [](const std::string& word) { return word.size() > 1 && word[0] == '-'; };
   const auto option = std::ranges::find_if(left, is_option);
   const auto word = std::ranges::find_if_not(left, is_option);
@@ -100,6 +102,7 @@ std::string usage_error(const CLI::App& app, const CLI::ParseError& error) {
 }
 
 std::string unmarked_command(const CLI::App& app, const Context& context) {
+  if (const auto mistake = text_in_place_of_tls_file(app, context.command)) return with_help(*mistake, "run");
   // If a "--" follows, the word may be the second half of a label, and a suggested line would run it as a program.
   if (std::ranges::count(context.command, "--") > 0) {
     return with_help(fmt::format("unexpected argument '{}' before --. Quote a value that has spaces, and put the whole "

@@ -132,7 +132,16 @@ TEST_F(Tls, WrongNameErrorGivesTheCommonNameIfThereIsNoOther) {
   const TestCertificate other(dir_.path() + "/other", {.name = "redis.internal", .san = ""}, &ca_);
   const TlsServer server(other);
   const std::string says = refusal(endpoint(server.url()));
-  EXPECT_TRUE(contains(says, "Its names include 'redis.internal'")) << says;
+  EXPECT_TRUE(contains(says, "only the common name 'redis.internal', which OpenSSL ignores from version 4.1")) << says;
+  EXPECT_TRUE(contains(says, "subjectAltName")) << says;
+  EXPECT_FALSE(contains(says, "Its names include")) << says;
+}
+
+TEST_F(Tls, WrongNameErrorGivesNoCommonNameBesideADnsName) {
+  const TestCertificate other(dir_.path() + "/other", {.name = "redis.internal", .san = "DNS:\x1b[2J"}, &ca_);
+  const TlsServer server(other);
+  const std::string says = refusal(endpoint(server.url()));
+  EXPECT_FALSE(contains(says, "redis.internal")) << "no version of OpenSSL would accept that name: " << says;
 }
 
 TEST_F(Tls, WithoutNameCheckSniIsStillSent) {

@@ -70,52 +70,70 @@ Result<TlsSession> make_session(const ServerConfig& endpoint) {
   // the same certificate files, whatever their servers.
   if (!endpoint.tls.verify || !endpoint.tls.verify_name) return session;
   ::SSL_set_hostflags(raw, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(raw), literal.c_str())
-                          : ::SSL_set1_host(raw, name.c_str());
+  X509_VERIFY_PARAM* const checks = ::SSL_get0_param(raw);
+  const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(checks, literal.c_str())
+                          : ::X509_VERIFY_PARAM_set1_host(checks, name.c_str(), name.size());
   if (set != 1) return setup_failed(Errc::tls_failed, endpoint);
   return session;
 }
 
-// Returns the first few host names in a certificate, for an error message. A stranger may have written them, so names
-// that could forge a line of a log or control a terminal are left out.
-std::vector<std::string> host_names_in(const X509* certificate) {
+struct CertificateNames {
+  std::vector<std::string> dns;     // the first few
+  std::vector<std::string> common;  // at most one, and none if the certificate has a DNS name
+};
+
+// Returns the host names in a certificate, for an error message. A stranger may have written them, so names that could
+// forge a line of a log or control a terminal are left out.
+CertificateNames host_names_in(const X509* certificate) {
   constexpr std::size_t max_names = 3;
   constexpr std::size_t max_name_size = 253;
   if (certificate == nullptr) return {};
   void* extension = ::X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr);
   const std::unique_ptr<GENERAL_NAMES, decltype(&::GENERAL_NAMES_free)> entries(static_cast<GENERAL_NAMES*>(extension),
                                                                                 ::GENERAL_NAMES_free);
-  std::vector<std::string> names;
-  const auto add = [&](const ASN1_STRING* value) {
+  const auto add = [](std::vector<std::string>& to, const ASN1_STRING* value) {
     const unsigned char* text = ::ASN1_STRING_get0_data(value);
     std::string name(text, text + ::ASN1_STRING_length(value));
     const bool is_printable = std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
-    if (is_printable && name.size() <= max_name_size) names.push_back(std::move(name));
+    if (is_printable && name.size() <= max_name_size) to.push_back(std::move(name));
   };
-  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()) && names.size() < max_names; ++i) {
+  CertificateNames names;
+  bool has_dns_name = false;
+  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()) && names.dns.size() < max_names; ++i) {
     const GENERAL_NAME* entry = sk_GENERAL_NAME_value(entries.get(), i);
-    if (entry->type == GEN_DNS) add(entry->d.dNSName);
+    if (entry->type != GEN_DNS) continue;
+    has_dns_name = true;
+    add(names.dns, entry->d.dNSName);
   }
-  if (!names.empty()) return names;
+  if (has_dns_name) return names;
 
-  // If a certificate has no DNS names, OpenSSL compares the host name with its common name, so report that. A common
-  // name that is an IP address is left out, because OpenSSL never compares addresses with it.
+  // A common name that is an IP address is left out, because OpenSSL never compares addresses with it.
   auto* const subject = ::X509_get_subject_name(certificate);
   const int common_name = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (common_name >= 0) add(::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, common_name)));
-  std::erase_if(names, [](const std::string& name) { return name.find_first_not_of("0123456789.") == name.npos; });
+  if (common_name >= 0) add(names.common, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, common_name)));
+  std::erase_if(names.common,
+                [](const std::string& name) { return name.find_first_not_of("0123456789.") == name.npos; });
   return names;
 }
 
-// Says what to do if the certificate is for another name. Setting server_name is suggested first, because it keeps the
-// name check. Switching the check off is suggested only with a ca_file, since validate() refuses it otherwise.
+// Says what to do if the certificate is for another name. What keeps the name check is suggested first. Switching the
+// check off is suggested only with a ca_file, since validate() refuses it otherwise.
 std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& options) {
+  constexpr unsigned long openssl_4_1 = 0x40100000;
+  constexpr std::string_view set_name =
+      "set TlsOptions::server_name to a name that is in the certificates of all your servers and sentinels";
+  const CertificateNames names = host_names_in(stream.server_certificate());
   std::string advice;
-  const std::vector<std::string> names = host_names_in(stream.server_certificate());
-  if (!names.empty()) advice = fmt::format(". Its names include '{}'", fmt::join(names, "', '"));
-  advice +=
-      ". If this is the right server, set TlsOptions::server_name to a name that is in the certificates of all your "
-      "servers and sentinels";
+  if (names.common.empty()) {
+    if (!names.dns.empty()) advice = fmt::format(". Its names include '{}'", fmt::join(names.dns, "', '"));
+    advice += fmt::format(". If this is the right server, {}", set_name);
+  } else {
+    advice = fmt::format(
+        ". It has no DNS name, only the common name '{}', which OpenSSL ignores from version 4.1 on. If this is the "
+        "right server, give it a certificate with a subjectAltName",
+        names.common.front());
+    if (::OpenSSL_version_num() < openssl_4_1) advice += fmt::format(", or {}", set_name);
+  }
   if (options.ca_file.empty()) return advice;
   return advice + fmt::format(
                       ". If no name fits, and the authority in '{}' signs only for servers that you trust, use "

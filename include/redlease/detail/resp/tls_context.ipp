@@ -23,6 +23,7 @@
 #include "redlease/detail/base/stray_characters.hpp"
 #include "redlease/detail/os/file.hpp"
 #include "redlease/detail/resp/openssl_use.hpp"
+#include "redlease/detail/resp/tls_text.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -56,6 +57,23 @@ Error unusable_file(std::string_view what, const std::string& file) {
           fmt::format("{} '{}' cannot be used: {}", what, file, wrong_encoding_of(file).value_or(reason))};
 }
 
+// All other errors about a TLS file quote its path, so this check must come before them.
+std::optional<Error> text_in_place_of_path(const TlsOptions& options) {
+  const auto error = [](std::string_view option) {
+    return Error{Errc::tls_failed, fmt::format("{} {}", option, tls_path_expected)};
+  };
+  if (may_be_tls_text(options.key_file)) return error("TlsOptions::key_file");
+  if (may_be_tls_text(options.cert_file)) return error("TlsOptions::cert_file");
+  if (options.verify && may_be_tls_text(options.ca_file)) return error("TlsOptions::ca_file");
+  return std::nullopt;
+}
+
+// A new context has the minimum from the system's openssl.cnf, which may be higher than ours. 0 means that it has none.
+bool require_at_least_tls_1_2(SSL_CTX* context) {
+  return ::SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION ||
+         ::SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1;
+}
+
 Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& options,
                                                         const std::vector<TlsSource>& sources) {
   const OpensslUse use;
@@ -63,7 +81,7 @@ Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& option
   ::ERR_clear_error();
   TlsContext context{std::unique_ptr<SSL_CTX, OpensslFree>(::SSL_CTX_new(::TLS_client_method())), sources};
   SSL_CTX* raw = context.openssl.get();
-  if (raw == nullptr || ::SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION) != 1) return no_context();
+  if (raw == nullptr || !require_at_least_tls_1_2(raw)) return no_context();
   ::SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION);
   ::SSL_CTX_set_verify(raw, options.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   // Without this OpenSSL asks on the terminal for the password of an encrypted key.
@@ -187,6 +205,7 @@ class ContextCache {
 
 Result<std::shared_ptr<const TlsContext>> load_tls_context(const TlsOptions& options,
                                                            const std::shared_ptr<const TlsContext>& previous) {
+  if (std::optional<Error> error = text_in_place_of_path(options)) return *std::move(error);
   const std::vector<std::string> paths = paths_of(options);
   // The files are examined before they are parsed. If one changes in between, the next connection loads it again.
   std::vector<TlsSource> sources;

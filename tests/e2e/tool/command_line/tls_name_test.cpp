@@ -2,6 +2,7 @@
 // host.
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <stdexcept>
 #include <string>
 
@@ -101,6 +102,19 @@ TEST_F(UnnamedServer, AnyNameDoesNotTrustTheSystemBesideTheCaFile) {
   const TestCertificate other(dir_.path() + "/other", {.name = "another authority", .san = "", .authority = true});
   const auto result = run_tool({"acquire", "job", "--tls-ca", other.cert_file, "--tls-any-name"}, publicly_trusted_);
   expect_error(result, 69, "certificate was refused");
+}
+
+TEST_F(UnnamedServer, SystemsLowestVersionOfTlsIsNotLowered) {
+  RawClient(server_.unix_url()).config_set("tls-protocols", "TLSv1.2");
+  const auto show_with_minimum = [&](const std::string& version) {
+    const std::string file = dir_.path() + "/openssl.cnf";
+    std::ofstream(file) << "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\nsystem_default = tls\n[tls]\n"
+                        << "MinProtocol = " << version << '\n';
+    return run_tool({"show", "job", "--tls-ca", ca_.cert_file, "--tls-any-name", "--op-timeout", "10s"},
+                    {.url = url_, .env = {{"OPENSSL_CONF", file}}});
+  };
+  expect_error(show_with_minimum("TLSv1.3"), 69, "protocol version");
+  EXPECT_EQ(show_with_minimum("TLSv1.2").exit, 0);
 }
 
 TEST_F(UnnamedServer, AnyNameIsAdvisedOnlyWithACaFile) {
