@@ -6,7 +6,7 @@
 namespace redlease::cli {
 
 /// Throws Failure with Exit::usage if a name, a pattern or the prefix of the parsed command line has stray characters.
-/// `show`, `release` and `break` only remark on them, because they must reach a lease that does have such a name.
+/// `show`, `release` and `break` only remark on those in a name, because they must reach a lease that does have them.
 void check_names(const CLI::App&, const Context&);
 
 }  // namespace redlease::cli

@@ -157,6 +157,16 @@ TEST(ClientOptions, PrefixLeavesRoomForAName) {
   EXPECT_EQ(validate(ClientOptions{.key_prefix = std::string(512, 'p')}), "key_prefix must have at most 511 bytes");
 }
 
+TEST(ClientOptions, PrefixHasNothingThatAnEnvFileAdds) {
+  for (const char* prefix : {"\"billing:\"", "'billing:'", "billing:\r", "billing:\n", "billing: ", " billing:",
+                             "\xef\xbb\xbf:", "billing:   # for billing", "billing:\t#1", "# none"}) {
+    EXPECT_TRUE(validate(ClientOptions{.key_prefix = prefix}).value_or("").starts_with("key_prefix must not"))
+        << prefix;
+  }
+  for (const char* prefix : {"night ly:", "it's:", "\"a\":", "#1:", "shop#1:", "{billing}:", "\xff\x01:"})
+    EXPECT_EQ(validate(ClientOptions{.key_prefix = prefix}), valid) << prefix;
+}
+
 TEST(ClientOptions, DriftIsAFractionBelowOneHalf) {
   EXPECT_EQ(validate(ClientOptions{.drift = 0}), valid);
   EXPECT_EQ(validate(ClientOptions{.drift = 0.499}), valid);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "redlease/detail/base/stray_characters.hpp"
 #include "redlease/detail/base/tls_support.hpp"
 
 namespace redlease::inline v0 {
@@ -49,6 +50,11 @@ std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
     return "name must be printable ASCII without spaces, at most 256 bytes";
   }
   if (o.key_prefix.size() > 511) return "key_prefix must have at most 511 bytes";
+  if (detail::stray_characters_in_prefix(o.key_prefix)) {
+    return "key_prefix must not contain a carriage return or a comment with #, begin with a byte order mark, begin or "
+           "end with white space, or be enclosed in quotes. Editors and env files add these, and Clients with "
+           "different prefixes do not exclude each other";
+  }
   // The condition is negated as a whole so that NaN is refused too.
   if (!(o.drift >= 0 && o.drift < 0.5)) return "drift must be at least 0 and below 0.5";
   if (o.quarantine < 0ms) return "quarantine must not be negative (0 switches it off)";

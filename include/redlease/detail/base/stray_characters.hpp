@@ -27,4 +27,12 @@ constexpr std::optional<std::string_view> stray_characters_in(std::string_view v
   return std::nullopt;
 }
 
+// The same for a prefix of keys, which must not have a comment either. In a name, as in "order #5", that is usual text.
+constexpr std::optional<std::string_view> stray_characters_in_prefix(std::string_view prefix) noexcept {
+  // systemd removes the white space after "=", so the comment on an empty value comes first.
+  if (prefix.contains(" #") || prefix.contains("\t#") || prefix.starts_with("# "))
+    return "contains a comment, which the env files of Docker and systemd keep as part of the value";
+  return stray_characters_in(prefix);
+}
+
 }  // namespace redlease::inline v0::detail

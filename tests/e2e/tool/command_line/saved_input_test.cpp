@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <stdexcept>
 
 #include "framework/contains.hpp"
 #include "framework/tool/tool.hpp"
@@ -54,6 +55,15 @@ TEST_F(SavedInput, NameWithStrayCharactersIsRefused) {
   for (const std::string usual : {"night ly", "it's", "\"a\":b", "'"}) EXPECT_EQ(tool({"acquire", usual}).exit, 0);
 }
 
+TEST_F(SavedInput, PrefixWithACommentIsRefusedButNotSuchAName) {
+  const std::string commented = "billing:   # for billing";
+  for (const Words& words : {Words{"acquire", "job"}, Words{"ls"}, Words{"doctor"}})
+    expect_refused(tool(words, {{"REDLEASE_PREFIX", commented}}), 64, "contains a comment");
+  EXPECT_THROW(Client(server_.unix_url(), {.key_prefix = commented}), std::invalid_argument);
+  EXPECT_TRUE(raw_.keys().empty());
+  EXPECT_EQ(tool({"acquire", "order #5"}).exit, 0);
+}
+
 TEST_F(SavedInput, LeaseWithSuchANameCanBeShownReleasedAndBroken) {
   const Client client(server_.unix_url());
   for (const auto& [name, cause] : names_and_causes_) {
@@ -63,7 +73,8 @@ TEST_F(SavedInput, LeaseWithSuchANameCanBeShownReleasedAndBroken) {
     EXPECT_TRUE(contains(shown.err, cause)) << shown.err;
     EXPECT_EQ(tool({"release", name, "--token", first.token().str()}).exit, 0);
     const Lease second = client.try_acquire<Lease>(name + "x", {.ttl = 10min}).lease().value();
-    EXPECT_EQ(tool({"break", "x", "--prefix", name, "--yes"}).exit, 0);
+    expect_refused(tool({"break", "x", "--prefix", name, "--yes"}), 64, "make the prefix part of its name");
+    EXPECT_EQ(tool({"break", name + "x", "--yes"}).exit, 0);
     EXPECT_FALSE(raw_.exists(name) || raw_.exists(name + "x"));
   }
 }
