@@ -69,9 +69,9 @@ inline constexpr bool detail::is_named_enum<Errc> = true;
 /// What went wrong.
 struct REDLEASE_EXPORT Error {
   /// Whether trying again cannot help until somebody changes the configuration or the data. That is so for `denied`,
-  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`, and if a read or write has found its lease lost. It
-  /// is also true for `command_failed` and `unconfirmed`, after which another try would write again. The library itself
-  /// uses this to decide whether to retry.
+  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`, and if needs_new_lease is set. It is also true for
+  /// `command_failed` and `unconfirmed`, after which another try would write again. The library itself uses this to
+  /// decide whether to retry.
   ///
   /// If a Client has connected before and its own TLS files have changed since, it reports `not_ready` instead of
   /// `tls_failed`, because the rotation of those files may not be complete yet.
@@ -88,7 +88,8 @@ struct REDLEASE_EXPORT Error {
   /// With Errc::command_failed, the position of the command that has failed, counted from 1. It is 0 in all other
   /// errors.
   std::uint32_t failed_command{};
-  /// Whether the call has needed a lease that is lost for good. is_final() is then true, whatever the code.
+  /// Whether the call can succeed only under a new lease: a read or write has found its lease lost, or fenced_set() or
+  /// fenced_get() its fence stale. is_final() is then true, whatever the code.
   bool needs_new_lease{};
 };
 

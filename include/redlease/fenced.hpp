@@ -15,7 +15,8 @@ namespace redlease::inline v0 {
 /// step on the server. An equal fence is accepted: one holder may write many times. The key must not be the
 /// name of a lease.
 ///
-/// Fails with Errc::lost if the value has seen a newer fence, which is in Error::highest_fence.
+/// Fails with Errc::lost if the value has seen a newer fence, which is in Error::highest_fence. That error is final,
+/// since the same fence will never be accepted again.
 ///
 /// If a sent request gets no reply, the error is Errc::unknown_outcome, and you may repeat the call or go on. The
 /// unanswered write may still happen, but it never replaces one that this process has begun afterwards with the same

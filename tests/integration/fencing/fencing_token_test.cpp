@@ -127,7 +127,10 @@ TEST_P(FencingTokens, FenceRejectsStaleWriter) {
   EXPECT_THROW((void)refused.value(), std::system_error);
   EXPECT_EQ(refused.error().code, Errc::lost);
   EXPECT_EQ(refused.error().highest_fence, *current.fencing_token());
-  EXPECT_EQ(fenced_get(client, resource, *stale.fencing_token()).error().highest_fence, *current.fencing_token());
+  EXPECT_TRUE(refused.error().is_final());
+  const Error not_read = fenced_get(client, resource, *stale.fencing_token()).error();
+  EXPECT_EQ(not_read.highest_fence, *current.fencing_token());
+  EXPECT_TRUE(not_read.is_final());
   EXPECT_EQ(raw.command({"HGET", resource, "value"}).text, "new");
   EXPECT_EQ(raw.pttl(resource), -1) << "it is the user's data";
   EXPECT_TRUE(fenced_set(client, resource, "newer", *current.fencing_token()).has_value());

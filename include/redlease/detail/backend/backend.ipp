@@ -28,11 +28,13 @@ Error not_sent(std::string_view server, bool stopped) {
 }
 
 Error stale_fence(std::string_view server, FencingToken highest) {
-  return {Errc::lost,
-          fmt::format("{} has seen the higher fence {} for this value, so the lease has passed to a later holder, and "
-                      "this request was refused. Stop the work",
-                      server, to_integer(highest)),
-          highest};
+  return {.code = Errc::lost,
+          .detail = fmt::format(
+              "{} has seen the higher fence {} for this value, so the lease has passed to a later holder, and "
+              "this request was refused. Stop the work",
+              server, to_integer(highest)),
+          .highest_fence = highest,
+          .needs_new_lease = true};
 }
 
 bool Backend::is_silent(std::string_view key) {
