@@ -75,8 +75,8 @@ struct Event {
   unsigned attempts{};
   std::uint64_t count{};  ///< for `dropped`: how many events were not reported
   /// Why something has failed, or why the lease was lost. If a stop request has ended an acquire or a write, the code
-  /// is Errc::cancelled, even if the outcome is unknown. `busy` has an error only if the key is no lease and never
-  /// expires, and then not for the attempts of a wait that merely find this again.
+  /// is Errc::cancelled, even if the outcome is unknown. `busy` has an error only if the key never expires, and then
+  /// not for the attempts of a wait that merely find this again.
   const Error* error{nullptr};
   /// For `lost`, and for the release of a lease that was lost: how it was lost.
   std::optional<LossCause> loss{};

@@ -659,8 +659,10 @@ mutant 'a standby logs only its first attempt' base/logger.ipp '/event.attempts 
   leader_virtual_test Election.StandbyLogsOnceThatTheLeaseIsBusy/server
 mutant 'a key that never expires is a warning' base/logger.ipp '/Kind::busy && event.error != nullptr/d' \
   leader_virtual_test Election.StandbyWarnsOnceOfAKeyThatNeverExpires/server
-mutant 'a wait warns only once of a key that never expires' lease/wait.ipp 's/ || !before->may_be_data/ || true/' \
+mutant 'a wait warns only once of a key that never expires' lease/wait.ipp 's/ || !is_endless(.before)/ || true/' \
   leader_virtual_test Election.StandbyWarnsOnceOfAKeyThatNeverExpires/server
+mutant 'a wait warns of a lease that has lost its expiry' lease/wait.ipp 's/return !found.remaining || /return /' \
+  leader_virtual_test Election.StandbyWarnsOnceOfALeaseThatHasLostItsExpiry/server
 mutant 'the end of a guard comes before the new lease is assigned' lease/guard.ipp 's/^  if (GuardState. const first = first_) {/  if (GuardState* const first = nullptr) {/' \
   renewal_test Ends/OwnerAndOnLost.OwnerEndsFirstWhileOnLostRuns/assignment1
 

@@ -194,6 +194,20 @@ TEST_P(Election, StandbyWarnsOnceOfAKeyThatNeverExpires) {
   EXPECT_TRUE(contains(lines[0], "never expires"));
 }
 
+TEST_P(Election, StandbyWarnsOnceOfALeaseThatHasLostItsExpiry) {
+  if (GetParam() == "memory") return;  // Its leases always expire.
+  const Lease former = other.try_acquire<Lease>("leader", {.label = "former"}).lease().value();
+  for (std::size_t shard = 0; shard < servers.shards(); ++shard) {
+    if (servers.has_hosted(shard, "leader"))
+      RawClient("redis://" + servers.primary(shard).address()).command({"PERSIST", "leader"});
+  }
+  const std::vector<std::string> lines = log_of_standby(url);
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_TRUE(lines[0].starts_with("warning busy")) << lines[0];
+  EXPECT_TRUE(contains(lines[0], "former") && contains(lines[0], "never expires")) << lines[0];
+  EXPECT_FALSE(contains(lines[0], "may be data")) << lines[0];
+}
+
 TEST_F(ElectionAtServer, WrongPasswordIsThrown) {
   Client denied(servers.urls("nobody:wrong@").front());
   const auto never = [](auto&&...) { ADD_FAILURE(); };

@@ -42,11 +42,14 @@ std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view
                        why_not_admitted(busy, wanted));
   }
   std::string text = fmt::format("{} by {}", busy.released ? "was released" : "is held", holder);
-  if (busy.released) {
-    if (busy.remaining) text += fmt::format(" and stays busy for another {} ms, its min_hold", busy.remaining->count());
-    return text;
+  if (!busy.remaining) {
+    return text +
+           ", and its key never expires. It may have lost its expiry in a restore. Make sure that the holder has "
+           "stopped, and then remove it with Client::break_lease or `redlease break`";
   }
-  if (busy.remaining) text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
+  if (busy.released)
+    return text + fmt::format(" and stays busy for another {} ms, its min_hold", busy.remaining->count());
+  text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
   if (busy.holder.substr(0, busy.holder.find(' ')) == this_process) {
     // We cannot tell which thread has the guard, and usually this is ordinary contention, so we give no advice. The
     // holder need not even be this very process, because a restarted container has the same host name and pid.

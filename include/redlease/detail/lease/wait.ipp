@@ -361,11 +361,13 @@ const Error* Wait::mark_as_stopped(Acquisition& outcome) const noexcept {
 void Wait::report_attempt(Acquisition& outcome) const noexcept {
   (void)mark_as_stopped(outcome);
   Event event{.key = context_.key.str(), .elapsed = now() - step_begun_, .error = error_in(outcome)};
+  // At a quorum, the key of the main holder may be data although the other keys expire.
+  const auto is_endless = [](const Busy& found) { return !found.remaining || found.may_be_data; };
   Error never_expires;
   if (const Busy* const busy = std::get_if<Busy>(&outcome)) {
     if (may_wait()) event.attempts = attempts_;
     const Busy* const before = std::get_if<Busy>(&latest_);
-    if (busy->may_be_data && (before == nullptr || !before->may_be_data)) {
+    if (is_endless(*busy) && (before == nullptr || !is_endless(*before))) {
       never_expires = busy_error(*busy, context_, share_);
       event.error = &never_expires;
     }
