@@ -131,7 +131,7 @@ script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 
 script 'a repeat gets the first outcome' if_held 's/^  if record then/  if nil then/' \
   data_test AtMostOnce.RepeatGetsTheSameReplyEvenAfterALaterHolderHasWritten
 script 'a write is refused after its deadline' if_held 's/elseif now_ms > deadline_ms then/elseif nil then/' \
-  data_test AtMostOnce.WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain
+  data_test WriteDeadline.WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain
 script 'a record outlasts the deadline' if_held 's/, 0) + MARGIN_MS)/, 1))/' \
   data_test AtMostOnce.RecordLastsAMinuteLongerThanOneTtlWithinLimits
 script 'a refusal is recorded' if_held 's/^if is_first_attempt then/if is_first_attempt and not word then/' \

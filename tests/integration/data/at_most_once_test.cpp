@@ -33,9 +33,7 @@ class AtMostOnce : public ::testing::Test {
   Millis record_ttl(const GuardedCommand& command) { return Millis(data.pttl(command.keys().back())); }
 
   const LeaseOptions patient{.ttl = 1h, .wait = 20s, .op_timeout = 10s};
-  const ServersWithOwnClocks own_clocks;
   RedisServer server;
-  WallClock server_clock{server.dir()};
   RawClient data{server.unix_url()};
   const Client client{server.unix_url(), {.call_timeout = 10s}};
 };
@@ -151,7 +149,13 @@ TEST_F(AtMostOnce, RecordLastsAMinuteLongerThanOneTtlWithinLimits) {
   }
 }
 
-TEST_F(AtMostOnce, WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain) {
+// The first base class is constructed first, so the server gets a clock of its own.
+class WriteDeadline : ServersWithOwnClocks, public AtMostOnce {
+ protected:
+  WallClock server_clock{server.dir()};
+};
+
+TEST_F(WriteDeadline, WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain) {
   const auto lease = client.acquire("lock", patient);
   const auto done = increment(lease), unsent = increment(lease);
   EXPECT_EQ(send(done), "[1]");
@@ -165,7 +169,7 @@ TEST_F(AtMostOnce, WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain) {
 }
 
 // To the server, it is the client's clock that is wrong.
-TEST_F(AtMostOnce, DeadlineDoesNotDependOnTheClientsClock) {
+TEST_F(WriteDeadline, DeadlineDoesNotDependOnTheClientsClock) {
   for (const std::chrono::hours ahead : {48h, -48h}) {
     server_clock.set_ahead(ahead);
     for (const bool fenced : {true, false}) {
@@ -183,7 +187,7 @@ TEST_F(AtMostOnce, DeadlineDoesNotDependOnTheClientsClock) {
   }
 }
 
-TEST_F(AtMostOnce, ClientsWriteFollowsAClockThatHasJumped) {
+TEST_F(WriteDeadline, ClientsWriteFollowsAClockThatHasJumped) {
   const auto lease = client.acquire("lock", patient);
   server_clock.set_ahead(20min);
   EXPECT_EQ(client.write(lease, {{"INCR", "count"}}).value(), Replies{1});

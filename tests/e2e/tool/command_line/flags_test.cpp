@@ -41,10 +41,11 @@ TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
   int found = 0;
   each_match(library, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
              [&](const fs::path& file, const std::smatch& literal) {
-               // Skip the messages that the tool cannot cause. It sets no clock, passes no guard's options to a plain
-               // Lease, and makes no asynchronous call.
+               // Skip the messages that the tool cannot cause. It sets no clock or store, passes no guard's options to
+               // a plain Lease, and makes no asynchronous call.
                const std::string text = literal.str();
-               if (std::regex_search(text, std::regex("Options::clock|needs a guard|asynchronous call"))) return;
+               if (std::regex_search(text, std::regex("Options::(clock|store)|needs a guard|asynchronous call")))
+                 return;
                ++found;
                EXPECT_EQ(with_flags(text).find("Options::"), std::string::npos) << file << ": " << text;
              });
