@@ -17,7 +17,7 @@ using detail::printable;
 /// Appends a sentence to an error message.
 using detail::with_sentence;
 /// These recognize what editors and env files add to a text.
-using detail::looks_like_utf16, detail::stray_characters_in, detail::utf8_bom;
+using detail::looks_like_utf16, detail::stray_characters_in, detail::stray_characters_in_prefix, detail::utf8_bom;
 
 /// Escapes the characters that printable() would escape, but in JSON's syntax, so that the document's data does not
 /// change. The document must be valid UTF-8.

@@ -9,7 +9,6 @@
 #include "cli/base/exit_code.hpp"
 #include "cli/base/text.hpp"
 #include "cli/input/server_url.hpp"
-#include "redlease/detail/base/stray_characters.hpp"
 
 namespace redlease::cli {
 
@@ -25,7 +24,7 @@ void check_names(const CLI::App& app, const Context& context) {
     return Failure(Exit::usage, "usage",
                    fmt::format("{}; nothing was done. It would name another lease than it seems to{}", text, advice));
   };
-  if (const auto stray = detail::stray_characters_in_prefix(context.prefix())) {
+  if (const auto stray = stray_characters_in_prefix(context.prefix())) {
     throw refusal(
         described(is_on_command_line(app, "--prefix") ? "--prefix" : "REDLEASE_PREFIX", context.prefix(), *stray),
         reaches_any_name ? ". To reach such a lease, make the prefix part of its name" : "");
