@@ -80,9 +80,9 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   if (outer_key != nullptr && key_ == outer_key) text += "; this process runs inside a redlease run for the same key";
   // --busy-exit must not hide a mistake that keeps the name busy. One such mistake is to use a name both for readers
   // and as a semaphore. Another is to use the key of some data as a name: a cron job would then never run, and never
-  // report that.
+  // report that. The same holds for a lease that has lost its expiry in a restore.
   const bool is_other_kind = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
-  const bool is_mistake = is_other_kind || busy->may_be_data;
+  const bool is_mistake = is_other_kind || busy->may_be_data || !busy->remaining;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
   if (reports_busy(busy_exit_)) context_.printer().remark(text);
   context_.printer().json_error("busy", text);

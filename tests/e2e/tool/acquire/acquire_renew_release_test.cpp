@@ -166,6 +166,14 @@ TEST_F(ToolAcquire, BusyExitZeroDoesNotHideAKeyThatNeverExpires) {
   EXPECT_NE(result.err.find("stock:42"), std::string::npos) << result.err;
 }
 
+TEST_F(ToolAcquire, BusyExitZeroDoesNotHideALeaseThatHasLostItsExpiry) {
+  ASSERT_EQ(run({"acquire", "nightly"}).exit, 0);
+  raw_.command({"PERSIST", "nightly"});
+  const auto result = run({"acquire", "nightly", "--busy-exit", "0", "--quiet"});
+  EXPECT_EQ(result.exit, 75);
+  EXPECT_NE(result.err.find("without an expiry"), std::string::npos) << result.err;
+}
+
 TEST_F(ToolAcquire, HelpFailsIfOutputCannotBeWritten) {
   for (const char* wanted : {"--help", "--version"}) {
     EXPECT_EQ(run({wanted}, {.output_file = "/dev/full"}).exit, 1) << wanted;
