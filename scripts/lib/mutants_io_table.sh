@@ -647,10 +647,12 @@ mutant 'the end of a guard stops the renewals before it waits' lease/guard_end.i
 mutant 'on_lost is called if only the release shows the loss' lease/guard.ipp \
   '/^  end.call_missed_on_lost();/d; s/^  if (!first.queues_release/end.call_missed_on_lost(); &/' \
   renewal_virtual_test LossAtRelease.DestructorCallsOnLostAfterARestart 3
-mutant 'callbacks that block get further threads' background/notifier.ipp 's/are_blocked = returned == 0/are_blocked = false/' \
-  renewal_virtual_test ManyCallbacks.BlockedCallbacksDelayNoOthers
-mutant 'callbacks that return get no further threads' background/notifier.ipp 's/are_blocked = returned == 0/are_blocked = true/' \
-  renewal_virtual_test ManyCallbacks.QuickCallbacksShareAFewThreads
+callbacks() { mutant "$1" background/notifier.ipp "$2" renewal_virtual_test "ManyCallbacks.$3"; }
+callbacks 'callbacks that block get further threads' 's/max_calling = limit_if_blocked()/max_calling = calling + 1/' BlockedCallbacksDelayNoOthers
+callbacks 'callbacks that return get no further threads' '/^    note_progress();/d' QuickCallbacksShareAFewThreads
+callbacks 'the patience grows with the number of callbacks' 's/(calling + 1)/(batch_size)/' CallbacksThatShareAMutexNeedFewThreads
+callbacks 'callbacks that wait for a core get no further threads' 's/turns_to_yield = 16/turns_to_yield = 0/' CallbacksThatWaitForACoreGetNoFurtherThreads
+callbacks 'threads start without the mutex' 's/^      const auto own = added/const std::scoped_lock held(mutex); &/' RenewalsGoOnWhileThreadsAreSlowToStart
 mutant 'a signal that a callback raises is passed on' background/notifier.ipp '/pass_on_raised_signals();/d' \
   process_test ThreadSignals.SignalsThatAStopCallbackRaisesReachSigwait
 mutant 'the SIGPIPE of a callback is not passed on' os/thread.ipp 's/{SIGTERM, /{SIGPIPE, SIGTERM, /' \

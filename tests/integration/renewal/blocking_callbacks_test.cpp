@@ -1,10 +1,13 @@
-// Tests that callbacks which block delay no others, and that quick ones share a few threads.
+// Tests that callbacks which block delay no renewal and hardly any other callback, and that quick ones share a few
+// threads.
 #include <deque>
 #include <functional>
+#include <mutex>
 #include <set>
 #include <stop_token>
 
 #include "framework/fixtures/each_backend.hpp"
+#include "framework/sim/kernel/kernel.hpp"
 
 namespace redlease::each_backend {
 namespace {
@@ -52,6 +55,63 @@ TEST_F(ManyCallbacks, QuickCallbacksShareAFewThreads) {
   sleep_for(50ms);
   EXPECT_EQ(begun, 1'000);
   EXPECT_LE(threads.size(), 32U);
+}
+
+TEST_F(ManyCallbacks, CallbacksThatShareAMutexNeedFewThreads) {
+  std::mutex mutex;
+  hold(2'000, nothing, [&] {
+    const std::scoped_lock lock(mutex);
+    ++begun;
+    threads.insert(std::this_thread::get_id());
+    sleep_for(2ms);
+  });
+  sleep_until_loss();
+  sleep_for(5s);
+  EXPECT_EQ(begun, 2'000);
+  EXPECT_LE(threads.size(), 100U);
+}
+
+// Each callback needs the core three times.
+TEST_F(ManyCallbacks, CallbacksThatWaitForACoreGetNoFurtherThreads) {
+  hold(200, nothing, [this] {
+    ++begun;
+    threads.insert(std::this_thread::get_id());
+    sleep_for(60ms);
+  });
+  sim::Host::current().wait_for_core = 20ms;
+  sleep_for(5s);
+  sim::Host::current().wait_for_core = 0s;
+  EXPECT_EQ(begun, 200);
+  EXPECT_LE(threads.size(), 17U);
+}
+
+// The leases are broken, because the renewal thread would itself start a thread to withdraw expired ones.
+TEST_F(ManyCallbacks, RenewalsGoOnWhileThreadsAreSlowToStart) {
+  const LeaseGuard healthy(memory, "healthy", {.ttl = 1s, .on_lost = [](LossCause) {}});
+  const auto block = [this](LossCause) {
+    ++begun;
+    sleep_for(1min);
+  };
+  for (int i = 0; i < 10; ++i) {
+    guards.emplace_back(memory, std::to_string(i), LeaseOptions{.ttl = 1s, .on_lost = block});
+    (void)memory.break_lease(std::to_string(i)).value();
+  }
+  sim::Host::current().wait_for_core = 2s;
+  sleep_for(30s);
+  sim::Host::current().wait_for_core = 0s;
+  EXPECT_TRUE(healthy.held());
+  EXPECT_EQ(begun, 10);
+}
+
+TEST_F(ManyCallbacks, ClientEndsWhileAThreadIsStarting) {
+  {
+    const Client own("memory:");
+    const LeaseGuard guard(own, "job", {.ttl = 1s, .renew = false, .on_lost = [this](LossCause) { ++begun; }});
+    sim::Host::current().wait_for_core = 5s;
+    sleep_for(4s);  // by now, the new thread has been idle for long enough to end
+  }
+  EXPECT_EQ(begun, 1);
+  sim::Host::current().wait_for_core = 0s;
 }
 
 TEST_F(ManyCallbacks, LaterLossDoesNotWaitForBlockedCallbacks) {

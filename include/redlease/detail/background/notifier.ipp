@@ -5,6 +5,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <exception>
 #include <list>
 #include <mutex>
@@ -12,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/io/loop.hpp"
 #include "redlease/detail/os/thread.hpp"
 
@@ -25,10 +27,11 @@ thread_local std::thread::id notifier_thread;
 
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds idle_timeout{1};
-  // This many callbacks may run at a time. If none has returned after `patience`, the running ones count as
-  // blocked, and as many more may start. So any number of quick callbacks needs no further threads.
+  // This many callbacks may run at a time, so any number of quick ones needs no further threads. Only if they block is
+  // the limit raised.
   static constexpr std::size_t batch_size = 16;
-  static constexpr std::chrono::milliseconds patience{1};
+  static constexpr std::chrono::microseconds patience_for_each{50};
+  static constexpr int turns_to_yield = 16;
 
   State(std::shared_ptr<Observer> target, std::string_view of) : observer(std::move(target)), server(of) {}
 
@@ -38,6 +41,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   // The events that are being passed to the Observer. Only one thread at a time does that, so it needs no mutex.
   EventQueue in_delivery;
 
+  // The renewal thread needs this mutex, so nobody holds it while starting or waking a thread. On a busy machine,
+  // either can cost the caller its core for long.
   std::mutex mutex;
   std::condition_variable posted;
   StopQueue stops;
@@ -45,14 +50,14 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   EventQueue events;
   // The numbers of threads that are running stop callbacks or on_lost functions, and that are delivering events.
   std::size_t calling{0}, delivering{0};
-  // How many callbacks may run at a time, when that limit is reviewed next, and how many have returned since the last
-  // review.
-  std::size_t max_calling{0};
-  std::chrono::steady_clock::time_point review_at;
-  std::size_t returned{0};
+  // How many callbacks may run at a time, and when they count as blocked unless another one begins before.
+  std::size_t max_calling{batch_size};
+  std::chrono::steady_clock::time_point blocked_at;
   std::list<std::jthread> threads;
   // The number of threads that are not running the program's code, and so can take the next call.
   std::size_t free{0};
+  // The number of calls of start() in progress. Their threads count as free already, but are not in `threads` yet.
+  std::size_t starting{0};
   // The thread that ended most recently. The next thread that ends joins it, or else close() does.
   std::jthread ended;
   bool closing{false};
@@ -65,61 +70,90 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   // Whether a free thread has something to do, if only to watch whether the running callbacks block.
   bool has_work() const noexcept { return has_callbacks() || can_deliver(); }
 
-  // Raises max_calling if the running callbacks block, and lowers it again after they have returned. Returns whether it
-  // has found them blocked.
-  bool review_limit() noexcept {
-    const auto now = std::chrono::steady_clock::now();
-    if (now < review_at) return false;
-    const bool are_blocked = returned == 0;
-    max_calling = are_blocked ? calling + batch_size : std::max(calling, batch_size);
-    review_at = now + patience;
-    returned = 0;
-    return are_blocked;
+  // Call this when a callback begins. The more of them run, the longer they must stand still to count as blocked. So
+  // callbacks that only take turns, at a mutex or on the cores, soon get no further threads.
+  void note_progress() noexcept {
+    blocked_at = std::chrono::steady_clock::now() + patience_for_each * static_cast<std::int64_t>(calling + 1);
   }
 
-  // Whether an idle thread must stay alive because of reserve_thread(). With an Observer, two threads stay. If there
-  // were only one, each event would occupy it, and a new thread would be started to take its place in reserve.
-  bool must_stay_in_reserve() const noexcept {
+  // Waits for a while, and returns whether the running callbacks block the queued ones. Callbacks that only wait for a
+  // core stand still too, but further threads would then keep the renewal thread from getting one. So this thread lets
+  // them have the core a few times first, which takes no time if nobody wants it.
+  bool finds_callbacks_blocked(std::unique_lock<std::mutex>& lock) noexcept {
+    const auto until = blocked_at;
+    if (std::chrono::steady_clock::now() < until) {
+      posted.wait_until(lock, until);
+      return false;
+    }
+    lock.unlock();
+    for (int i = 0; i < turns_to_yield; ++i) std::this_thread::yield();
+    lock.lock();
+    return blocked_at == until && has_callbacks() && !can_call();
+  }
+
+  // The limit rises in larger steps as the patience gets longer, so the delay behind blocked callbacks stays in
+  // proportion to their number.
+  std::size_t limit_if_blocked() const noexcept { return calling + batch_size + calling / 2; }
+
+  // Whether an idle thread must stay alive because of reserve_thread(), or because it may not be in `threads` yet. With
+  // an Observer, two threads stay in reserve. If there were only one, each event would occupy it, and a new thread
+  // would be started to take its place.
+  bool must_stay() const noexcept {
     const std::size_t reserved = observer ? 2 : 1;
-    return has_reservation && !closing && free <= reserved;
+    return !closing && (starting > 0 || (has_reservation && free <= reserved));
   }
 
-  // Makes sure that a thread is free if there is work, or if a spare thread is wanted for reporting future losses.
-  // Returns false if there is work, but no thread is free and none can be started.
-  bool ensure_worker() noexcept {
+  // Makes sure that a thread is free if there is work, or if a spare thread is wanted for reporting future losses, and
+  // unlocks the mutex. Returns false if there is work, and it is not certain that a thread is free.
+  bool ensure_worker_and_unlock(std::unique_lock<std::mutex>& lock) noexcept {
+    if (free == 0 && (has_work() || (has_reservation && !closing))) (void)try_start(lock);
     const bool needed = has_work();
-    if (free > 0) {
-      if (needed) posted.notify_one();
-      return true;
-    }
-    if (!needed && (!has_reservation || closing)) return true;
-    return try_start() || !needed;
+    const bool has_worker = free > starting;
+    lock.unlock();
+    if (needed) posted.notify_one();
+    return has_worker || !needed;
   }
 
-  // Gets a thread ready for each callback of the next batch. If each thread started or woke only the next one, every
+  // Lets more callbacks run, and gets a thread ready for each. If each thread started or woke only the next one, every
   // callback would wait for the scheduler once more than the one before, which takes long on a busy machine.
-  void prepare_batch() noexcept {
-    for (std::size_t i = 0; i < batch_size; ++i) posted.notify_one();
-    while (free <= batch_size) {
-      if (!try_start()) return;
+  void raise_limit(std::unique_lock<std::mutex>& lock) noexcept {
+    max_calling = limit_if_blocked();
+    const std::size_t to_wake = std::min(free, max_calling - calling);
+    lock.unlock();
+    for (std::size_t i = 0; i < to_wake; ++i) posted.notify_one();
+    lock.lock();
+    while (has_callbacks() && calling + free <= max_calling) {
+      if (!try_start(lock)) return;
     }
   }
 
-  bool try_start() noexcept {
+  bool try_start(std::unique_lock<std::mutex>& lock) noexcept {
     try {
-      start();
+      start(lock);
       return true;
     } catch (const std::exception&) {
       return false;
     }
   }
 
-  void start() {
-    std::list<std::jthread> added(1);
-    added.front() =
-        start_thread("redlease-notify", [self = shared_from_this(), own = added.begin()] { self->work(own); });
-    threads.splice(threads.end(), added);
+  // Unlocks the mutex while it starts a thread.
+  void start(std::unique_lock<std::mutex>& lock) {
+    std::list<std::jthread> added;
     ++free;
+    ++starting;
+    lock.unlock();
+    try {
+      const auto own = added.emplace(added.end());
+      *own = start_thread("redlease-notify", [self = shared_from_this(), own] { self->work(own); });
+    } catch (...) {
+      lock.lock();
+      --starting;
+      --free;
+      throw;
+    }
+    lock.lock();
+    --starting;
+    threads.splice(threads.end(), added);
   }
 
   // `own` is this thread's element of `threads`.
@@ -133,9 +167,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
         call_next(lock);
         ++free;
       } else if (has_callbacks()) {
-        posted.wait_until(lock, review_at);
-        if (has_callbacks() && review_limit()) prepare_batch();
-      } else if (!must_stay_in_reserve()) {
+        if (finds_callbacks_blocked(lock)) raise_limit(lock);
+      } else if (!must_stay()) {
         break;
       }
     }
@@ -157,6 +190,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
       call(lock, delivering, [this] { in_delivery.deliver(*observer, server, events_until); });
       return;
     }
+    note_progress();
     if (!stops.empty()) {
       call(lock, calling, [loss_callback = stops.pop()]() mutable {
         loss_callback->stop();
@@ -169,7 +203,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
         loss_callback.reset();
       });
     }
-    ++returned;
+    // A raised limit falls again as the blocked callbacks return.
+    max_calling = std::min(max_calling, limit_if_blocked());
   }
 
   void call(std::unique_lock<std::mutex>& lock, std::size_t& running, auto function) noexcept {
@@ -177,8 +212,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     ++running;
     // This call may block for long, so first make sure that another thread is free for the next call. Since each thread
     // does this, post() never has to start more than one thread.
-    (void)ensure_worker();
-    lock.unlock();
+    (void)ensure_worker_and_unlock(lock);
     function();
     pass_on_raised_signals();
     lock.lock();
@@ -190,8 +224,8 @@ Notifier::Notifier(std::shared_ptr<Observer> observer, std::string_view server)
     : state_(std::make_shared<State>(std::move(observer), server)) {}
 
 void Notifier::reserve_thread() {
-  const std::scoped_lock lock(state_->mutex);
-  if (state_->free == 0 && !state_->closing) state_->start();
+  std::unique_lock lock(state_->mutex);
+  if (state_->free == 0 && !state_->closing) state_->start(lock);
   state_->has_reservation = true;
 }
 
@@ -201,13 +235,12 @@ void Notifier::release_reserved_thread() {
 }
 
 bool Notifier::post(Calls& calls) noexcept {
-  const std::scoped_lock lock(state_->mutex);
+  std::unique_lock lock(state_->mutex);
   if (state_->closing) return true;
   state_->stops.take(calls.stops);
   state_->losses.take(calls.losses);
   state_->events.take(calls.events);
-  if (state_->has_callbacks()) (void)state_->review_limit();
-  return state_->ensure_worker();
+  return state_->ensure_worker_and_unlock(lock);
 }
 
 bool Notifier::is_callback_thread() noexcept { return notifier_thread == std::this_thread::get_id(); }
@@ -240,6 +273,8 @@ void Notifier::close(Deadline events_until) noexcept {
       break;
     }
   }
+  // The Notifier's own threads have been joined, and its users must have stopped posting.
+  REDLEASE_ASSERT(state->starting == 0);
   // If the Observer itself has called close(), its thread is still delivering events. This makes it drop the rest.
   state->events_until = Deadline::min();
 }

@@ -87,6 +87,8 @@ class Host {
   unsigned short_io_percent{0};
   /// How long the machine has been suspended. This time is added to LeaseClock, but not to other clocks or timeouts.
   Duration time_suspended{0};
+  /// How long a thread waits for a core after it has started another thread, or has yielded, as on a busy machine.
+  Duration wait_for_core{0};
 
  private:
   explicit Host(std::string address);

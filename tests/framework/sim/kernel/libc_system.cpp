@@ -78,7 +78,11 @@ int usleep(useconds_t micros) {
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
 const char* __asan_default_options() { return "detect_stack_use_after_return=0"; }
 
-int sched_yield() noexcept { return in_leak_check ? 0 : usleep(10); }
+int sched_yield() noexcept {
+  if (in_leak_check) return 0;
+  const Duration wait = scheduler == nullptr ? Duration(0) : Host::current().wait_for_core;
+  return usleep(10 + static_cast<useconds_t>(wait / std::chrono::microseconds(1)));
+}
 
 int getentropy(void* buffer, std::size_t size) {
   if (scheduler == nullptr) return REDLEASE_REAL(getentropy)(buffer, size);

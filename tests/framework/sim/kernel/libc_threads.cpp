@@ -91,6 +91,7 @@ extern "C" {
 int pthread_create(pthread_t* id, const pthread_attr_t*, void* (*body)(void*), void* argument) noexcept {
   if (scheduler == nullptr) return EPERM;
   *id = static_cast<pthread_t>(scheduler->spawn([=] { body(argument); }).id);
+  if (const Duration time = Host::current().wait_for_core; time > Duration(0)) scheduler->sleep_until(now() + time);
   return 0;
 }
 
