@@ -653,8 +653,12 @@ callbacks 'callbacks that return get no further threads' '/^    note_progress();
 callbacks 'the patience grows with the number of callbacks' 's/(calling + 1)/(batch_size)/' CallbacksThatShareAMutexNeedFewThreads
 callbacks 'callbacks that wait for a core get no further threads' 's/turns_to_yield = 16/turns_to_yield = 0/' CallbacksThatWaitForACoreGetNoFurtherThreads
 callbacks 'threads start without the mutex' 's/^      const auto own = added/const std::scoped_lock held(mutex); &/' RenewalsGoOnWhileThreadsAreSlowToStart
-mutant 'a signal that a callback raises is passed on' background/notifier.ipp '/pass_on_raised_signals();/d' \
-  process_test ThreadSignals.SignalsThatAStopCallbackRaisesReachSigwait
+mutant 'a signal that a callback raises is passed on' background/loss_callback.hpp '/const RaisedSignalsPassedOn/d' \
+  process_test ThreadSignals.SignalsThatCallbacksRaiseInAReleaseReachSigwait
+mutant 'the signal of another process is not passed on' os/thread.ipp 's/return signals & signals_of/return signals | signals_of/' \
+  process_test ThreadSignals.SignalOfAnotherProcessKeepsItsSender
+mutant 'a signal from before the callback is not passed on' os/thread.ipp 's/ & ~before_//' \
+  process_test ThreadSignals.ReleaseLeavesAnEarlierSignalToItsThread
 mutant 'the SIGPIPE of a callback is not passed on' os/thread.ipp 's/{SIGTERM, /{SIGPIPE, SIGTERM, /' \
   process_test ThreadSignals.SigpipeOfACallbackIsNotPassedOn
 mutant 'a standby logs only its first attempt' base/logger.ipp '/event.attempts > 1/d' \

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -44,6 +45,27 @@ void block(int signal) {
   sigemptyset(&set);
   sigaddset(&set, signal);
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+}
+
+// Takes a pending signal on another thread, as a service's sigwait() would. Returns its sender, or 0 if there is none.
+pid_t take_on_other_thread(int signal) {
+  siginfo_t info{};
+  std::jthread([&] {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, signal);
+    const timespec no_wait{};
+    if (::sigtimedwait(&set, &info, &no_wait) != signal) info.si_pid = 0;
+  }).join();
+  return info.si_pid;
+}
+
+// Has another process send a signal to this one, and returns the ID of that process.
+pid_t get_from_other_process(int signal) {
+  const pid_t sender = ::fork();
+  if (sender == 0) ::syscall(SYS_exit_group, ::kill(::getppid(), signal));
+  require(sender > 0 && ::waitpid(sender, nullptr, 0) == sender, "the sender has not run");
+  return sender;
 }
 
 // Returns the signals that the calling thread could block, but has not blocked.
@@ -151,6 +173,45 @@ TEST(ThreadSignals, SignalsThatAStopCallbackRaisesReachSigwait) {
     sigset_t pending;
     ::sigpending(&pending);
     require(sigismember(&pending, SIGTERM) == 1 && sigismember(&pending, SIGHUP) == 1, "a signal is missing");
+  });
+}
+
+TEST(ThreadSignals, SignalsThatCallbacksRaiseInAReleaseReachSigwait) {
+  expect_success_in_child([] {
+    block(SIGTERM);
+    block(SIGHUP);
+    ManualClock clock;  // it stands still, so that no renewal finds the loss
+    const Client client("memory:", {.clock = &clock});
+    LeaseGuard guard(client, "job", {.ttl = 30s, .on_lost = [](LossCause) { std::raise(SIGTERM); }});
+    const std::stop_callback on_stop(guard.stop_token(), [] { std::raise(SIGHUP); });
+    (void)client.break_lease("job").value();
+    (void)guard.release();
+    require(take_on_other_thread(SIGTERM) == ::getpid(), "the signal of on_lost is missing");
+    require(take_on_other_thread(SIGHUP) == ::getpid(), "the signal of the stop callback is missing");
+  });
+}
+
+TEST(ThreadSignals, SignalOfAnotherProcessKeepsItsSender) {
+  expect_success_in_child([] {
+    block(SIGTERM);
+    block(SIGHUP);
+    const pid_t before = get_from_other_process(SIGTERM);
+    pid_t meanwhile = 0;
+    call_in_on_lost([&] { meanwhile = get_from_other_process(SIGHUP); });
+    require(take_on_other_thread(SIGTERM) == before, "a signal from before the callback has lost its sender");
+    require(take_on_other_thread(SIGHUP) == meanwhile, "a signal during the callback has lost its sender");
+  });
+}
+
+TEST(ThreadSignals, ReleaseLeavesAnEarlierSignalToItsThread) {
+  expect_success_in_child([] {
+    block(SIGUSR1);
+    const Client client("memory:");
+    LeaseGuard guard(client, "job");
+    const std::stop_callback on_stop(guard.stop_token(), [] {});
+    std::raise(SIGUSR1);
+    (void)guard.release();
+    require(take_on_other_thread(SIGUSR1) == 0, "the signal has gone to the whole process");
   });
 }
 

@@ -14,6 +14,7 @@
 
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/io/loop.hpp"
+#include "redlease/detail/os/thread.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
@@ -51,10 +52,9 @@ class LossCallback {
   const std::stop_source& stop_source() const noexcept { return stop_; }
 
   // Stops the guard's stop token, which runs the program's stop callbacks on this thread. It does nothing if there is
-  // no stop source.
+  // no stop source, or if it has been stopped already.
   void stop() noexcept {
-    Loop::assert_none_locked();
-    stop_.request_stop();
+    if (stop_.stop_possible() && !stop_.stop_requested()) call_program([this] { stop_.request_stop(); });
   }
 
   // Stops the guard's stop token, and then calls on_lost unless cancel() came first. The Notifier calls this once,
@@ -88,9 +88,15 @@ class LossCallback {
   bool change(State from, State to) noexcept { return state_.compare_exchange_strong(from, to); }
 
   void call_on_lost(LossCause cause) const noexcept {
+    call_program([&] { on_lost_(cause); });
+  }
+
+  // All callbacks run through this function, on whichever thread.
+  static void call_program(const auto& callbacks) noexcept {
     Loop::assert_none_locked();
+    const RaisedSignalsPassedOn signals;
     try {
-      on_lost_(cause);
+      callbacks();
     } catch (...) {
       // An exception from on_lost is dropped, because neither a background thread nor a release can pass it on.
     }

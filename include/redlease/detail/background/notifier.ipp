@@ -214,7 +214,6 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     // does this, post() never has to start more than one thread.
     (void)ensure_worker_and_unlock(lock);
     function();
-    pass_on_raised_signals();
     lock.lock();
     --running;
   }

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include <csignal>
+#include <cstdint>
 #include <initializer_list>
 #include <stop_token>
 #include <system_error>
@@ -54,10 +55,20 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
-// raise() signals only the calling thread, so it has no effect on one that blocks the signal. This function sends such
-// pending signals to the whole process instead, if they are among those that programs use to shut down or reload. It
-// leaves the others alone, since the SIGPIPE of a failed write, for example, would end the process.
-void pass_on_raised_signals() noexcept;
+// raise() signals only the calling thread, so it has no effect on one that blocks the signal, as the library's threads
+// do, and all threads of a program that uses sigwait(). If such signals are raised while this object exists, its
+// destructor sends them to the whole process instead, provided that programs use them to shut down or reload. It leaves
+// the others alone, since the SIGPIPE of a failed write, for example, would end the process.
+class RaisedSignalsPassedOn {
+ public:
+  RaisedSignalsPassedOn() noexcept;
+  RaisedSignalsPassedOn(const RaisedSignalsPassedOn&) = delete;
+  RaisedSignalsPassedOn& operator=(const RaisedSignalsPassedOn&) = delete;
+  ~RaisedSignalsPassedOn();
+
+ private:
+  std::uint64_t before_;  // the signals that were pending already, with a bit for each
+};
 
 // Returns the exception for a thread that could not be started. That of std::jthread does not say what has failed.
 std::system_error no_thread(const char* name, std::error_code);

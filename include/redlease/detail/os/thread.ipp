@@ -1,14 +1,55 @@
 #include "redlease/detail/os/thread.hpp"
 
+#include <fcntl.h>
 #include <unistd.h>
 
+#include <array>
+#include <charconv>
 #include <ctime>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace redlease::inline v0::detail {
 namespace {
 
 thread_local ThreadCleanup thread_cleanup = nullptr;
+
+constexpr std::array passed_on_signals{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+
+constexpr std::uint64_t signal_bit(int signal) noexcept { return std::uint64_t{1} << (signal - 1); }
+
+// Returns the pending signals that were sent to this very thread, if the system tells. Only Linux does.
+std::optional<std::uint64_t> signals_of_thread() noexcept {
+  const int file = ::open("/proc/thread-self/status", O_RDONLY | O_CLOEXEC);
+  if (file < 0) return std::nullopt;
+  std::array<char, 4096> buffer{};
+  const ssize_t size = ::read(file, buffer.data(), buffer.size());
+  ::close(file);
+  if (size <= 0) return std::nullopt;
+
+  constexpr std::string_view label = "\nSigPnd:\t";
+  const std::string_view status(buffer.data(), static_cast<std::size_t>(size));
+  const std::size_t line = status.find(label);
+  if (line == std::string_view::npos) return std::nullopt;
+  const std::string_view digits = status.substr(line + label.size());
+  std::uint64_t signals = 0;
+  if (std::from_chars(digits.data(), digits.data() + digits.size(), signals, 16).ec != std::errc{}) return std::nullopt;
+  return signals;
+}
+
+// Returns those of passed_on_signals that may have been raised on this thread. sigpending() also lists the signals of
+// the whole process, which would lose their sender if they were passed on, so they are left out where possible.
+std::uint64_t raised_signals() noexcept {
+  sigset_t pending;
+  if (::sigpending(&pending) != 0) return 0;
+  std::uint64_t signals = 0;
+  for (const int signal : passed_on_signals) {
+    if (sigismember(&pending, signal) == 1) signals |= signal_bit(signal);
+  }
+  if (signals == 0) return 0;
+  return signals & signals_of_thread().value_or(signals);
+}
 
 // Removes a pending signal. Returns false if it was sent to the whole process, and another thread has taken it since.
 bool take_pending_signal(int signal) noexcept {
@@ -26,12 +67,13 @@ bool take_pending_signal(int signal) noexcept {
 
 }  // namespace
 
-// sigpending() also lists the signals of the whole process. Each is taken before it is sent, so it still arrives once.
-void pass_on_raised_signals() noexcept {
-  sigset_t pending;
-  if (::sigpending(&pending) != 0) return;
-  for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
-    if (sigismember(&pending, signal) == 1 && take_pending_signal(signal)) ::kill(::getpid(), signal);
+RaisedSignalsPassedOn::RaisedSignalsPassedOn() noexcept : before_(raised_signals()) {}
+
+// Each signal is taken before it is sent, so it still arrives only once.
+RaisedSignalsPassedOn::~RaisedSignalsPassedOn() {
+  const std::uint64_t raised = raised_signals() & ~before_;
+  for (const int signal : passed_on_signals) {
+    if ((raised & signal_bit(signal)) != 0 && take_pending_signal(signal)) ::kill(::getpid(), signal);
   }
 }
 
