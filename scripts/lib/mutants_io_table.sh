@@ -858,6 +858,11 @@ frozen 'no other waiter is woken' lua/lib/queue.lua 's/(count or 3)/3/' OnlyTheN
 frozen 'a quick hand-over reserves nothing' lua/lib/hand_over.lua 's/return math.abs(.*/return false/' \
   OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold
 frozen 'a fence ahead of the clock is not recent' lua/lib/hand_over.lua 's/math.abs//' FenceAheadOfTheClockIsNoSignOfAShortHold
+frozen 'a claim is no part of the hold' lua/queue/release.lua "s/== 'brief'/== 'never'/" OneClaimDoesNotMakeTheNextOneNecessary
+frozen 'a claim is no part of the hold of a share' lua/shares/release.lua '/lease.is_brief = /d' OneClaimDoesNotMakeTheNextOneNecessary
+frozen 'a longer hold after a claim is not brief' backend/redis/commands.ipp 's/max_brief_hold{100}/max_brief_hold{200}/' \
+  ReservationFollowsALongerHoldOfAClaimedLease
+frozen 'a late release is not brief' lua/lib/hand_over.lua 's/is_brief and 5/is_brief and 1/' ReservationFollowsALongerHoldOfAClaimedLease
 frozen 'the hold of the released share counts' lua/lib/admit.lua 's/own_fence or //' HoldOfThePermitThatIsReleasedCounts
 frozen 'a waiter learns that it has missed its reservation' lease/wait.ipp 's/plan.on_reservation(at)/plan.on_hint(at)/' \
   WaiterGetsMoreTimeAfterTwoMissedReservations

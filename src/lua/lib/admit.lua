@@ -1,7 +1,8 @@
 -- Admitting requests and waiters of any kind to a name that is free or has shares.
 --
 -- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
--- just left, or one that has just been granted: the totals tell which.
+-- just left, or one that has just been granted: the totals tell which. A release may add `is_brief` for
+-- is_recent_grant.
 
 -- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.
 local function grant_request(lease, request, retention_ms, now_us)
@@ -48,7 +49,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
       if not lease.totals.fence then return nil end
       -- Of several holders, the one that has just left counts. The others may have come much later.
       local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))
-      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us)
+      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us, lease.is_brief)
     end
     return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)
   end

@@ -12,8 +12,12 @@ end
 
 -- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a
 -- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.
-local function is_recent_grant(fence, now_us)
-  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / 10
+--
+-- A holder that had to claim its grant got it a round trip later than the fence says. If that counted, each claim could
+-- make the next one necessary. So `is_brief` tells that the holder counts less than 100 ms from its claim. That allows
+-- only for one such round trip, since its release may have been long on the way.
+local function is_recent_grant(fence, now_us, is_brief)
+  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / (is_brief and 5 or 10)
 end
 
 -- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.
@@ -71,8 +75,8 @@ local function hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)
   return 'not_notified'
 end
 
--- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive.
-local function hand_over_exclusive(first, condition, retention_ms, now_us)
+-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive, `is_brief` of is_recent_grant.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, is_brief)
   local last_fence = read_last_fence()
   if not last_fence then return nil end
   local function grant(waiter)
@@ -81,7 +85,7 @@ local function hand_over_exclusive(first, condition, retention_ms, now_us)
   local function set_ttl(_, ttl_ms)
     redis.call('PEXPIRE', key, digits(ttl_ms))
   end
-  local is_quick = is_recent_grant(last_fence, now_us)
+  local is_quick = is_recent_grant(last_fence, now_us, is_brief)
   local outcome = hand_over(first, is_quick, grant, set_ttl, retention_ms, now_us)
   -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.
   if outcome == 'notified' and not is_quick then wake_first_waiters(1) end

@@ -2,6 +2,7 @@
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
+-- The argument before the request's ID is 'brief' or empty: see is_recent_grant.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
@@ -60,7 +61,7 @@ local function release()
   local first = has_time and first_waiter(is_waiting)
   if first then
     if first.is_newer or is_share_token(first.token) then return 'not_exclusive' end
-    local outcome = hand_over_exclusive(first, 'XX', retention_ms, now_us)
+    local outcome = hand_over_exclusive(first, 'XX', retention_ms, now_us, ARGV[#ARGV - 1] == 'brief')
     if outcome == 'notified' then return 'released' end
     if outcome == 'not_notified' then return 'released_unannounced' end
   end

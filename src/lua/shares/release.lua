@@ -2,7 +2,7 @@
 -- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
 -- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
--- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
+-- The argument 'brief' and the replies released, released_unannounced, gone and taken are as in queue/release.lua.
 
 -- include lib/lease.lua
 -- include lib/meta.lua
@@ -17,7 +17,8 @@
 -- include lib/admit.lua
 -- include lib/vacate.lua
 
-local token, retention_ms, entry, request_id = unpack(ARGV)
+local token, retention_ms, entry = unpack(ARGV)
+local request_id = ARGV[#ARGV]
 retention_ms = tonumber(retention_ms)
 
 local function release()
@@ -25,6 +26,7 @@ local function release()
   local is_owner = lease.owner == token
   if lease.type ~= 'shares' and not is_owner then return loss_of(lease, token) end
 
+  lease.is_brief = ARGV[#ARGV - 1] == 'brief'
   local now_us = server_time_us()
   local was_held = open_totals(lease, token, now_us) or is_owner
   -- Even if the token held nothing, a sweep may have freed permits, or it was a waiter that held up others.

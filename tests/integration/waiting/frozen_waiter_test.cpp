@@ -147,6 +147,56 @@ TEST_F(FrozenWaiter, OnlyTheNextWaiterIsWokenAndOnlyAfterALongerHold) {
   }
 }
 
+// The first hand-over follows a long hold, and so needs a claim. Each later one must take only one round trip.
+TEST_F(FrozenWaiter, OneClaimDoesNotMakeTheNextOneNecessary) {
+  for (const Target<Guard>& target : {exclusive(), Target<Guard>(semaphore(key, {.limit = 1}))}) {
+    for (const Millis round_trip : {40ms, 60ms, 90ms}) {
+      process.latency = round_trip / 2;
+      Guard first = holder.acquire(target);
+      int turns = 0;
+      std::jthread far = process.spawn([&] {
+        const Client own(server.url());
+        const WorkerThreads workers(4, [&](int) {
+          const Guard guard = own.acquire(target, long_wait);
+          ++turns;
+          sleep_for(1ms);
+        });
+        sleep_for(2s + 100 * round_trip);
+      });
+      sleep_for(2s);
+      first.release();
+      far.join();
+      EXPECT_GE(turns, 90) << round_trip.count() << " ms";
+    }
+  }
+}
+
+TEST_F(FrozenWaiter, ReservationFollowsALongerHoldOfAClaimedLease) {
+  struct Case {
+    Millis work, delay_of_release;
+  };
+  for (const Target<Guard>& target : {exclusive(), Target<Guard>(semaphore(key, {.limit = 1}))}) {
+    for (const Case& hold : {Case{110ms, 0ms}, Case{20ms, 200ms}}) {
+      Guard first = holder.acquire(target);
+      sim::Host& claimer = sim::Host::add("127.0.0.1");
+      std::jthread second = claimer.spawn([&] {
+        const Client own(server.url());
+        const Guard guard = own.acquire(target, long_wait);
+        sleep_for(hold.work);
+        process.pause();
+        claimer.latency = hold.delay_of_release;
+      });
+      ASSERT_TRUE(await_queued(1));
+      const std::jthread frozen = spawn_waiter(target, long_wait);
+      sleep_for(200ms);
+      first.release();
+      second.join();
+      EXPECT_LE(raw.pttl(key), 1'600);
+      process.resume();
+    }
+  }
+}
+
 TEST_F(FrozenWaiter, StopDuringTheClaimIsAnOrdinaryCancellation) {
   Lease first = hold();
   const std::jthread waiter = spawn_waiter(exclusive(), long_wait);

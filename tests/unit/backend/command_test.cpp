@@ -66,9 +66,13 @@ TEST(Commands, CommandsEncodeKeysAndArguments) {
     return frame_of(encode_release, first_release_script(request), 9s, request);
   };
   EXPECT_TRUE(
-      release({"k", "t", ReleaseKind::release}).ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $4 none $1 0 "));
-  EXPECT_TRUE(release({"k", "t", ReleaseKind::withdraw, {}, "entry"}).ends_with("$1 t $4 9000 $5 entry $1 0 "));
-  EXPECT_TRUE(release({"k", "t", ReleaseKind::release, 5s}).ends_with("$1 t $4 9000 $0  $4 5000 $1 0 "));
+      release({"k", "t", ReleaseKind::release}).ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $4 none $0  $1 0 "));
+  EXPECT_TRUE(release({"k", "t", ReleaseKind::withdraw, {}, "entry"}).ends_with("$1 t $4 9000 $5 entry $0  $1 0 "));
+  EXPECT_TRUE(release({"k", "t", ReleaseKind::release, 5s}).ends_with("$1 t $4 9000 $0  $4 5000 $0  $1 0 "));
+  EXPECT_TRUE(release({.key = "k", .token = "t", .kind = ReleaseKind::hand_over, .held_for = 99ms})
+                  .ends_with("$4 none $5 brief $1 1 "));
+  EXPECT_TRUE(release({.key = "k", .token = "t", .kind = ReleaseKind::hand_over, .held_for = 100ms})
+                  .ends_with("$4 none $0  $1 1 "));
   const FencingToken at_ten_seconds{10 << 20};
   EXPECT_TRUE(release({.key = "k", .token = "t", .fence = at_ten_seconds, .held_for = 3s})
                   .ends_with("lease:queue $1 t $5 22002 $1 0 "));

@@ -123,7 +123,7 @@ struct ReleaseRequest {
   // avoids sending the same request again and again to a server that has stalled.
   Deadline late_until{Deadline::min()};
   // The fence and the age of an exclusive lease, if the holder has acquired it itself. Passing them saves the server
-  // from looking them up.
+  // from looking them up. A hand-over of any kind has the age too, which counts from the claim if there was one.
   std::optional<FencingToken> fence{};
   Millis held_for{};
   // The record of a guarded write that is sent together with this release. If the server does not have that record yet,

@@ -216,10 +216,8 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
   const bool may_defer = by == ReleasedBy::destructor;
   ReleaseRequest& request = releasing.emplace(begun, was_held, too_late, may_overtake, may_defer).request;
   request = {.key = context.full_key(), .token = token.str(), .kind = kind, .min_hold = release_hold};
-  if (knows_grant) {
-    request.fence = fence;
-    request.held_for = std::chrono::duration_cast<Millis>(begun - acquired);
-  }
+  if (knows_grant) request.fence = fence;
+  if (knows_grant || contended) request.held_for = std::chrono::duration_cast<Millis>(begun - acquired);
   return releasing;
 }
 

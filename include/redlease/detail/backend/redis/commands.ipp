@@ -83,19 +83,25 @@ void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseReq
              {request.key, names.meta(), names.queue(), request.token, MetaExpiryText(request, retention)});
 }
 
+// The last argument of the scripts that hand a lease over: see is_recent_grant in src/lua/lib/hand_over.lua.
+std::string_view word_for_hold(const ReleaseRequest& request) noexcept {
+  constexpr Millis max_brief_hold{100};
+  return request.kind == ReleaseKind::hand_over && request.held_for < max_brief_hold ? "brief" : "";
+}
+
 void encode_queue_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
   const Decimal retention_ms(retention), min_hold(request.min_hold.value_or(Millis(0)));
   const std::string_view min_hold_ms = request.min_hold ? std::string_view(min_hold) : "none";
   if (request.write_record.empty()) {
     encode_with_queue(out, Scripts::queue_release, request.key,
-                      {request.token, retention_ms, request.queue_entry, min_hold_ms});
+                      {request.token, retention_ms, request.queue_entry, min_hold_ms, word_for_hold(request)});
     return;
   }
   const HelperNames names(request.key);
   out.script(Scripts::queue_release, 6,
              {request.key, names.meta(), names.queue(), names.seen(), helper_name(request.key, absent_suffix),
               request.write_record, request.token, retention_ms, request.queue_entry, min_hold_ms,
-              MetaExpiryText(request, retention)});
+              MetaExpiryText(request, retention), word_for_hold(request)});
 }
 
 }  // namespace
@@ -197,7 +203,7 @@ void encode_release(Encoder& out, ScriptKind kind, Millis retention, const Relea
   }
   if (kind == ScriptKind::shares) {
     encode_with_queue(out, Scripts::shares_release, request.key,
-                      {request.token, Decimal(retention), request.queue_entry});
+                      {request.token, Decimal(retention), request.queue_entry, word_for_hold(request)});
     return;
   }
   encode_queue_release(out, retention, request);

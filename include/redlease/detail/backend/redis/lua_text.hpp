@@ -9,7 +9,8 @@ namespace redlease::inline v0::detail::lua {
   "-- Admitting requests and waiters of any kind to a name that is free or has shares.\n" \
   "--\n" \
   "-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has\n" \
-  "-- just left, or one that has just been granted: the totals tell which.\n" \
+  "-- just left, or one that has just been granted: the totals tell which. A release may add `is_brief` for\n" \
+  "-- is_recent_grant.\n" \
   "\n" \
   "-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.\n" \
   "local function grant_request(lease, request, retention_ms, now_us)\n" \
@@ -56,7 +57,7 @@ namespace redlease::inline v0::detail::lua {
   "      if not lease.totals.fence then return nil end\n" \
   "      -- Of several holders, the one that has just left counts. The others may have come much later.\n" \
   "      local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))\n" \
-  "      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us)\n" \
+  "      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us, lease.is_brief)\n" \
   "    end\n" \
   "    return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
   "  end\n" \
@@ -317,8 +318,12 @@ namespace redlease::inline v0::detail::lua {
   "\n" \
   "-- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a\n" \
   "-- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.\n" \
-  "local function is_recent_grant(fence, now_us)\n" \
-  "  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / 10\n" \
+  "--\n" \
+  "-- A holder that had to claim its grant got it a round trip later than the fence says. If that counted, each claim could\n" \
+  "-- make the next one necessary. So `is_brief` tells that the holder counts less than 100 ms from its claim. That allows\n" \
+  "-- only for one such round trip, since its release may have been long on the way.\n" \
+  "local function is_recent_grant(fence, now_us, is_brief)\n" \
+  "  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / (is_brief and 5 or 10)\n" \
   "end\n" \
   "\n" \
   "-- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.\n" \
@@ -376,8 +381,8 @@ namespace redlease::inline v0::detail::lua {
   "  return 'not_notified'\n" \
   "end\n" \
   "\n" \
-  "-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive.\n" \
-  "local function hand_over_exclusive(first, condition, retention_ms, now_us)\n" \
+  "-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive, `is_brief` of is_recent_grant.\n" \
+  "local function hand_over_exclusive(first, condition, retention_ms, now_us, is_brief)\n" \
   "  local last_fence = read_last_fence()\n" \
   "  if not last_fence then return nil end\n" \
   "  local function grant(waiter)\n" \
@@ -386,7 +391,7 @@ namespace redlease::inline v0::detail::lua {
   "  local function set_ttl(_, ttl_ms)\n" \
   "    redis.call('PEXPIRE', key, digits(ttl_ms))\n" \
   "  end\n" \
-  "  local is_quick = is_recent_grant(last_fence, now_us)\n" \
+  "  local is_quick = is_recent_grant(last_fence, now_us, is_brief)\n" \
   "  local outcome = hand_over(first, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
   "  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.\n" \
   "  if outcome == 'notified' and not is_quick then wake_first_waiters(1) end\n" \
@@ -1105,7 +1110,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "01d04e86180013028cabc55465fcbdc26e111a0f";
+inline constexpr std::string_view common_break_sha = "72287ee68109a37603a80dde9ef5a016d83a33ee";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1613,12 +1618,13 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "380129db1cfe88be59a7dffab539d666f50d9cba";
+inline constexpr std::string_view queue_acquire_sha = "c3e7e6715168b3a56136efe402e12d4f4bc102e6";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
+-- The argument before the request's ID is 'brief' or empty: see is_recent_grant.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
@@ -1677,7 +1683,7 @@ local function release()
   local first = has_time and first_waiter(is_waiting)
   if first then
     if first.is_newer or is_share_token(first.token) then return 'not_exclusive' end
-    local outcome = hand_over_exclusive(first, 'XX', retention_ms, now_us)
+    local outcome = hand_over_exclusive(first, 'XX', retention_ms, now_us, ARGV[#ARGV - 1] == 'brief')
     if outcome == 'notified' then return 'released' end
     if outcome == 'not_notified' then return 'released_unannounced' end
   end
@@ -1691,7 +1697,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "f181006471b798b92d887a139f88eb1427d78675";
+inline constexpr std::string_view queue_release_sha = "393bed9fe93736e2b3eaa81771c1d2ac0622bcc3";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -2042,7 +2048,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "7848b40869433fb66d037fa1905e9c0aac36ce2c";
+inline constexpr std::string_view shares_acquire_sha = "287ebd458c206db5398608ea7b9e0daada8cd0a9";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -2102,7 +2108,7 @@ inline constexpr std::string_view shares_release_script = R"lua(-- Releases a sh
 -- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
 -- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
--- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
+-- The argument 'brief' and the replies released, released_unannounced, gone and taken are as in queue/release.lua.
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
@@ -2117,7 +2123,8 @@ inline constexpr std::string_view shares_release_script = R"lua(-- Releases a sh
 )lua" REDLEASE_LUA_ADMIT R"lua(
 )lua" REDLEASE_LUA_VACATE R"lua(
 
-local token, retention_ms, entry, request_id = unpack(ARGV)
+local token, retention_ms, entry = unpack(ARGV)
+local request_id = ARGV[#ARGV]
 retention_ms = tonumber(retention_ms)
 
 local function release()
@@ -2125,6 +2132,7 @@ local function release()
   local is_owner = lease.owner == token
   if lease.type ~= 'shares' and not is_owner then return loss_of(lease, token) end
 
+  lease.is_brief = ARGV[#ARGV - 1] == 'brief'
   local now_us = server_time_us()
   local was_held = open_totals(lease, token, now_us) or is_owner
   -- Even if the token held nothing, a sweep may have freed permits, or it was a waiter that held up others.
@@ -2141,7 +2149,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "9b346ef62baab09f46a17276b5eff7e27219ae6e";
+inline constexpr std::string_view shares_release_sha = "5440641b9d8b5b7a4ec22aec0eb07471a8c5d8c1";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
