@@ -780,20 +780,20 @@ early 'an interval reaches an asynchronous guard' lease/async_acquire.ipp '/.ren
   EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
 early 'many guards with an interval do not bring each other forward without end' plan/renewal_plan.ipp \
   's/LeaseClock::duration(Millis(interval_)) \/ 20/ttl()/' EarlyRenewalCost.ManyGuardsWithAnIntervalRenewOnceInEach
-early 'they keep to the budget' background/renewer_early.ipp '/early_budget_.on_sent(now)/d' EarlyRenewalCost.ClientSendsAtMostTwentyASecond
-early 'a loss brings others forward' background/renewer_requests.ipp '/early_budget_.on_loss(/d' \
+early 'they keep to the budget' plan/early_renewals.ipp '/budget_.on_sent(now)/d' EarlyRenewalCost.ClientSendsAtMostTwentyASecond
+early 'a loss brings others forward' background/renewer_requests.ipp '/early_.on_loss(/d' \
   EarlyRenewal.ThousandsOfGuardsNoticeThatAllLeasesAreGone/server
-early 'a loss at one shard brings enough others forward' background/renewer_early.ipp 's/backend_.server_of(entry.key)/nullptr/' \
+early 'a loss at one shard brings enough others forward' background/renewer_requests.ipp 's/backend_.server_of(entry.key)/nullptr/' \
   EarlyRenewalAtCluster.GuardsOfOneEmptyShardAreAllFound
-early 'work that hangs gets none' background/renewer_early.ipp 's/entry.progress.has_expired(now)/false/' \
+early 'work that hangs gets none' background/renewer_requests.ipp '/::send_early(/,/^}/s/entry.progress.has_expired(now)/false/' \
   EarlyRenewal.WorkThatGoesOnAfterAHangNoticesABreak/server
 early 'they request no time beyond max_hold' background/renewer_requests.ipp 's/entry.plan.ttl_to_request(now)/entry.plan.ttl()/' \
   EarlyRenewal.KeyIsNotExtendedBeyondMaxHold/server
 early 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/entry.plan.deadline() - now/' \
   EarlyRenewalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
-early 'they open no connection while the calls have one' background/renewer_early.ipp '/renewal = co_await renew_on_call_loop/d' \
+early 'they open no connection while the calls have one' background/renewer_requests.ipp '/renewal = co_await renew_on_call_loop/d' \
   EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
-early 'they connect if the Client has no connection' background/renewer_early.ipp '/backend_.connect_early(/d' \
+early 'they connect if the Client has no connection' background/renewer_requests.ipp '/backend_.connect_early(/d' \
   $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
 over_tls=EarlyRenewalOverTls.OnlyAGuardWithAnIntervalConnectsAgain
 mutant 'early renewals: they cause no TLS handshake' backend/redis/redis_backend.ipp 's/ || !may_connect_early(request, \*node)//' \
@@ -833,7 +833,7 @@ early 'their search confirms no map on a new connection' route/cluster/slot_refr
   EarlyRenewalInFailover.ReplicaOfADeadPrimaryLacksTheLease/cluster
 early 'one that no replica has confirmed does not extend the lease' backend/redis/redis_backend.ipp '/renewal.is_unconfirmed = /d' \
   EarlyRenewalInFailover.BreakIsNoticedWhileTheReplicasConfirmNothing/sentinel
-early 'the connection of the calls does not postpone a regular renewal' background/renewer_early.ipp \
+early 'the connection of the calls does not postpone a regular renewal' background/renewer_requests.ipp \
   '/used_regular_connection = false/d' EarlyRenewalBehindOneName.FirstRegularRenewalOpensItsOwnConnection
 early 'a provisional connection does not postpone a regular renewal' resp/link.hpp 's/ && !current_->state().is_provisional//' \
   EarlyRenewalBehindOneName.RegularRenewalLeavesTheConnectionThatAnEarlyOneHasOpened
@@ -1444,7 +1444,7 @@ simulated 'once: the start is recorded before the work' lease/once_run.ipp 's/if
 simulated "once: a cancellation does not overwrite another run's record" lua/common/record.lua \
   "s/^if record == expected/if (record == expected or string.find(desired, 'cancelled='))/"
 simulated 'once: a record is kept for its retention' lua/common/record.lua "s/'PX', retention_ms/'PX', retention_ms \/ 2/"
-simulated 'notice: a broken lease is soon noticed' background/renewer_early.ipp 's/^  join_rotation(entry.slot);//'
+simulated 'notice: a broken lease is soon noticed' plan/early_renewals.ipp 's/^  join_rotation(slot);//'
 simulated 'progress: a frozen waiter holds up nobody for long' lua/lib/hand_over.lua '/waiter.ttl_ms = math.min(/d'
 simulated 'progress: a release hands the lease over' lua/queue/release.lua 's/first = has_time and/first = false and/'
 simulated 'progress: a waiter holds no name behind the one that it waits for' lease/guard_builder.ipp '/^    release_names_out_of_order/d'

@@ -3,6 +3,7 @@
 
 plan() { mutant "$1" include/redlease/detail/plan/renewal_plan.ipp "$2" "RenewalPlan.$3"; }
 budget() { mutant "early renewals: $1" include/redlease/detail/plan/early_renewal_budget.ipp "$2" "EarlyRenewalBudget.$3"; }
+order() { mutant "early renewals: $1" include/redlease/detail/plan/early_renewals.ipp "$2" "EarlyRenewalOrder.$3"; }
 rounds() { mutant "quorum: $1" include/redlease/detail/plan/quorum_round.ipp "$2" "QuorumRound.$3"; }
 waits() { mutant "waiting: $1" include/redlease/detail/plan/wait_plan.ipp "$2" "WaitPlan.$3"; }
 
@@ -134,6 +135,9 @@ budget 'a loss allows two more for each server' 's/2 \* servers/2/' LossAllowsTw
 budget 'those do not count towards the rate' 's/--follow_ups_;/--follow_ups_, refilled_at_ += time_per_early_renewal;/' \
   LossAllowsTwoMoreForEachServer
 budget 'the search for losses ends when nothing is due' 's/{ follow_ups_ = 0; }/{}/' SearchForLossesEndsWhenNothingIsDue
+order 'the rotation keeps to the budget' '/budget_.on_sent(now)/d' OnlyLeasesWithoutAnIntervalShareTheBudget
+order 'a lease with an interval does not' 's/if (plan.has_interval())/if (false)/' OnlyLeasesWithoutAnIntervalShareTheBudget
+order 'a stale timer renews nothing' 's/ && plan->early_renewal_at() == timer.at//' NextLeaseInASlotIsNotRenewedByTheTimerOfTheLast
 
 mutant 'quorum: a count waits for the replies that may show a loss' include/redlease/detail/plan/quorum_round.ipp \
   's/may_reply = count(Vote::yes) + count(Vote::no)/may_reply = count(Vote::yes)/' QuorumBallot.BallotCountsVotesAsSpecified

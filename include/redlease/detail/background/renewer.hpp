@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -18,9 +17,9 @@
 #include "redlease/detail/background/dispatcher.hpp"
 #include "redlease/detail/background/notifier.hpp"
 #include "redlease/detail/background/renewal_entry.hpp"
-#include "redlease/detail/background/renewal_timers.hpp"
 #include "redlease/detail/background/withdrawals.hpp"
-#include "redlease/detail/plan/early_renewal_budget.hpp"
+#include "redlease/detail/plan/early_renewals.hpp"
+#include "redlease/detail/plan/renewal_timers.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -104,11 +103,8 @@ class Renewer {
     Deadline alarm{Deadline::max()};
     // Increases whenever the slot is freed, so that its next lease is not affected by the timers of the previous one.
     std::uint32_t generation{0};
-    // The slot's neighbours in the rotation. The free slots form a list too, which begins at free_slot_ and uses
-    // `next`.
-    std::uint32_t previous{RenewalEntry::no_slot};
-    std::uint32_t next{RenewalEntry::no_slot};
-    bool is_in_rotation{false};
+    // The free slots form a list, which begins at free_slot_.
+    std::uint32_t next_free{RenewalEntry::no_slot};
     WaitsFor waits_for{WaitsFor::timer};  // concerns only the regular renewals
   };
   enum class RenewalKind : std::uint8_t { regular, early };
@@ -134,6 +130,8 @@ class Renewer {
   bool window_has_capacity() noexcept;
   Deadline window_ends() const noexcept;
   void send(RenewalEntry&, Deadline now);
+  Deadline send_early_renewals(Deadline now);
+  void send_early(RenewalEntry&, Deadline now);
   Task<void> renew(RenewalEntry&, RenewalKind, Deadline now);
   void on_renewal(InFlight&, const Renewal&) noexcept;
   void on_renewed(const InFlight&, const Renewal&, Deadline now) noexcept;
@@ -142,19 +140,8 @@ class Renewer {
   Renewal unanswered() const;
   void expire_in_flight(Deadline now) noexcept;
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Cancellation&);
-  Task<void> withdraw_lost(const RenewalEntry&);
-
-  // These functions decide which leases get an early renewal. They are defined in renewer_early.ipp.
-  void schedule_early(const RenewalEntry&);
-  void join_rotation(std::uint32_t index) noexcept;
-  void leave_rotation(std::uint32_t index) noexcept;
-  // Returns the lease that a timer of interval_timers_ belongs to, or null if the timer is stale.
-  RenewalEntry* entry_of_interval(const RenewalTimer&) const noexcept;
-  Deadline next_in_rotation_at() const noexcept;
-  bool has_early_renewal_due(Deadline now) const noexcept;
-  Deadline send_early_renewals(Deadline now);
-  void send_early(RenewalEntry&, Deadline now);
   Task<Renewal> renew_on_open_connection(const RenewRequest&, const Cancellation&);
+  Task<void> withdraw_lost(const RenewalEntry&);
 
   // These functions handle the timers, and tell holders of a loss. They are defined in renewer_step.ipp.
   Deadline step() noexcept;
@@ -185,17 +172,7 @@ class Renewer {
   // The leases whose renewal is due but must wait because too many are in flight. They are ordered by the time at which
   // their work would be stopped or they would be lost, so the most urgent one is renewed first.
   RenewalTimers due_;
-  // The early renewals of the leases that have a renew_interval.
-  RenewalTimers interval_timers_;
-  // The other leases share early_budget_. They take turns in the rotation, a list that begins with the lease whose last
-  // renewal is the oldest.
-  std::uint32_t first_in_rotation_{RenewalEntry::no_slot};
-  std::uint32_t last_in_rotation_{RenewalEntry::no_slot};
-  EarlyRenewalBudget early_budget_;
-  // When the rotation has to be looked at next. This time remains if its lease is released. Otherwise a program that
-  // takes one lease after another would wake the task for each.
-  Deadline rotation_alarm_{Deadline::max()};
-  std::set<ServerId> servers_;  // those at which leases of the rotation have been renewed
+  EarlyRenewals early_;
   bool stepping_{false};
   // Counts the work of the current step(), which returns when this reaches max_work_per_step.
   std::size_t work_done_{0};

@@ -41,7 +41,7 @@ void Renewer::keep(RenewalEntry& entry) {
   try {
     if (needs_loss_callback(entry)) expect_loss_callback();
     schedule(entry);
-    schedule_early(entry);
+    early_.add(entry.slot, entry.plan);
   } catch (...) {
     free_slot(entry);
     throw;
@@ -51,10 +51,8 @@ void Renewer::keep(RenewalEntry& entry) {
   if (timers_.size() > 2 * entry_count_ + 64) {
     timers_.remove_if([this](const RenewalTimer& timer) { return entry_of(timer, WaitsFor::timer) == nullptr; });
   }
-  if (interval_timers_.size() > 2 * entry_count_ + 64)
-    interval_timers_.remove_if([this](const RenewalTimer& timer) { return entry_of_interval(timer) == nullptr; });
   max_op_timeout_ = std::max(max_op_timeout_, entry.plan.op_timeout());
-  if (std::min({slots_[entry.slot].alarm, rotation_alarm_, interval_timers_.next()}) < wake_at_) wakeup_->post();
+  if (std::min(slots_[entry.slot].alarm, early_.alarm()) < wake_at_) wakeup_->post();
 }
 
 // Counts one more lease whose holder must be told of a loss. The Notifier reserves a thread for that now, because it
@@ -142,7 +140,7 @@ bool Renewer::is_caught_up() noexcept {
   if (wakeup_ == nullptr) return true;
   const bool has_calls = !outbox_.stops.empty() || !outbox_.losses.empty() || !outbox_.events.empty();
   const Deadline now = config_.clock.now();
-  const bool has_due = timers_.next() <= now || !due_.empty() || has_early_renewal_due(now);
+  const bool has_due = timers_.next() <= now || !due_.empty() || early_.has_due(now);
   if (has_calls || has_due) wakeup_->post();
   return !has_calls && !has_due && in_flight_.empty();
 }
@@ -163,7 +161,7 @@ void Renewer::take_slot(RenewalEntry& entry) {
     free_slot_ = static_cast<std::uint32_t>(slots_.size() - 1);
   }
   entry.slot = free_slot_;
-  free_slot_ = slots_[entry.slot].next;
+  free_slot_ = slots_[entry.slot].next_free;
   Slot& slot = slots_[entry.slot];
   entry.registration = {entry.slot, slot.generation};
   slot.entry = &entry;
@@ -177,11 +175,11 @@ void Renewer::free_slot(RenewalEntry& entry) {
   if (entry.slot == RenewalEntry::no_slot) return;
   if (needs_loss_callback(entry)) --pending_loss_callbacks_;
   entry.renewals.cancel();
-  leave_rotation(entry.slot);
+  early_.remove(entry.slot);
   Slot& slot = slots_[entry.slot];
   slot.entry = nullptr;
   ++slot.generation;
-  slot.next = free_slot_;
+  slot.next_free = free_slot_;
   free_slot_ = entry.slot;
   entry.slot = RenewalEntry::no_slot;
   --entry_count_;

@@ -154,6 +154,26 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
   due_.push({slot.alarm, entry.slot, slot.generation});
 }
 
+// Sends the early renewals that are due, and returns the time at which it should be called again. They get only the
+// capacity that regular renewals leave.
+Deadline Renewer::send_early_renewals(Deadline now) {
+  const auto has_capacity = [this] { return !has_done_enough() && due_.empty() && window_has_capacity(); };
+  const auto send_one = [&](std::uint32_t slot) { send_early(*slots_[slot].entry, now); };
+  early_.send_due(now, has_capacity, send_one);
+  return early_.has_due(now) ? window_ends() : early_.alarm();
+}
+
+void Renewer::send_early(RenewalEntry& entry, Deadline now) {
+  ++work_done_;
+  if (!entry.plan.has_interval()) early_.note_server(backend_.server_of(entry.key));
+  if (entry.progress.has_expired(now)) {
+    entry.plan.schedule_early(now);
+    early_.schedule(entry.slot);
+    return;
+  }
+  entry.renewals.spawn(renew(entry, RenewalKind::early, now));
+}
+
 // Sends one renewal and handles its result. The task keeps waiting after the request's timeout, because a late reply
 // still extends the lease if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
 Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
@@ -176,7 +196,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
     on_result(renewal);
     co_return;
   }
-  schedule_early(entry);  // This renewal takes the place of an early one that is about due.
+  early_.schedule(entry.slot);  // This renewal takes the place of an early one that is about due.
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
@@ -211,7 +231,7 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
     const bool is_new_loss = entry.plan.on_not_ours(number, now);
     if (is_new_loss) {
       lose(entry, renewal.cause.value_or(LossCause::gone));
-      early_budget_.on_loss(servers_.size());
+      early_.on_loss();
     }
   } else if (request.is_early) {
     // The lease is in no danger yet, so the observers are not told. A short stall would otherwise raise alerts.
@@ -228,7 +248,7 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   // Only a failed early renewal leaves the regular one as it is, which may be waiting in due_ or be in flight.
   const bool has_failed = renewal.outcome != RenewOutcome::renewed && renewal.outcome != RenewOutcome::lost;
   if (!request.is_early || !has_failed) schedule(entry);
-  if (entry.plan.early_renewal_at() != early_renewal_at) schedule_early(entry);
+  if (entry.plan.early_renewal_at() != early_renewal_at) early_.schedule(entry.slot);
   if (!stepping_) wakeup_->set();
 }
 
@@ -312,6 +332,17 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
   if (!renewal) co_return unanswered();
   co_return *std::move(renewal);
+}
+
+// A new connection is costly for a server, and all its Clients want one at the same time. So an early renewal takes any
+// connection that is open, and has one opened only if the Client has none to that server.
+Task<Renewal> Renewer::renew_on_open_connection(const RenewRequest& request, const Cancellation& cancellation) {
+  Renewal renewal = co_await backend_.renew(request, cancellation);
+  if (!renewal.lacks_connection) co_return std::move(renewal);
+  renewal = co_await renew_on_call_loop(request, cancellation);
+  renewal.used_regular_connection = false;
+  if (renewal.lacks_connection && !renewal.is_connecting) backend_.connect_early(request);
+  co_return std::move(renewal);
 }
 
 // Removes the key of a lease that was lost by its deadline, since a renewal in doubt may have extended it. To give the

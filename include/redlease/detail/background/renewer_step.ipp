@@ -124,7 +124,7 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause) {
   REDLEASE_ASSERT(!entry.loss.load());
   REDLEASE_ASSERT(entry.plan.next().step == RenewalPlan::Step::nothing);
   if (needs_loss_callback(entry)) --pending_loss_callbacks_;
-  leave_rotation(entry.slot);
+  early_.schedule(entry.slot);
   ask_to_stop(entry);
   if (entry.loss_callback && entry.loss_callback->has_on_lost()) {
     entry.loss_callback->set_loss(cause);

@@ -1,6 +1,6 @@
 #pragma once
-// Limits how many early renewals a Client sends for its guards that have no renew_interval. The Renewer has one budget,
-// which it uses under its loop's lock. Like the plans, it does no I/O and reads no clock.
+// Limits how many early renewals a Client sends for its guards that have no renew_interval. The budget is a part of
+// EarlyRenewals, and is not thread-safe. Like the plans, it does no I/O and reads no clock.
 #include <cstddef>
 
 #include "redlease/clock.hpp"

@@ -1,5 +1,5 @@
 // Tests the operations that RenewalTimers adds to std::priority_queue.
-#include "redlease/detail/background/renewal_timers.hpp"
+#include "redlease/detail/plan/renewal_timers.hpp"
 
 #include <gtest/gtest.h>
 

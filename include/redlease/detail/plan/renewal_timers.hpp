@@ -20,7 +20,7 @@ struct RenewalTimer {
   // The lease may be destroyed before the timer fires, so the timer has no pointer to it. It has the lease's index in
   // Renewer::slots_ instead, and that slot's generation, which changes when the lease leaves the slot.
   std::uint32_t slot;
-  std::uint32_t generation;
+  std::uint32_t generation{0};
 };
 
 class RenewalTimers : public std::priority_queue<RenewalTimer, std::vector<RenewalTimer>, std::greater<>> {

@@ -1,1 +1,0 @@
-redlease_test()
