@@ -812,16 +812,16 @@ early "a cluster's node that is loading counts as reached" resp/link_connect.ipp
   $in_outage.LoadingServerGetsFewConnections/cluster
 early 'a proxy that closes the connection counts as reached' resp/link_connect.ipp 's/ || error->code == Errc::connection_closed//' \
   EarlyRenewalAtServer.ProxyWithoutAServerIsTriedEverMoreSeldom
-early 'their failures to connect are not reported' resp/link_connect.ipp 's/error == nullptr || !is_early/true/' \
+early 'their failures to connect are not reported' resp/link_connect.ipp 's/error == nullptr || !is_best_effort/true/' \
   EarlyRenewalAtServer.ShortRestartTellsNobody
 early 'a renewal ends the backoff for connecting' resp/link_connect.ipp '/early_pace_.on_renewed()/d' \
   EarlyRenewalAtServer.EachOfManyRestartsIsNoticedSoon
-early 'a refusal replaces no connection' backend/redis/execute.ipp '/if (command_.is_early) return true;/d' \
+early 'a refusal replaces no connection' backend/redis/execute.ipp '/if (command_.is_best_effort) return true;/d' \
   $in_outage.LoadingServerGetsFewConnections/server
-early 'a timeout starts no search' backend/redis/execute.ipp 's/is_unreachable(code) && !command_.is_early/is_unreachable(code)/' \
+early 'a timeout starts no search' backend/redis/execute.ipp 's/is_unreachable(code) && !command_.is_best_effort/is_unreachable(code)/' \
   $in_outage.ShortStallOpensNoConnectionAndTellsNobody/cluster
 early 'a timeout does not make the connection count as stalled' backend/redis/execute.ipp \
-  's/command.is_early ? command.late_until : cancellation.deadline/cancellation.deadline/' \
+  's/command.is_best_effort ? command.late_until : cancellation.deadline/cancellation.deadline/' \
   $in_outage.CallKeepsTheConnectionOnWhichAnEarlyRenewalHasTimedOut/server
 early 'they do not pile up at a hung server' backend/redis/execute.ipp 's/ && connection->silence() < timeout//' \
   $in_outage.HungServerGetsOnlyAFewOfThem/server

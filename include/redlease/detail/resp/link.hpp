@@ -101,7 +101,7 @@ class Link final : private Connection::Handler {
   // may turn to a new primary only afterwards. So the next regular renewal replaces it.
   bool connect_early() noexcept;
   // Call this when the server has executed a renewal on the connection with this id.
-  void on_renewed(std::uint64_t id, bool is_early) noexcept;
+  void on_renewed(std::uint64_t id, bool is_best_effort) noexcept;
   // Returns whether a regular renewal would use the current connection, and would keep it.
   bool has_regular_connection() const noexcept { return is_usable() && !current_->state().is_provisional; }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }

@@ -38,9 +38,9 @@ bool Link::connect_early() noexcept {
   return true;
 }
 
-void Link::on_renewed(std::uint64_t id, bool is_early) noexcept {
+void Link::on_renewed(std::uint64_t id, bool is_best_effort) noexcept {
   early_pace_.on_renewed();
-  if (!is_early && current_ && current_->state().is_provisional) replace(id);
+  if (!is_best_effort && current_ && current_->state().is_provisional) replace(id);
 }
 
 void Link::replace(std::uint64_t id) noexcept {
@@ -115,14 +115,14 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
-  const bool is_early = std::exchange(is_connecting_early_, false);
+  const bool is_best_effort = std::exchange(is_connecting_early_, false);
   // A proxy without a backend closes the connection, perhaps after a TLS handshake of its own.
   const bool was_turned_away =
       error != nullptr && (!is_unreachable(error->code) || error->code == Errc::connection_closed);
   const bool has_reached_server = dialer_.logged_in_at() >= begun || was_turned_away;
-  if (is_early && has_reached_server) early_pace_.on_server_reached(loop());
+  if (is_best_effort && has_reached_server) early_pace_.on_server_reached(loop());
   if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
-  if (error == nullptr || !is_early) {
+  if (error == nullptr || !is_best_effort) {
     has_reported_failure_ = error != nullptr;
     loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
                    .server = server(),
@@ -134,7 +134,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
     timed_out_after_ = {};
     replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
     // With Sentinel or Cluster, the Dialer has verified the server, and a failover closes the connection.
-    opened.value()->state().is_provisional = is_early && !dialer_.follows_failover();
+    opened.value()->state().is_provisional = is_best_effort && !dialer_.follows_failover();
     rival.cancel();
     install(std::move(opened).value());
     co_return;

@@ -139,7 +139,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
     encode_quorum_renew(out, retention_, request, grant, repair, now);
   };
   const Command command{
-      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_early = request.is_early};
+      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_best_effort = request.is_early};
   FanOut requests(servers_, command, cancellation);
   const RenewalInFlight in_flight(*this, request.token, requests, restoring);
   requests.send_all(encode);

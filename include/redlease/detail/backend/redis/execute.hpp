@@ -27,9 +27,10 @@ struct Command {
   std::uint64_t behind{0};
   // Once the command has been sent, it waits for its reply until this time, even if the call's deadline is earlier.
   Deadline late_until{Deadline::min()};
-  // Whether the command is an early renewal: see RenewRequest::is_early. It does not wait beyond the call's deadline,
-  // but its connection counts as stalled only if it has had no reply by `late_until`.
-  bool is_early{false};
+  // Whether the command must leave the connections as they are, as an early renewal must. It opens none, replaces
+  // none, and starts no search for a failover. It does not wait beyond the call's deadline, but its connection counts
+  // as stalled only if it has had no reply by `late_until`.
+  bool is_best_effort{false};
   // While a cluster moves a slot, its nodes may refuse scripts with several keys, and the command backs off. From this
   // time on, it is sent in a form that has only one key (Encoder::single_key), and follows ASK redirections.
   Deadline single_key_from{Deadline::max()};

@@ -86,7 +86,7 @@ class Attempts {
     const std::string_view error = error_text_of(execution.reply);
     if (error.empty() && is_new_write()) link_to(*execution.node).replacement_pace().on_served(execution.received_at);
     if (error.empty() && command_.priority == Link::Priority::renewal)
-      link_to(*execution.node).on_renewed(execution.connection, command_.is_early);
+      link_to(*execution.node).on_renewed(execution.connection, command_.is_best_effort);
     const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
     if (!reading_time_) return next;
 
@@ -132,7 +132,7 @@ class Attempts {
     Node& node = *execution.node;
     const bool may_replace = !should_wait_out(text, link_to(node));
     if (const auto redirection = redirection_in(text)) {
-      if (command_.is_early && redirection->kind == Redirection::Kind::down) return Next::done;
+      if (command_.is_best_effort && redirection->kind == Redirection::Kind::down) return Next::done;
       if (Node* const target = router_.on_redirection(node, *redirection)) {
         execution.error = redirected(execution, redirection->kind, command_.key);
         if (may_replace) look_for_successor(link_to(node), execution.connection, *redirection);
@@ -164,7 +164,7 @@ class Attempts {
   // Returns whether to keep the connection for now, so that the server can recover in peace. A regular renewal cannot
   // afford that, since its lease may run out meanwhile. Those renewals are few anyway.
   bool should_wait_out(std::string_view refusal, Link& link) const noexcept {
-    if (command_.is_early) return true;
+    if (command_.is_best_effort) return true;
     if (command_.priority == Link::Priority::renewal || !is_recovering(refusal)) return false;
     const bool has_lasted = link.replacement_pace().on_refused(router_.loop());
     return !has_lasted;
@@ -201,7 +201,7 @@ class Attempts {
     const std::error_code code = execution.error.code;
     const bool in_doubt = execution.delivery == Delivery::in_doubt;
     bool may_fail_over = false;
-    if (is_unreachable(code) && !command_.is_early) may_fail_over = router_.on_failure(*execution.node);
+    if (is_unreachable(code) && !command_.is_best_effort) may_fail_over = router_.on_failure(*execution.node);
     if (in_doubt && !command_.idempotent) return Next::done;
 
     const bool broke = code == Errc::connection_closed && execution.connection != 0;
@@ -228,9 +228,9 @@ class Attempts {
   bool in_doubt_{false};  // an attempt got no reply, and may have been executed
 };
 
-// Returns whether an early renewal may be sent on the Link, and otherwise writes the reason to the Execution. Behind
-// requests that have been unanswered for its whole timeout, it would only fill the connection.
-bool may_send_early(Link& link, LeaseClock::duration timeout, Execution& execution) {
+// Returns whether a best-effort command may be sent on the Link, and otherwise writes the reason to the Execution.
+// Behind requests that have been unanswered for its whole timeout, it would only fill the connection.
+bool may_send_best_effort(Link& link, LeaseClock::duration timeout, Execution& execution) {
   const Connection* const connection = link.open_connection();
   if (link.is_usable() && connection->silence() < timeout) return true;
   execution.lacks_connection = connection == nullptr;
@@ -266,9 +266,9 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
   Loop& loop = router.loop();
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
-  const RequestTime time{loop.cached_now(), command.is_early ? command.late_until : cancellation.deadline};
+  const RequestTime time{loop.cached_now(), command.is_best_effort ? command.late_until : cancellation.deadline};
   // If the connection is full, regular renewals must not have to wait behind early ones.
-  const Link::Priority priority = command.is_early ? Link::Priority::release : command.priority;
+  const Link::Priority priority = command.is_best_effort ? Link::Priority::release : command.priority;
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
   Backoff backoff(Millis(5), Millis(100));
@@ -288,12 +288,12 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
     if (execution.node != nullptr) execution = {};
     execution.node = node;
     execution.server = link.server();
-    if (command.is_early && !may_send_early(link, cancellation.deadline - time.begun, execution)) break;
+    if (command.is_best_effort && !may_send_best_effort(link, cancellation.deadline - time.begun, execution)) break;
     Request request(loop, encode, time, execution);
     request.is_idempotent = command.idempotent;
     request.on_reply = command.on_reply;
     link.submit(request, priority, command.behind);
-    const bool may_be_late = !command.is_early && command.late_until > cancellation.deadline;
+    const bool may_be_late = !command.is_best_effort && command.late_until > cancellation.deadline;
     bool done = false;
     if (may_be_late && command.priority != Link::Priority::renewal) {
       done = co_await await_until_replaced(request, execution, link, router, cancellation, command.late_until);

@@ -149,7 +149,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
                         .priority = Link::Priority::renewal,
                         .idempotent = true,
                         .late_until = request.late_until,
-                        .is_early = request.is_early,
+                        .is_best_effort = request.is_early,
                         .single_key_from = Deadline::min(),
                         .on_reply = on_reply};
   const Deadline begun = loop().cached_now();
