@@ -18,7 +18,7 @@
 namespace redlease::cli {
 namespace {
 
-// If `run` has got a password file for its server, it tells its command both, as "URL FILE". So a nested call of the
+// If `run` has a password file for its server, it tells its command both, as "URL FILE". So a nested call of the
 // tool knows for which server REDLEASE_PASSWORD_FILE is meant.
 constexpr const char* password_scope_variable = "REDLEASE_PASSWORD_SCOPE";
 
@@ -64,7 +64,6 @@ void Context::complete(const CLI::App& app) {
 
   const bool is_file_given = is_on_command_line(app, "--password-file");
   const std::optional<std::string> scope = inherited_scope_of(settings_.password_file);
-  is_password_file_bound_ = is_file_given || scope;
   if (!is_file_given && scope && !names_only_servers_of(settings_.url, *scope)) settings_.password_file.clear();
 
   // For a server without TLS, an empty value is the way to override the variable.
@@ -215,8 +214,7 @@ std::map<std::string, std::string> Context::environment() const {
     out[name] = !file->empty() && can_be_read_again(*file) ? std::filesystem::absolute(*file).string() : "";
   }
   const std::string& path = out["REDLEASE_PASSWORD_FILE"];
-  out[password_scope_variable] =
-      is_password_file_bound_ && !path.empty() ? fmt::format("{} {}", without_password(settings_.url), path) : "";
+  out[password_scope_variable] = path.empty() ? "" : fmt::format("{} {}", without_password(settings_.url), path);
   return out;
 }
 

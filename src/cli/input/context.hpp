@@ -98,7 +98,6 @@ class Context {
   std::string checked_server(const std::string& url) const;
 
   Settings settings_;
-  bool is_password_file_bound_{false};  // whether the file was given for this server, and not for all by a variable
   mutable std::optional<Access> access_;
 };
 

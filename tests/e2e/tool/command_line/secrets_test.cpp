@@ -60,6 +60,16 @@ TEST_F(ToolSecrets, NestedCallSendsTheOuterPasswordToNoOtherServer) {
   EXPECT_TRUE(other_has_got_the_password()) << "the user has asked for that";
 }
 
+TEST_F(ToolSecrets, FileFromTheVariableIsForTheOuterServerToo) {
+  const auto nested_show = [&](const std::string& url) {
+    return run_tool({"run", "outer", "--", REDLEASE_TOOL, "show", "inner", "--url", url},
+                    {.url = server_.unix_url(), .env = {{"REDLEASE_PASSWORD_FILE", file_}}});
+  };
+  EXPECT_EQ(nested_show(other_.url()).exit, 77);
+  EXPECT_FALSE(other_has_got_the_password());
+  EXPECT_EQ(nested_show(server_.unix_url()).err, "");
+}
+
 TEST_F(ToolSecrets, NestedCallHasThePasswordForTheSameServer) {
   for (const std::string& options :
        Words{"", "--url " + server_.unix_url(), "--url unix://" + server_.socket_path() + "?db=2"}) {
