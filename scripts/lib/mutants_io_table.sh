@@ -1147,7 +1147,7 @@ script 'kinds: nobody passes a waiter' shares/acquire 's/if is_next and fits/if 
   simulate ci
 script 'kinds: a renewal extends the share' lib/extend_share "/redis.call('HSET'/d" \
   simulate ci
-script "kinds: a job's record expires" common/record "s/desired, 'PX', retention_ms/desired/" \
+script "kinds: a job's record expires" common/record "s/text, 'PX', retention_ms/text/" \
   simulate ci
 mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate ci
 mutant 'kinds: a leader stands again' lease/leader.ipp 's/if (term.stop_requested()) return true;/return false;/' simulate ci
@@ -1330,6 +1330,8 @@ mutant 'a URL is refused if a password has slipped into a part that is shown' ba
   resp_test Endpoint.PasswordInAPartThatIsShownIsRefused
 mutant 'no socket takes the place of a closed standard stream' os/fork.ipp '/fd = above_standard_streams(fd)/d' \
   process_test ClosedStandardStreams.NoDescriptorTakesTheirPlace
+script "a one-time job's record loses its expiry" common/record "/pcall(store, record)/d" \
+  jobs_virtual_test Jobs.RecordIsKeptForEverIfAnyCallerSaysSo/server
 script "a full server records a job's result" common/record "/redis.pcall('PEXPIRE'/d" \
   jobs_virtual_test JobFaults.WaitersAtAFullServerLearnOfTheSuccess
 script 'a waiter keeps its position at a full server' lib/join '/^  if knows_arrival then/d' \

@@ -112,12 +112,14 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
   for (CLI::Option* option : options) option->group("Once per period");
   const auto is_one_time = std::make_shared<bool>();
   app.add_flag("--one-time", *is_one_time,
-               "Accept a --period-id without a digit, for a job that is meant to run only once")
+               "For a job that is to run only once: keep its result for ever, and accept an id without a digit")
       ->needs("--period-id")
       ->group("Once per period");
   return [given, options, is_one_time]() -> std::optional<OnceOptions> {
     if (given->period_id) reject_unexpanded_id(*given->period_id);
     if (given->period_id && !*is_one_time) reject_constant_id(*given->period_id);
+    // The line of such a job tends to stay in a start script, and would run it again once the record has expired.
+    if (*is_one_time && !given->retention) given->retention = forever;
     if (std::ranges::all_of(options, &CLI::Option::empty)) return std::nullopt;
     return *given;
   };

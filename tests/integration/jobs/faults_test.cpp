@@ -49,6 +49,19 @@ TEST_P(Jobs, EarlierPeriodThatStillRunsIsAnOverrun) {
   }
 }
 
+TEST_P(Jobs, RecordIsKeptForEverIfAnyCallerSaysSo) {
+  const OnceOptions briefly{.period_id = "migrate", .retention = 1min};
+  const OnceOptions for_ever{.period_id = "migrate", .retention = forever};
+  EXPECT_EQ(run_once(client, "new", for_ever, succeed).outcome, succeeded);
+  for (const char* job : {"old", "other"}) EXPECT_EQ(run_once(client, job, briefly, succeed).outcome, succeeded);
+  EXPECT_EQ(run_once(client, "old", for_ever, succeed).outcome, succeeded_earlier);
+
+  sleep_for(2min);
+  for (const char* job : {"new", "old"}) EXPECT_EQ(run_once(client, job, briefly, succeed).outcome, succeeded_earlier);
+  EXPECT_FALSE(last_run(client, "other").value());
+  EXPECT_TRUE(validate(OnceOptions{.period = 1h, .retention = forever})) << "periods of a length come and go";
+}
+
 TEST_P(Jobs, OverrunThatEndsDuringTheWaitIsNone) {
   auto slow = start_run(other, today);
   auto waiter =

@@ -32,6 +32,7 @@ std::optional<std::string_view> validate(const OnceOptions& o) noexcept {
   if (o.attempts == 0) return "attempts must be at least 1";
   if (o.retry_delay && (*o.retry_delay < zero || *o.retry_delay > days(1)))
     return "retry_delay must be between 0 and 24 h";
+  if (o.period_id && o.retention == forever) return std::nullopt;
   if (o.retention && (*o.retention <= o.period.value_or(zero) || *o.retention > days(3'650))) {
     return "retention must be longer than the period, and at most 3,650 days";
   }

@@ -169,7 +169,7 @@ bool OnceRun::State::not_acquired(const Error& error) {
 }
 
 bool OnceRun::State::read_record(const Cancellation& retries, const OnWait& on_wait) {
-  Result<RecordReply> reply = swap({key_}, retries, on_wait);
+  Result<RecordReply> reply = swap(reading(), retries, on_wait);
   if (!reply.has_value()) return not_started(reply.error());
   return on_record(std::move(reply).value());
 }
@@ -218,7 +218,7 @@ bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const On
 
 // If the server does not reply, the previous reading is still the best that is known, so this read is not repeated.
 bool OnceRun::State::reread_record(const std::stop_token& stop) {
-  Result<RecordReply> reply = request_record(*core_, {key_}, {deadline_in(op_timeout_), stop});
+  Result<RecordReply> reply = request_record(*core_, reading(), {deadline_in(op_timeout_), stop});
   if (!reply.has_value()) return true;
   return on_record(std::move(reply).value());
 }

@@ -18,6 +18,7 @@ class ToolRunOnce : public ToolRun {
     return more;
   }
   ToolResult tool(const Words& words) const { return run_tool(words, with_server({})); }
+  long long record_ttl_ms() { return raw_.command({"PTTL", "nightly:{nightly}lease:once"}).integer; }
 };
 
 TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
@@ -252,6 +253,7 @@ TEST_F(ToolRunOnce, PeriodIdWithoutADigitIsAUsageError) {
 
 TEST_F(ToolRunOnce, OneTimeJobRunsOnlyOnce) {
   EXPECT_EQ(script("echo ran", {"--period-id", "migrate", "--one-time"}).out, "ran\n");
+  EXPECT_EQ(record_ttl_ms(), -1);
   const ToolResult again = script("echo ran", {"--period-id", "migrate", "--one-time"});
   EXPECT_EQ(again.exit, 0);
   EXPECT_EQ(again.out, "");
@@ -259,9 +261,40 @@ TEST_F(ToolRunOnce, OneTimeJobRunsOnlyOnce) {
 
 TEST_F(ToolRunOnce, OneTimeJobKeepsTheRecordThatWasStoredWithoutThatOption) {
   ASSERT_TRUE(run_once(Client(server_.unix_url()), "nightly", {.period_id = "migrate"}, [] {}).done());
+  ASSERT_GT(record_ttl_ms(), 0);
+  raw_.config_set("maxmemory", "1");  // Not even a full server keeps the expiry.
   const ToolResult result = script("echo ran", {"--period-id", "migrate", "--one-time"});
   EXPECT_EQ(result.exit, 0);
   EXPECT_EQ(result.out, "");
+  EXPECT_EQ(record_ttl_ms(), -1);
+}
+
+TEST_F(ToolRunOnce, OneTimeJobIsSkippedAtAServerThatRefusesWrites) {
+  ASSERT_TRUE(run_once(Client(server_.unix_url()), "nightly", {.period_id = "migrate"}, [] {}).done());
+  raw_.config_set("min-replicas-to-write", "1");
+  const ToolResult result = script("echo ran", {"--period-id", "migrate", "--one-time"});
+  EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_EQ(result.out, "");
+}
+
+TEST_F(ToolRunOnce, OneTimeJobObeysARetention) {
+  EXPECT_EQ(script("true", {"--period-id", "migrate", "--one-time", "--period-retention", "1h"}).exit, 0);
+  EXPECT_GT(record_ttl_ms(), 0);
+  EXPECT_LE(record_ttl_ms(), 3'600'000);
+}
+
+// These are the changelog's steps from an id that never changes to one for each day.
+TEST_F(ToolRunOnce, NewKindOfIdNeedsAResetOnlyIfItIsSuperseded) {
+  ASSERT_EQ(script("true", {"--period-id", "invoices-", "--one-time"}).exit, 0);
+  EXPECT_EQ(script("echo ran", {"--period-id", "invoices-2027-01-09"}).out, "ran\n");
+  EXPECT_GT(record_ttl_ms(), 0);
+
+  ASSERT_EQ(script("true", {"--period-id", "today", "--one-time"}).exit, 0);
+  const ToolResult superseded = script("echo ran", {"--period-id", "2027-01-10"});
+  EXPECT_EQ(superseded.exit, 82);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period today succeeded", superseded.err);
+  ASSERT_EQ(tool({"reset", "nightly", "--yes"}).exit, 0);
+  EXPECT_EQ(script("echo ran", {"--period-id", "2027-01-10"}).out, "ran\n");
 }
 
 TEST_F(ToolRunOnce, PeriodIdMayHaveOtherPunctuation) {

@@ -234,8 +234,9 @@ Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& reques
   if (now >= entry.record_expires) entry.record.clear();
   if (entry.record == request.expected && (request.token.empty() || entry.held_by(request.token, now))) {
     entry.record = request.desired;
-    entry.record_expires = deadline_after(now, request.retention);
+    entry.record_expires = entry.record.empty() ? now : deadline_after(now, request.retention);
   }
+  if (request.retention == forever && !entry.record.empty()) entry.record_expires = Deadline::max();
   const ServerTime time = &table_.clock == &Clock::real()
                               ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
                               : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));
