@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <thread>
 #include <unordered_set>
 #include <utility>
@@ -20,6 +21,7 @@
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/lease/inspect.hpp"
+#include "redlease/detail/plan/batch_size.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 
@@ -82,20 +84,33 @@ class Pass {
     keys.resize(kept);
   }
 
-  // Inspects the names of a page, and requests the next page in the same round trip. If a name gets an error reply,
-  // such as a cluster's redirection, its Look::info is left empty.
-  std::vector<Look> inspect(const std::vector<std::string>& names) {
+  // Inspects the names of a page. If a name gets an error reply, such as a cluster's redirection, its Look::info is
+  // left empty.
+  std::vector<Look> inspect(std::span<const std::string> names) {
     std::vector<Look> looks;
-    if (names.empty()) return looks;
-    const bool more = cursor_ != "0";
+    while (!names.empty()) {
+      const std::size_t count = std::min(batch_size_.get(), names.size());
+      inspect_batch(names.first(count), /*is_last=*/count == names.size(), looks);
+      names = names.subspan(count);
+    }
+    return looks;
+  }
+
+ private:
+  // The last batch of a page requests the next page in the same round trip.
+  void inspect_batch(std::span<const std::string> names, bool is_last, std::vector<Look>& looks) {
+    const bool more = is_last && cursor_ != "0";
     const auto encode = [&](Encoder& out) {
       for (const std::string& name : names) {
-        out.by_text = out.replies == 0;  // the first request uses EVAL, which caches the script for the others
+        // A page's first request uses EVAL, which caches the script for the others.
+        out.by_text = looks.empty() && out.replies == 0;
         encode_inspect(out, context_.prefix() + name);
       }
       if (more) encode_scan(out);
     };
+    const Deadline begun = LeaseClock::now();
     std::vector<Reply> replies = call(encode);
+    batch_size_.on_round(names.size(), LeaseClock::now() - begun);
     if (more) next_page_ = std::move(replies.back());
     for (std::size_t i = 0; i < names.size(); ++i) {
       Response response{.delivery = Delivery::replied, .reply = std::move(replies[i])};
@@ -103,10 +118,8 @@ class Pass {
       looks.push_back({names[i], LeaseClock::now(), {}});
       if (info.has_value()) looks.back().info = std::move(info).value();
     }
-    return looks;
   }
 
- private:
   void encode_scan(Encoder& out) const {
     out.command({"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
   }
@@ -130,6 +143,7 @@ class Pass {
   BlockingConnection connection_;
   std::string cursor_{"0"};
   int count_{max_keys};
+  BatchSize batch_size_;
   std::optional<Reply> next_page_;
 };
 

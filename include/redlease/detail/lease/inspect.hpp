@@ -21,7 +21,7 @@ struct TimedInspection {
   Deadline asked, answered;       // the server has read the key between these times
 };
 
-// Inspects the names with many requests in flight, and returns the results in their order. Any error but `not_a_lease`
+// Inspects the names in batches, and returns the results in their order. Any error but `not_a_lease`
 // ends the call.
 REDLEASE_EXPORT Result<std::vector<TimedInspection>> inspect_all(const Client&, std::span<const std::string> names,
                                                                  const std::stop_token&);

@@ -10,53 +10,60 @@
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/lease/core.hpp"
 #include "redlease/detail/lease/once_record.hpp"
+#include "redlease/detail/plan/batch_size.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-// How many requests are in flight at once. An inspection can take the server much longer than the read of a record.
-constexpr std::size_t inspections_at_once = 256, records_at_once = 512;
-
-// Makes a request for each of many names. Each of its tasks sends the next request when its last one has ended.
-class ReadBatch {
+// Makes a request for each of many names, one batch after another.
+class BatchReader {
  public:
   // Makes the request for the name at this index, stores its result, and returns its error.
   using Read = FunctionRef<Task<Error>(std::size_t)>;
 
-  ReadBatch(std::size_t count, Read read) : read_(read), unread_(count) {
+  BatchReader(std::size_t count, Read read) : read_(read), unread_(count) {
     std::iota(unread_.rbegin(), unread_.rend(), std::size_t{0});  // NOLINT(*-use-ranges): libc++ 20 lacks that iota
   }
 
-  // Returns the error that has ended the batch, or one without a code.
-  Task<Error> run(Loop& loop, std::size_t at_once) {
+  // Returns the error that has ended the reading, or one without a code.
+  Task<Error> run(Loop& loop) {
     Caller* const caller = co_await CurrentCaller();
-    Signal done(loop);
-    TaskGroup tasks;
-    running_ = std::min(at_once, unread_.size());
-    for (std::size_t left = running_; left > 0; --left) tasks.spawn(read_in_turn(done), caller);
-    if (running_ > 0) co_await done.wait();
+    while (!error_.code && !unread_.empty()) {
+      const Deadline begun = loop.now();
+      const std::size_t count = std::min(size_.get(), unread_.size());
+      Signal done(loop);
+      TaskGroup tasks;
+      running_ = count;
+      for (std::size_t i = 0; i < count; ++i) tasks.spawn(read_next(done), caller);
+      if (running_ > 0) co_await done.wait();
+      if (refused_.empty()) {
+        size_.on_round(count, loop.now() - begun);
+      } else {
+        size_.on_overload();
+        unread_.insert(unread_.end(), refused_.begin(), refused_.end());
+        refused_.clear();
+      }
+    }
     co_return std::move(error_);
   }
 
  private:
-  Task<void> read_in_turn(Signal& done) {
-    while (!error_.code && !unread_.empty()) {
-      const std::size_t index = unread_.back();
-      unread_.pop_back();
-      Error error = co_await read_(index);
-      // The server is too slow for so many requests at once, so leave this one to the other tasks.
-      if (error.code == Errc::overloaded && running_ > min_tasks) {
-        unread_.push_back(index);
-        break;
-      }
-      if (!error_.code && error.code != Errc::not_a_lease) error_ = std::move(error);
+  Task<void> read_next(Signal& done) {
+    const std::size_t index = unread_.back();
+    unread_.pop_back();
+    Error error = co_await read_(index);
+    if (error.code == Errc::overloaded && size_.get() > 1) {
+      refused_.push_back(index);
+    } else if (!error_.code && error.code != Errc::not_a_lease) {
+      error_ = std::move(error);
     }
     if (--running_ == 0) done.set();
   }
 
-  static constexpr std::size_t min_tasks = 8;
   const Read read_;
-  std::vector<std::size_t> unread_;  // the last index is read first
+  BatchSize size_;
+  std::vector<std::size_t> unread_;   // the last index is read first
+  std::vector<std::size_t> refused_;  // those of this batch that must wait for a smaller one
   std::size_t running_{0};
   Error error_;
 };
@@ -85,12 +92,12 @@ Task<Error> read_last_run(Core& core, Backend& backend, const std::string& key, 
 // Calls `read` for each key, with the element of `results` that it is to fill.
 template <class Each, class Read>
 Result<std::vector<Each>> read_all(Core& core, const std::vector<std::string>& keys, const std::stop_token& stop,
-                                   std::size_t at_once, const Each& initial, Read read) {
+                                   const Each& initial, Read read) {
   std::vector<Each> results(keys.size(), initial);
   Backend& backend = core.backend();
   const auto read_one = [&](std::size_t index) { return read(core, backend, keys[index], stop, results[index]); };
-  ReadBatch batch(keys.size(), read_one);
-  Error error = backend.loop().run([&] { return batch.run(backend.loop(), at_once); });
+  BatchReader reader(keys.size(), read_one);
+  Error error = backend.loop().run([&] { return reader.run(backend.loop()); });
   if (error.code) return error;
   return results;
 }
@@ -110,7 +117,7 @@ Result<std::vector<TimedInspection>> inspect_all(const Client& client, std::span
   std::vector<std::string> keys;
   keys.reserve(names.size());
   for (const std::string& name : names) keys.push_back(core->full_name(LeaseKey(name).str()));
-  return read_all(*core, keys, stop, inspections_at_once, TimedInspection{}, read_inspection);
+  return read_all(*core, keys, stop, TimedInspection{}, read_inspection);
 }
 
 Result<std::vector<Result<std::optional<RunRecord>>>> last_run_of_all(const Client& client,
@@ -121,7 +128,7 @@ Result<std::vector<Result<std::optional<RunRecord>>>> last_run_of_all(const Clie
   keys.reserve(names.size());
   for (const std::string& name : names) keys.push_back(job_key(*core, name));
   const Result<std::optional<RunRecord>> no_run = std::optional<RunRecord>();
-  return read_all(*core, keys, stop, records_at_once, no_run, read_last_run);
+  return read_all(*core, keys, stop, no_run, read_last_run);
 }
 
 }  // namespace redlease::inline v0::detail

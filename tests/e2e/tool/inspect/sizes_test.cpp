@@ -20,9 +20,9 @@ class ToolSizes : public ::testing::Test {
 
   ToolResult tool(const Words& words) const { return run_tool(words, {.url = server_.unix_url()}); }
 
-  // Expects that the tool sends many requests for keys with this suffix without waiting for a reply. Otherwise each
-  // would cost a round trip.
-  void expect_many_in_flight(Words words, const std::string& suffix) {
+  // Expects that the tool sends some requests for keys with this suffix without waiting for a reply, since each would
+  // otherwise cost a round trip. It must not send many, which could stall the server.
+  void expect_small_first_batch(Words words, const std::string& suffix) {
     std::atomic<int> unanswered{0};
     const ScriptedServer proxy([&](const Words& command) {
       const auto matches = [&](const std::string& word) { return word.ends_with(suffix); };
@@ -32,7 +32,8 @@ class ToolSizes : public ::testing::Test {
     });
     words.insert(words.end(), {"--op-timeout", "1m"});
     const Tool running(words, {.url = proxy.url()});
-    EXPECT_TRUE(eventually([&] { return unanswered >= 100; }, 20s)) << unanswered << running.err();
+    EXPECT_TRUE(eventually([&] { return unanswered >= 8; }, 20s)) << unanswered << running.err();
+    EXPECT_FALSE(eventually([&] { return unanswered > 8; }, 200ms)) << unanswered;
   }
 
   // Stores this many readers of the name "doc", as docs/protocol.md describes them.
@@ -54,18 +55,19 @@ class ToolSizes : public ::testing::Test {
   RawClient raw_{server_.unix_url()};
 };
 
-TEST_F(ToolSizes, LsAsksForManyJobsAtOnce) {
+TEST_F(ToolSizes, LsBeginsWithASmallBatch) {
   const Client client(server_.unix_url());
   for (int i = 0; i < 150; ++i)
     ASSERT_TRUE(run_once(client, fmt::format("job{}", i), {.period_id = "1"}, [] {}).done());
-  expect_many_in_flight({"ls"}, "lease:once");
+  expect_small_first_batch({"ls"}, "lease:meta");
+  expect_small_first_batch({"ls"}, "lease:once");
   EXPECT_EQ(std::ranges::count(tool({"ls"}).out, '\n'), 1 + 150);
 }
 
-TEST_F(ToolSizes, PollAsksForManyLeasesAtOnce) {
+TEST_F(ToolSizes, PollBeginsWithASmallBatch) {
   Words words{"trace"};
   for (int i = 0; i < 150; ++i) words.push_back(fmt::format("name{}", i));
-  expect_many_in_flight(words, "lease:meta");
+  expect_small_first_batch(words, "lease:meta");
 }
 
 TEST_F(ToolSizes, WaitDoesNotReadManyReaders) {

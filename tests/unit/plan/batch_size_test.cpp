@@ -1,0 +1,66 @@
+// Tests how the batches of a reader of many names grow and shrink.
+#include "redlease/detail/plan/batch_size.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <vector>
+
+namespace redlease {
+using namespace detail;
+namespace {
+
+using namespace std::chrono_literals;
+using Sizes = std::vector<std::size_t>;
+
+// Returns the sizes of the next full batches, if each request adds `cost` to the round trip.
+Sizes sizes_of(BatchSize& batch, int rounds, LeaseClock::duration round_trip, LeaseClock::duration cost) {
+  Sizes sizes;
+  for (int i = 0; i < rounds; ++i) {
+    sizes.push_back(batch.get());
+    batch.on_round(batch.get(), round_trip + cost * static_cast<LeaseClock::rep>(batch.get()));
+  }
+  return sizes;
+}
+
+TEST(BatchSize, GrowsFastWhileTheRoundsAreQuick) {
+  for (const Millis round_trip : {0ms, 10ms}) {
+    BatchSize batch;
+    EXPECT_EQ(sizes_of(batch, 5, round_trip, 0ms), Sizes({8, 32, 128, 512, 512}));
+  }
+}
+
+TEST(BatchSize, StillGrowsAtADistantServer) {
+  BatchSize batch;
+  EXPECT_EQ(sizes_of(batch, 7, 300ms, 0ms), Sizes({8, 16, 32, 64, 128, 256, 512}));
+}
+
+TEST(BatchSize, StaysSmallIfTheRequestsAreCostly) {
+  for (const Millis cost : {4ms, 20ms}) {
+    BatchSize batch;
+    EXPECT_LE(std::ranges::max(sizes_of(batch, 20, 0ms, cost)), 16U);
+  }
+}
+
+TEST(BatchSize, ShrinksAtOnceAfterASlowRound) {
+  BatchSize batch;
+  ASSERT_EQ(sizes_of(batch, 4, 1ms, 0ms).back(), 512U);
+  EXPECT_EQ(sizes_of(batch, 3, 0ms, 5ms), Sizes({512, 10, 10}));
+  EXPECT_EQ(sizes_of(batch, 3, 0ms, 1s), Sizes({10, 1, 1}));
+}
+
+TEST(BatchSize, RestOfAListCountsOnlyIfItIsSlow) {
+  BatchSize batch;
+  batch.on_round(8, 10ms);
+  batch.on_round(1, 10ms);
+  EXPECT_EQ(batch.get(), 32U);
+  batch.on_round(4, 100ms);
+  EXPECT_EQ(batch.get(), 2U);
+  batch.on_overload();
+  EXPECT_EQ(batch.get(), 1U);
+}
+
+}  // namespace
+}  // namespace redlease
