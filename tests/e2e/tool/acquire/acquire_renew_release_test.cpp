@@ -101,6 +101,7 @@ TEST_F(ToolAcquire, AHeldKeyIsBusyAndSaysWhoHasIt) {
   EXPECT_EQ(result.exit, 75);
   EXPECT_EQ(result.out, "");
   EXPECT_EQ(result.err, "redlease: nightly is held by another client, without an expiry\n");
+  raw_.command({"PEXPIRE", "nightly", "600000"});
   const auto cron = run({"acquire", "nightly", "--busy-exit", "0", "--quiet"});
   EXPECT_EQ(cron.exit, 0);
   EXPECT_EQ(cron.out + cron.err, "");
