@@ -845,6 +845,14 @@ early 'a regular renewal does not wait out a recovering server' backend/redis/ex
 early 'at a quorum, they postpone no renewal while a server is missing' backend/quorum/quorum_renew.ipp \
   's/servers_.count_links(&Link::has_regular_connection) == servers_.size()/true/' EarlyRenewalAtQuorum.ServerThatComesBackGetsTheLeaseAgain
 
+# --- The lock delay ---
+delay() { mutant "lock delay: $1" "$2" "$3" waiting_virtual_test "LockDelay$4"; }
+delay 'a waiter remembers the fence' backend/redis/redis_queue.ipp '/waiter.seen_fence = /d' .StandbyStartsOnlyAfterTheLeaderKnowsOfACrash
+delay 'a closed name has no leader' lua/lib/lock_delay.lua '/revoke_token/d' .ClosedNameKeepsOutNewcomersAndHasNoLeader
+delay 'an earlier lease is extended' lua/lib/lock_delay.lua '/extend_key/d' InFailover.ReplicaHasAnEarlierLeaseThatExpiresSoon/sentinel
+delay "another library's key is not" lua/lib/lock_delay.lua 's/meta.granted_us and //' .KeyOfAnotherLibraryIsLeftAlone
+delay 'earlier shares stay' lua/lib/lock_delay.lua '/totals.holders > 0/d' InFailover.ReplicaHasOnlyTheEarlierShares/sentinel
+
 # --- Frozen waiters ---
 frozen() { mutant "frozen waiters: $1" "$2" "$3" waiting_virtual_test "FrozenWaiter.$4"; }
 frozen 'a hand-over after a longer hold only reserves the lease' lua/lib/hand_over.lua '/waiter.ttl_ms = math.min(/d' \

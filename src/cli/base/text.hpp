@@ -16,6 +16,8 @@ namespace redlease::cli {
 using detail::printable;
 /// Appends a sentence to an error message.
 using detail::with_sentence;
+/// The holder of a name that is closed after a loss of data.
+using detail::lock_delay_holder;
 /// These recognize what editors and env files add to a text.
 using detail::looks_like_utf16, detail::stray_characters_in, detail::stray_characters_in_prefix, detail::utf8_bom;
 

@@ -22,7 +22,7 @@ namespace {
 std::string busy_text(const std::string& key, const Busy& busy, const Error& error) {
   // If readers or the holders of a semaphore have the lease, the library's message already explains the conflict.
   if (busy.shares > 0) return user_message(error);
-  if (busy.may_be_data) return user_message(error);
+  if (busy.may_be_data || busy.holder == lock_delay_holder) return user_message(error);
   const std::string holder = busy.holder.empty() ? "another client" : participant(busy.holder);
   const std::string text =
       fmt::format("{} {} by {}", printable(key), busy.released ? "was released" : "is held", holder);
@@ -81,7 +81,8 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   // --busy-exit must not hide a mistake that keeps the name busy. One such mistake is to use a name both for readers
   // and as a semaphore. Another is to use the key of some data as a name: a cron job would then never run, and never
   // report that. The same holds for a lease that has lost its expiry in a restore.
-  const bool is_other_kind = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
+  const bool is_other_kind =
+      busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind && busy->holder != lock_delay_holder;
   const bool is_mistake = is_other_kind || busy->may_be_data || !busy->remaining;
   if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
   if (reports_busy(busy_exit_)) context_.printer().remark(text);

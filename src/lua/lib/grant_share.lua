@@ -53,5 +53,6 @@ local function shared_by(totals, first_token, now_us)
   local shares = {}
   if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
   local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
-  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares,
+    totals.fence}
 end

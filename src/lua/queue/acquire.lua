@@ -1,6 +1,7 @@
 -- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
 -- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
+-- `seen_fence` is the fence in the waiter's latest busy reply, or 0: see lib/lock_delay.lua.
 -- The replies are:
 --   granted, fence, now_us
 --   busy, STATE                                              STATE is from held_by or not_granted_because
@@ -19,7 +20,7 @@
 -- include lib/hand_over.lua
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
-  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+  action, entry, arrival_us, lifetime_ms, channel_id, seen_fence, request_id = unpack(ARGV)
 local request = {
   token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
 }
@@ -30,6 +31,9 @@ if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
 local owner = redis.pcall('GET', key)
 if is_error(owner) then return {'not_exclusive', request_id} end
+if seen_fence ~= '0' and parse_meta(redis.pcall('GET', meta_key)).fence < tonumber(seen_fence) then
+  return {'not_exclusive', request_id}
+end
 
 local fence, reason
 if owner == token then

@@ -1,5 +1,5 @@
 -- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
--- here too if the name has shares, or if the first waiter wants one.
+-- here too if the name has shares, if the first waiter wants one, or if the server has lost a grant.
 --
 -- The arguments and replies are those of queue/acquire.lua. A reply "granted" may have a slot behind now_us. A share
 -- that was granted before has the reply "granted_before, FENCE[/SLOT], now_us".
@@ -17,11 +17,13 @@
 -- include lib/totals.lua
 -- include lib/grant_share.lua
 -- include lib/admit.lua
+-- include lib/ending.lua
+-- include lib/lock_delay.lua
 
 local NEWER_WAITER_MS = 1000  -- the time in which a waiter of a later version is expected to take its turn
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
-  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+  action, entry, arrival_us, lifetime_ms, channel_id, seen_fence, request_id = unpack(ARGV)
 local request = {
   token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
 }
@@ -46,9 +48,11 @@ if lease.owner == token then
   return {'busy', {'free'}, request_id}  -- a released token must not join the queue
 end
 
+if not lease.owner then open_totals(lease, token, now_us) end
+if seen_fence ~= '0' then apply_lock_delay(lease, tonumber(seen_fence), token, retention_ms, now_us) end
+
 local head, reason
 if not lease.owner then
-  open_totals(lease, token, now_us)
   local admission = admit_waiters(lease, {token = token, is_asking = true}, retention_ms, now_us)
   head = admission.head
 

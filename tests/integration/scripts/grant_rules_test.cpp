@@ -24,7 +24,7 @@ class GrantRules : public QueueTest {
     const Tokens uncontended{"t", "60000", "host:1 ", above, no_time_limit, "1260000"};
     const Tokens quorum{"t", "60000", "host:1 ", above, no_time_limit, retention, now};
     const auto one_try = [&](const std::string& token, const std::string& its_floor) {
-      return Tokens{token, "60000", "host:1 ", its_floor, no_time_limit, retention, "try", "", "0", "0", "-"};
+      return Tokens{token, "60000", "host:1 ", its_floor, no_time_limit, retention, "try", "", "0", "0", "-", "0"};
     };
     std::vector<Path> all{{"acquire", Scripts::acquire, uncontended},
                           {"queue/acquire", Scripts::queue_acquire, one_try("t", above)},

@@ -41,7 +41,7 @@ class ScriptRules : public QueueTest {
     return {"t", "60000", "host:1 ", floor, not_after, "1260000"};
   }
   Tokens one_try(const std::string& ttl = "60000") const {
-    return {"t", ttl, "host:1 ", "0", no_time_limit, retention, "try", "", "0", "0", "-"};
+    return {"t", ttl, "host:1 ", "0", no_time_limit, retention, "try", "", "0", "0", "-", "0"};
   }
   std::string release_after(const std::string& token, const std::string& min_hold) {
     return reply_of(Scripts::queue_release, {token, retention, "", min_hold});

@@ -42,7 +42,7 @@ class ShareRules : public QueueTest {
       const RawReply reply = run(Scripts::shares_acquire_uncontended, arguments);
       if (outcome_in(reply) != "contended") return decoded(reply, who);
     }
-    arguments.insert(arguments.end(), {"try", "", "0", "0", "-"});
+    arguments.insert(arguments.end(), {"try", "", "0", "0", "-", "0"});
     return decoded(run(Scripts::shares_acquire, arguments), who);
   }
   static AcquireReply decoded(const RawReply& reply, const std::string& who) {
@@ -66,7 +66,7 @@ class ShareRules : public QueueTest {
   }
   AcquireReply wait(const std::string& who, const std::string& how = "join", const std::string& arrival = "0") {
     return decoded(run(Scripts::shares_acquire, {who, "600000", "host:1 ", "0", no_time_limit, retention, how,
-                                                 entry_of(who), arrival, "400000", "shares"}),
+                                                 entry_of(who), arrival, "400000", "shares", "0"}),
                    who);
   }
   std::string leave(const std::string& who) {
@@ -287,7 +287,7 @@ TEST_F(ShareRules, KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified) {
   ASSERT_NE(grant(writer), "");
   const std::string brief_entry = "v1 " + reader + " 30000 400000 0 shares host:1 ";
   run(Scripts::shares_acquire,
-      {reader, "30000", "host:1 ", "0", no_time_limit, retention, "join", brief_entry, "0", "400000", "shares"});
+      {reader, "30000", "host:1 ", "0", no_time_limit, retention, "join", brief_entry, "0", "400000", "shares", "0"});
   denied = "PUBLISH";
   ASSERT_EQ(leave(writer), "released_unannounced");
   ASSERT_EQ(remaining(reader), 200'000) << "half of the waiter's lifetime";

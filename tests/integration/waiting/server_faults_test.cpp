@@ -67,7 +67,8 @@ TEST_F(QueueServerFaults, FiftyWaitersAcquireAfterEmptyRestart) {
   auto waiters = behind_holder(50);
   server.restart();
   raw = RawClient(server.unix_url());
-  expect_all_served(waiters, 3s);
+  constexpr Millis lock_delay{5'000};
+  expect_all_served(waiters, lock_delay + 3s);
   expect_nothing_left();
 }
 

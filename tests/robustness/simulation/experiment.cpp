@@ -79,6 +79,7 @@ void run_experiment(World& world) {
     busy_name_among_several({worker});
     if (world.scenario.is(Topology::cluster)) few_guards_end_together({worker});
     if (world.scenario.is(Topology::single)) hand_over_after_restart({worker});
+    if (world.scenario.is(Topology::single)) standby_after_crash({worker});
     broken_lease({worker});
     if (!world.scenario.is(Topology::quorum)) frozen_waiter({worker});
     if (world.scenario.is(Topology::quorum)) {

@@ -32,6 +32,7 @@ void holds_beyond_retention(const Experiment&);
 void busy_name_among_several(const Experiment&);
 void few_guards_end_together(const Experiment&);
 void hand_over_after_restart(const Experiment&);
+void standby_after_crash(const Experiment&);
 void broken_lease(const Experiment&);
 void frozen_waiter(const Experiment&);
 void loss_while_minority_is_down(const Experiment&);

@@ -136,6 +136,31 @@ void hand_over_after_restart(const Experiment& experiment) {
   (void)holder.release();
 }
 
+// The server restarts without its data. The standby must not start before the leader has been told, nor much later.
+void standby_after_crash(const Experiment& experiment) {
+  const std::string key = experiment.begin(experiment.new_name(experiment.shard)).key;
+  const Target<Guard> exclusive{LeaseKey(key)}, permit = semaphore(key, {.limit = 1}), reader = shared_lease(key);
+  const auto [held, wanted] = pick(std::array{std::pair{exclusive, exclusive}, std::pair{permit, permit},
+                                              std::pair{reader, exclusive}, std::pair{exclusive, reader}});
+  const Guard leader = experiment.client.acquire(held, {.ttl = millis_between(15s, 2min)});
+  bool is_told = false;
+  const std::stop_callback on_loss(leader.stop_token(), [&] { is_told = true; });
+  const std::jthread standby = experiment.start_rival([&](const Worker& rival) {
+    const auto guard = rival.client.try_acquire(wanted, {.wait = 14s});
+    if (!guard) report_violation("progress", key, "stays closed after a crash");
+    if (!is_told) report_violation("notice", key, "has a second holder before the first is told of a crash");
+  });
+  sleep_for(between(1s, 3s));
+
+  ++summary().faults;
+  record_milestone("the server restarts without its data");
+  Node& server = *experiment.servers().front();
+  server.kill();
+  sleep_for(dice().up_to(4s));
+  experiment.world.checker.on_data_loss(server);
+  server.restart(Node::Data::lost);
+}
+
 // Breaks one of several leases of a Client. Its holder must soon be told, whatever its ttl and its age are.
 void broken_lease(const Experiment& experiment) {
   std::deque<LeaseGuard> guards;

@@ -18,6 +18,10 @@ bool has_token(const std::vector<StoredHolder>& holders, std::string_view token)
   return std::ranges::find(holders, token, &StoredHolder::token) != holders.end();
 }
 
+constexpr std::int64_t lock_delay_ms = 5'000;
+
+bool is_lock_delay(const StoredHolder& holder) { return holder.token.starts_with("0000000000000000."); }
+
 // Checks the writes of one client command against the keys that the server had before the command.
 class Step {
  public:
@@ -32,7 +36,7 @@ class Step {
     const std::vector<StoredHolder> old_holders = holders_before(name);
     const std::vector<StoredHolder> holders = holders_in(lease);
     for (const StoredHolder& holder : holders) {
-      if (has_token(old_holders, holder.token)) continue;
+      if (has_token(old_holders, holder.token) || is_lock_delay(holder)) continue;
       const auto known = arrivals.find(holder.token);
       const double own_arrival = known == arrivals.end() ? std::numeric_limits<double>::infinity() : known->second;
       for (const auto& [arrival, member] : queue->members) {
@@ -45,11 +49,13 @@ class Step {
     }
   }
 
-  // Checks that only a request with the holder's token changes the expiry of an exclusive lease.
+  // Checks that only a request with the holder's token changes the expiry of an exclusive lease, except for the
+  // lock delay.
   void check_extension(const std::string& name, const Entry& lease) const {
     const Entry* const old_lease = find_before(name);
     if (lease.type != Entry::Type::string || old_lease == nullptr || old_lease->text != lease.text) return;
-    if (std::ranges::count(command(), lease.text) == 0)
+    const bool is_for_lock_delay = lease.expires_at == std::max(old_lease->expires_at, now_ms_ + lock_delay_ms);
+    if (std::ranges::count(command(), lease.text) == 0 && !is_for_lock_delay)
       report("exclusion", name, fmt::format("of {} was extended by somebody else", lease.text));
   }
 

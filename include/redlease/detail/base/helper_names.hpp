@@ -23,6 +23,9 @@ inline constexpr std::string_view write_suffix = ".write.lease:seen";
 // that declares this key is therefore refused as a whole, and not after it has deleted another key that it needs again.
 inline constexpr std::string_view absent_suffix = "absent.lease:seen";
 
+// The holder of a name that is closed because the server has lost a grant: see src/lua/lib/lock_delay.lua.
+inline constexpr std::string_view lock_delay_holder = "redlease-lock-delay";
+
 // Whether a lease with this name could collide with a key that the server stores beside another lease, such as that
 // lease's queue.
 constexpr bool is_helper_name(std::string_view name) noexcept {

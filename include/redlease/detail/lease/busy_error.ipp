@@ -33,6 +33,8 @@ std::string why_not_admitted(const Busy& busy, const Share& wanted) {
 }
 
 std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view this_process) {
+  if (busy.holder == lock_delay_holder)
+    return "is closed for a few seconds, because the server has lost a grant whose holder may not know that yet";
   const std::string holder = busy.holder.empty() ? "another" : in_quotes(busy.holder);
   if (busy.shares > 1 && busy.holder.empty())
     return fmt::format("has {} holders: {}", busy.shares, why_not_admitted(busy, wanted));

@@ -26,6 +26,7 @@ struct QueueRequest {
   std::int64_t arrival{0};  // when the waiter first joined, in microseconds on the server's clock; 0 if unknown
   Millis lifetime{0};       // how long the entry stays alive without another request
   std::string_view channel_id{"-"};  // the channel on which to notify the waiter, or "-" if it polls
+  FencingToken seen_fence{};         // see Waiter::seen_fence
 };
 
 // Writes an acquire request. The request carries `deadline`, and the server refuses it if it arrives more than a little

@@ -129,7 +129,7 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
   encode_with_queue(
       out, kind == ScriptKind::queue ? Scripts::queue_acquire : Scripts::shares_acquire, request.key,
       {request.token, ttl, holder_name, fence_floor, not_after, Decimal(retention), word_for(queue.action), queue.entry,
-       Decimal(queue.arrival), Decimal(queue.lifetime), queue.channel_id});
+       Decimal(queue.arrival), Decimal(queue.lifetime), queue.channel_id, Decimal(queue.seen_fence)});
 }
 
 // The key is read back after SET, because a bare "OK" could be a stray reply to any request. If the key contains this

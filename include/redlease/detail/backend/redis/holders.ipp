@@ -42,6 +42,7 @@ BusyState held_by(std::int64_t remaining_ms, std::string_view value, std::string
   BusyState state{.busy = {}, .is_foreign = owner.is_foreign, .value = value};
   if (!owner.is_foreign && !owner.is_revoked)
     state.granted_by_us = owner.granted_us.value_or(std::numeric_limits<std::int64_t>::max());
+  if (owner.granted_us) state.fence = last_fence_in(meta);
   state.busy.remaining = remaining_of(remaining_ms);
   state.busy.holder = owner.holder_name;
   state.busy.released = owner.is_revoked;
@@ -86,7 +87,9 @@ std::optional<BusyState> read_shared_state(const Reply& state, std::string_view 
   std::int64_t sweep_in_ms = 0;
   std::string_view first_waiter;
   const Reply* shares = nullptr;
-  if (!matches(state, "shared", kind, holders, permits, limit, sweep_in_ms, first_waiter, shares)) return std::nullopt;
+  std::int64_t fence = 0;
+  if (!matches(state, "shared", kind, holders, permits, limit, sweep_in_ms, first_waiter, shares, fence))
+    return std::nullopt;
 
   Busy busy;
   busy.kind = kind == "reader" ? Share::Kind::reader : Share::Kind::semaphore;
@@ -96,7 +99,7 @@ std::optional<BusyState> read_shared_state(const Reply& state, std::string_view 
   // If there are many holders, the script lists none, and tells only when one of them may have expired.
   busy.remaining = remaining_of(sweep_in_ms);
   if (shares->elements > 0) explain_shares(busy, read_shares(*shares, 0), token, first_waiter);
-  return BusyState{std::move(busy)};
+  return BusyState{.busy = std::move(busy), .fence = to_fence(fence)};
 }
 
 }  // namespace

@@ -299,7 +299,8 @@ namespace redlease::inline v0::detail::lua {
   "  local shares = {}\n" \
   "  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end\n" \
   "  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))\n" \
-  "  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}\n" \
+  "  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares,\n" \
+  "    totals.fence}\n" \
   "end\n" \
   ""
 
@@ -488,6 +489,41 @@ namespace redlease::inline v0::detail::lua {
   "-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.\n" \
   "local function shortened(owner)\n" \
   "  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)\n" \
+  "end\n" \
+  ""
+
+#define REDLEASE_LUA_LOCK_DELAY \
+  "-- Closing a name whose last grant the server has lost, as in a restart without data or a failover.\n" \
+  "--\n" \
+  "-- The holder of that grant works on until a renewal tells it of the loss. Only a waiter can know that there is such a\n" \
+  "-- holder, because it has seen a fence that the server no longer has. The lock delay looks like any other holder, so it\n" \
+  "-- also keeps out callers that have not been waiting, and those of older versions.\n" \
+  "\n" \
+  "local LOCK_DELAY_MS = 5000\n" \
+  "local LOCK_DELAY_HOLDER = 'redlease-lock-delay'\n" \
+  "\n" \
+  "-- Keeps the name busy for the lock delay if the server has forgotten `seen_fence`. `lease` is a result of read_lease,\n" \
+  "-- with its totals unless it has an owner. The reply tells the waiter a new fence, so it does this once for each loss.\n" \
+  "local function apply_lock_delay(lease, seen_fence, waiter_token, retention_ms, now_us)\n" \
+  "  local meta = parse_meta(redis.pcall('GET', meta_key), lease.owner)\n" \
+  "  local last_fence = lease.totals and lease.totals.fence or meta.fence\n" \
+  "  if last_fence >= seen_fence or meta.is_newer then return end\n" \
+  "\n" \
+  "  if lease.owner then\n" \
+  "    -- An older snapshot has brought back an earlier lease. It is not replaced, because it could also be a newcomer's,\n" \
+  "    -- with a fence from a clock that is behind. The key of another library or of a lease without a fence is left alone.\n" \
+  "    local remaining_ms = meta.granted_us and redis.call('PTTL', key)\n" \
+  "    if remaining_ms and remaining_ms >= 0 then extend_key(LOCK_DELAY_MS) end\n" \
+  "    return\n" \
+  "  end\n" \
+  "\n" \
+  "  local token = string.rep('0', 16) .. '.' .. string.sub(redis.sha1hex(waiter_token .. digits(now_us)), 1, 32)\n" \
+  "  -- The other shares may still be held, so they stay. Nothing fits beside one more, whose limit is 1.\n" \
+  "  if lease.totals.holders > 0 then token = token .. '+1/1' end\n" \
+  "  local request = {token = token, ttl_ms = LOCK_DELAY_MS, fence_floor = seen_fence, holder_name = LOCK_DELAY_HOLDER}\n" \
+  "  grant_request(lease, request, retention_ms, now_us)\n" \
+  "  -- An exclusive lease that counts as released has no leader.\n" \
+  "  if lease.owner then revoke_token(token, retention_ms) end\n" \
   "end\n" \
   ""
 
@@ -1110,7 +1146,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "72287ee68109a37603a80dde9ef5a016d83a33ee";
+inline constexpr std::string_view common_break_sha = "3b4e7d9ca5bcac14579b68996f33d24f9acb3a8f";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1569,6 +1605,7 @@ inline constexpr std::string_view if_held_sha = "f39cced8a08b6cdf358cfa614a50c46
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
 -- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
+-- `seen_fence` is the fence in the waiter's latest busy reply, or 0: see lib/lock_delay.lua.
 -- The replies are:
 --   granted, fence, now_us
 --   busy, STATE                                              STATE is from held_by or not_granted_because
@@ -1587,7 +1624,7 @@ inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an ex
 )lua" REDLEASE_LUA_HAND_OVER R"lua(
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
-  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+  action, entry, arrival_us, lifetime_ms, channel_id, seen_fence, request_id = unpack(ARGV)
 local request = {
   token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
 }
@@ -1598,6 +1635,9 @@ if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
 local owner = redis.pcall('GET', key)
 if is_error(owner) then return {'not_exclusive', request_id} end
+if seen_fence ~= '0' and parse_meta(redis.pcall('GET', meta_key)).fence < tonumber(seen_fence) then
+  return {'not_exclusive', request_id}
+end
 
 local fence, reason
 if owner == token then
@@ -1632,7 +1672,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "c3e7e6715168b3a56136efe402e12d4f4bc102e6";
+inline constexpr std::string_view queue_acquire_sha = "030e26c375efc55718ab2b47832ed3af4ac9c60c";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1970,7 +2010,7 @@ return {'renewed', request_id}
 inline constexpr std::string_view renew_sha = "52fd0d7399acdca71ced1c2913c32bb542f16858";
 
 inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
--- here too if the name has shares, or if the first waiter wants one.
+-- here too if the name has shares, if the first waiter wants one, or if the server has lost a grant.
 --
 -- The arguments and replies are those of queue/acquire.lua. A reply "granted" may have a slot behind now_us. A share
 -- that was granted before has the reply "granted_before, FENCE[/SLOT], now_us".
@@ -1988,11 +2028,13 @@ inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a sh
 )lua" REDLEASE_LUA_TOTALS R"lua(
 )lua" REDLEASE_LUA_GRANT_SHARE R"lua(
 )lua" REDLEASE_LUA_ADMIT R"lua(
+)lua" REDLEASE_LUA_ENDING R"lua(
+)lua" REDLEASE_LUA_LOCK_DELAY R"lua(
 
 local NEWER_WAITER_MS = 1000  -- the time in which a waiter of a later version is expected to take its turn
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
-  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+  action, entry, arrival_us, lifetime_ms, channel_id, seen_fence, request_id = unpack(ARGV)
 local request = {
   token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
 }
@@ -2017,9 +2059,11 @@ if lease.owner == token then
   return {'busy', {'free'}, request_id}  -- a released token must not join the queue
 end
 
+if not lease.owner then open_totals(lease, token, now_us) end
+if seen_fence ~= '0' then apply_lock_delay(lease, tonumber(seen_fence), token, retention_ms, now_us) end
+
 local head, reason
 if not lease.owner then
-  open_totals(lease, token, now_us)
   local admission = admit_waiters(lease, {token = token, is_asking = true}, retention_ms, now_us)
   head = admission.head
 
@@ -2062,7 +2106,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "287ebd458c206db5398608ea7b9e0daada8cd0a9";
+inline constexpr std::string_view shares_acquire_sha = "8aaf01030e0011531520dfd91ed5783277bbc32c";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -2098,7 +2142,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "3405dc990ddc5ae5340fd181d994dd656fc23247";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "cf263e16356abed98479feb2edcb862874ff5e8b";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the free permits with its next request.
@@ -2163,7 +2207,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "5440641b9d8b5b7a4ec22aec0eb07471a8c5d8c1";
+inline constexpr std::string_view shares_release_sha = "56b601015d113cb8955d71d13d129e2806c6b1cb";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -2239,6 +2283,7 @@ inline constexpr std::string_view shares_touch_sha = "2b1a0ff25af8c3ad2ef96e05fe
 #undef REDLEASE_LUA_HAND_OVER
 #undef REDLEASE_LUA_JOIN
 #undef REDLEASE_LUA_LEASE
+#undef REDLEASE_LUA_LOCK_DELAY
 #undef REDLEASE_LUA_META
 #undef REDLEASE_LUA_NOTIFY
 #undef REDLEASE_LUA_QUEUE

@@ -162,8 +162,9 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   }
 
   // After an unanswered request, the token may hold the lease already. The scripts for uncontended leases cannot return
-  // that grant a second time, so they are not used then.
-  const bool is_simple = how == QueueMode::once && !waiter.in_doubt;
+  // that grant a second time, so they are not used then. Nor do they know the lock delay.
+  attempt.queue.seen_fence = waiter.seen_fence;
+  const bool is_simple = how == QueueMode::once && !waiter.in_doubt && waiter.seen_fence == FencingToken{};
   if (is_share_token(waiter.request.token)) {
     attempt.script = is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
   } else if (waiter.among_shares) {
@@ -198,6 +199,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   waiter.holder_age = attempt.holder_age;
   if (attempt.clock_offset.is_known()) waiter.clock_offset = attempt.clock_offset;
   Acquisition& outcome = attempt.reply.outcome;
+  if (std::holds_alternative<Busy>(outcome)) waiter.seen_fence = attempt.reply.holder_fence;
   if (attempt.was_sent) waiter.has_requested = true;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();

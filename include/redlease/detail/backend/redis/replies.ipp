@@ -82,7 +82,8 @@ std::optional<AcquireReply> read_place_in_queue(const Response& response, std::s
                       .server_time = position.server_time,
                       .position = position,
                       .arrival = to_server_time(arrival_us),
-                      .subscribers_unknown = subscription == "unknown"};
+                      .subscribers_unknown = subscription == "unknown",
+                      .holder_fence = found->fence};
 }
 
 // If the reply says that the token does not hold the lease, returns whether the key is gone or taken.
@@ -198,7 +199,7 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
   const Reply* state = nullptr;
   if (!matches(response.reply, "busy", state)) state = &response.reply;
   if (std::optional<BusyState> found = read_busy_state(*state, token))
-    return {.outcome = std::move(found->busy), .granted_by_us = found->granted_by_us};
+    return {.outcome = std::move(found->busy), .granted_by_us = found->granted_by_us, .holder_fence = found->fence};
 
   if (std::int64_t now_us = 0; matches(response.reply, "late", now_us)) {
     return {.outcome = came_too_late(response.server), .server_time = to_server_time(now_us), .too_late = true};
