@@ -795,15 +795,11 @@ early 'they open no connection while the calls have one' background/renewer_requ
   EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
 early 'they connect if the Client has no connection' background/renewer_requests.ipp '/backend_.connect_early(/d' \
   $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server
-over_tls=EarlyRenewalOverTls.OnlyAGuardWithAnIntervalConnectsAgain
-mutant 'early renewals: they cause no TLS handshake' backend/redis/redis_backend.ipp 's/ || !may_connect_early(request, \*node)//' \
-  tls_test $over_tls/server
-mutant 'early renewals: they cause no TLS handshake at a quorum' backend/quorum/quorum_renew.ipp \
-  's/if (may_connect_early(request, node)) //' tls_test $over_tls/quorum
-mutant 'early renewals: they start no search over TLS' backend/redis/redis_backend.ipp 's/ && may_connect_early(request, node)//' \
-  tls_test EarlyRenewalInTlsCluster.HungNodeStartsNoSearch
-mutant 'early renewals: those of an interval connect over TLS' background/renewer_requests.ipp '/request.has_interval = /d' \
-  tls_test $over_tls/server
+mutant 'early renewals: they connect over TLS' background/renewer_requests.ipp '/request.is_turn_to_connect = /d' \
+  tls_test EarlyRenewalOverTls.GuardConnectsAgainAndSeesTheLoss/server
+mutant 'early renewals: their TLS handshakes are spread' backend/redis/node.hpp '/if (!may_connect_early(request, node))/d' \
+  tls_test EarlyRenewalAtTlsServer.ClientsConnectOnceAndAtDifferentTimes
+early 'a server that is loading is seldom asked' backend/redis/execute.ipp 's/ && !is_resting//' EarlyRenewalAtServer.LoadingServerIsSeldomAsked
 early 'a busy Client connects for its calls' backend/redis/redis_backend.ipp '/  acquired_at_ = /d' \
   EarlyRenewalAtServer.BusyClientOpensOnlyTheConnectionOfItsCalls
 early 'they connect ever more seldom to a server that refuses' resp/link_connect.ipp '/early_pace_.on_server_reached/d' \

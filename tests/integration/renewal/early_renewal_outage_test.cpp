@@ -166,6 +166,17 @@ TEST_F(EarlyRenewalAtServer, ServerThatRefusesTheLoginIsTriedEverMoreSeldom) {
   EXPECT_LE(servers.primary().usage.connections, 1U + 9U);
 }
 
+TEST_F(EarlyRenewalAtServer, LoadingServerIsSeldomAsked) {
+  const auto guard = client.acquire("job", {.ttl = 10min});
+  sleep_for(5s);
+  servers.primary().restart(sim::Node::Data::lost, /*loading=*/30s);
+  sleep_for(10s);
+  const std::uint64_t before = servers.primary().usage.commands;
+  sleep_for(20s);
+  EXPECT_LE(servers.primary().usage.commands - before, 20U);
+  expect_told_within(2s, guard);
+}
+
 TEST_F(EarlyRenewalAtServer, ProxyWithoutAServerIsTriedEverMoreSeldom) {
   const auto guard = client.acquire("job", {.ttl = 10min});
   sleep_for(5s);

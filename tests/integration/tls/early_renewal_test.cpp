@@ -1,5 +1,5 @@
-// Tests that early renewals cause no TLS handshake, unless the guard has a renew_interval. After a restart, the
-// handshakes of a large fleet would slow down the server's loading.
+// Tests that a holder soon learns of a loss over TLS too, and that its early renewals cause few handshakes. After a
+// restart, the handshakes of a large fleet slow down the server's loading.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -73,7 +73,7 @@ struct EarlyRenewalOverTls : ::testing::TestWithParam<std::string>, WithCertific
 INSTANTIATE_TEST_SUITE_P(, EarlyRenewalOverTls, ::testing::Values("server", "sentinel", "cluster", "quorum"),
                          [](const auto& topology) { return topology.param; });
 
-TEST_P(EarlyRenewalOverTls, OnlyAGuardWithAnIntervalConnectsAgain) {
+TEST_P(EarlyRenewalOverTls, GuardConnectsAgainAndSeesTheLoss) {
   const Client client = client_of(url);
   const LeaseGuard guard = client.acquire("job", plain);
   const LeaseGuard with_interval = client_of(url).acquire("other", frequent);
@@ -82,29 +82,54 @@ TEST_P(EarlyRenewalOverTls, OnlyAGuardWithAnIntervalConnectsAgain) {
   await_renewal(with_interval);
 
   disconnect_and_flush();
-  EXPECT_TRUE(eventually([&] { return !with_interval.held(); }, 30s));
-  std::this_thread::sleep_for(1500ms);
-  EXPECT_TRUE(guard.held()) << "it has connected, and so has seen the loss";
+  EXPECT_TRUE(eventually([&] { return !with_interval.held() && !guard.held(); }, 30s));
+}
 
-  // The connection that a call opens is used.
-  const auto notices_after_a_call = [&] { return client.ping().has_value() && !guard.held(); };
-  EXPECT_TRUE(eventually(notices_after_a_call, 30s));
+struct EarlyRenewalAtTlsServer : ::testing::Test, WithCertificate {
+  ProxiedServer primary{certificate, RedisServerOptions{}};
+  const std::string url{fmt::format("rediss://127.0.0.1:{}", primary.port)};
+};
+
+TEST_F(EarlyRenewalAtTlsServer, StandbyStartsOnlyAfterTheLeaderKnowsOfACrash) {
+  const LeaseGuard leader = client_of(url).acquire("job", plain);
+  const std::jthread standby([&] {
+    const LeaseGuard next = client_of(url).acquire("job", plain);
+    EXPECT_FALSE(leader.held());
+  });
+  RawClient raw(primary.server.unix_url());
+  ASSERT_TRUE(eventually([&] { return raw.exists("job:{job}lease:queue"); }, 30s));
+  primary.server.restart();
+}
+
+TEST_F(EarlyRenewalAtTlsServer, ClientsConnectOnceAndAtDifferentTimes) {
+  std::deque<LeaseGuard> guards;
+  for (int i = 0; i < 30; ++i) guards.push_back(client_of(url).acquire(std::to_string(i), plain));
+  RawClient raw(primary.server.unix_url());
+  const auto connections = [&] { return std::stoll(raw.info("total_connections_received")); };
+  const long long before = connections();
+  raw.command({"CLIENT", "KILL", "TYPE", "normal"});
+  const Deadline killed_at = LeaseClock::now();
+
+  ASSERT_TRUE(eventually([&] { return connections() - before >= 30; }, 30s));
+  EXPECT_GT(LeaseClock::now() - killed_at, 1'250ms);
+  for (const LeaseGuard& guard : guards) await_renewal(guard);
+  EXPECT_EQ(connections() - before, 30);
 }
 
 struct EarlyRenewalInTlsCluster : ::testing::Test, WithCertificate {};
 
-TEST_F(EarlyRenewalInTlsCluster, HungNodeStartsNoSearch) {
+TEST_F(EarlyRenewalInTlsCluster, HungNodeCausesFewHandshakes) {
   TestCluster cluster(2, /*replicas=*/false, &certificate,
                       {"cluster-announce-ip 127.0.0.1", "cluster-node-timeout 60000"});
   const Client client = client_of(fmt::format("rediss+cluster://127.0.0.1:{}", cluster.port(0)));
   const LeaseGuard guard = client.acquire(cluster.key_at(0), plain);
   await_renewal(guard);
   RawClient other_node(cluster.node(1).unix_url());
-  const std::string before = other_node.info("total_connections_received");
+  const long long before = std::stoll(other_node.info("total_connections_received"));
 
   cluster.node(0).pause();
   std::this_thread::sleep_for(6s);
-  EXPECT_EQ(other_node.info("total_connections_received"), before);
+  EXPECT_LE(std::stoll(other_node.info("total_connections_received")) - before, 2) << "one for each loop";
   cluster.node(0).resume();
 }
 

@@ -95,8 +95,10 @@ struct RenewRequest {
   // If true, the lease does not depend on this renewal, so it must not add to the servers' trouble in an outage. It
   // uses only connections that are open, replaces none, and waits neither for replicas nor for a late reply.
   bool is_early{false};
-  // Whether the holder has set LeaseOptions::renew_interval: see may_connect_early().
+  // These two are for may_connect_early(): whether the holder has set LeaseOptions::renew_interval, and what
+  // ConnectTurns says.
   bool has_interval{false};
+  bool is_turn_to_connect{false};
 };
 
 enum class ReleaseKind : std::uint8_t {

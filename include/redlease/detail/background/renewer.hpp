@@ -18,6 +18,7 @@
 #include "redlease/detail/background/notifier.hpp"
 #include "redlease/detail/background/renewal_entry.hpp"
 #include "redlease/detail/background/withdrawals.hpp"
+#include "redlease/detail/plan/connect_turns.hpp"
 #include "redlease/detail/plan/early_renewals.hpp"
 #include "redlease/detail/plan/renewal_timers.hpp"
 
@@ -173,6 +174,7 @@ class Renewer {
   // their work would be stopped or they would be lost, so the most urgent one is renewed first.
   RenewalTimers due_;
   EarlyRenewals early_;
+  ConnectTurns connect_turns_;
   bool stepping_{false};
   // Counts the work of the current step(), which returns when this reaches max_work_per_step.
   std::size_t work_done_{0};

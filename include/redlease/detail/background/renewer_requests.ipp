@@ -192,6 +192,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   request.is_early = in_flight.is_early;
   if (request.is_early) {
     request.has_interval = entry.plan.has_interval();
+    request.is_turn_to_connect = connect_turns_.is_turn(loop_.cached_now());
     const Renewal renewal = co_await renew_on_open_connection(request, cancellation);
     on_result(renewal);
     co_return;
@@ -236,6 +237,7 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   } else if (request.is_early) {
     // The lease is in no danger yet, so the observers are not told. A short stall would otherwise raise alerts.
     if (is_first_result) entry.plan.on_early_failure(request.sent_at, now);
+    connect_turns_.on_failure(loop_.cached_now(), loop_.random_below(ConnectTurns::period));
   } else {
     const bool is_new_failure = entry.plan.on_failed(number, now);
     if (is_new_failure) {

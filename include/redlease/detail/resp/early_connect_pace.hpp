@@ -1,7 +1,8 @@
 #pragma once
 // Early renewals come twice a second, and each one that finds no connection would like to open one. EarlyConnectPace
 // keeps them from burdening a server that is in trouble. Each Link has one, and uses it under the lock of its loop.
-#include "redlease/detail/base/backoff.hpp"
+#include <algorithm>
+
 #include "redlease/detail/io/loop.hpp"
 
 namespace redlease::inline v0::detail {
@@ -11,17 +12,27 @@ namespace redlease::inline v0::detail {
 // the pause doubles with each further attempt.
 class EarlyConnectPace {
  public:
+  // The shortest pause between two attempts. The slow one allows only one attempt in each of the ConnectTurns.
+  static constexpr Millis fast{400}, slow{2'000};
+
   bool allows(Deadline now) const noexcept { return now >= next_attempt_at_; }
 
-  void on_attempt(Deadline now) noexcept { next_attempt_at_ = now + min_pause; }
-  void on_server_reached(Loop& loop) noexcept { next_attempt_at_ = loop.cached_now() + loop.jittered(backoff_.next()); }
+  void on_attempt(Deadline now, Millis min_pause) noexcept {
+    min_pause_ = min_pause;
+    next_attempt_at_ = now + min_pause;
+  }
+  void on_server_reached(Loop& loop) noexcept {
+    pause_ = std::clamp(2 * pause_, min_pause_, max_pause);
+    next_attempt_at_ = loop.cached_now() + loop.jittered(pause_);
+  }
   void on_renewed() noexcept { *this = {}; }
 
  private:
-  static constexpr Millis min_pause{400};
+  static constexpr Millis max_pause{60'000};
 
   Deadline next_attempt_at_{Deadline::min()};
-  Backoff backoff_{min_pause, Millis(60'000)};
+  Millis min_pause_{fast};
+  Millis pause_{0};  // the one after the last attempt that has reached the server
 };
 
 }  // namespace redlease::inline v0::detail

@@ -25,6 +25,8 @@ struct ConnectionState {
   Deadline opened_at{};
   // Whether only an early renewal has asked for this connection: see Link::connect_early().
   bool is_provisional{false};
+  // The server has just said that it is loading, so no best-effort command is sent before this time.
+  Deadline rests_until{Deadline::min()};
   ServerClock clock{};
   // The Script::bit() of each script whose next call must carry its text, usually because it has got NOSCRIPT. This
   // outranks cached_scripts, since a good reply to one script of a request puts all scripts of that request there.

@@ -94,12 +94,12 @@ class Link final : private Connection::Handler {
   // Starts to connect for a request with this deadline. If an attempt is running already, a second one starts only if
   // the first has taken longer than the request has left, and is not in a slow handshake.
   void reconnect(Deadline) noexcept;
-  // Starts to connect for early renewals, unless the Link has a connection, is connecting, or has just tried. Returns
-  // whether it has started.
+  // Starts to connect for early renewals, unless the Link has a connection, is connecting, or has just tried: see
+  // EarlyConnectPace. Returns whether it has started.
   //
   // Such a connection is provisional. It is opened at the first moment at which any server answers, and a load balancer
   // may turn to a new primary only afterwards. So the next regular renewal replaces it.
-  bool connect_early() noexcept;
+  bool connect_early(Millis min_pause) noexcept;
   // Call this when the server has executed a renewal on the connection with this id.
   void on_renewed(std::uint64_t id, bool is_best_effort) noexcept;
   // Returns whether a regular renewal would use the current connection, and would keep it.

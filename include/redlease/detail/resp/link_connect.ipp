@@ -29,10 +29,10 @@ void Link::reconnect(Deadline deadline) noexcept {
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
 }
 
-bool Link::connect_early() noexcept {
+bool Link::connect_early(Millis min_pause) noexcept {
   loop().assert_locked();
   if (open_connection() != nullptr || is_connecting() || !early_pace_.allows(loop().cached_now())) return false;
-  early_pace_.on_attempt(loop().cached_now());
+  early_pace_.on_attempt(loop().cached_now(), min_pause);
   is_connecting_early_ = true;
   start_attempt(Deadline::min());
   return true;

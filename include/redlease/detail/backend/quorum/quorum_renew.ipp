@@ -105,10 +105,7 @@ class QuorumBackend::RenewalInFlight {
 };
 
 void QuorumBackend::connect_early(const RenewRequest& request) {
-  for (std::size_t i = 0; i < servers_.size(); ++i) {
-    Node& node = servers_[i].node;
-    if (may_connect_early(request, node)) (void)node.commands.connect_early();
-  }
+  for (std::size_t i = 0; i < servers_.size(); ++i) (void)connect_if_allowed(request, servers_[i].node);
 }
 
 Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {

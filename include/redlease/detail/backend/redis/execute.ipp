@@ -22,6 +22,8 @@ constexpr int max_quick_redirections = 3;
 // A connection that gets a `not_ready` error is replaced if it is at least this old, because a new connection may reach
 // a new primary. If the server refuses a renewal, the connection is replaced whatever its age.
 constexpr Millis min_age_to_replace{1'000};
+// A server that loads its data does so more slowly if all its Clients keep asking.
+constexpr Millis rest_while_loading{1'000};
 constexpr Millis replacement_check_interval{50};
 
 Error redirected(const Response& response, Redirection::Kind kind, std::string_view key) {
@@ -140,6 +142,8 @@ class Attempts {
       }
     }
     Connection* const connection = link_to(node).find(execution.connection);
+    if (connection != nullptr && text.starts_with("LOADING "))
+      connection->state().rests_until = execution.received_at + rest_while_loading;
     if (!is_from_replica(text)) {
       if (may_replace && connection != nullptr && should_replace(*connection, execution.error))
         link_to(node).replace(execution.connection);
@@ -231,8 +235,9 @@ class Attempts {
 // Returns whether a best-effort command may be sent on the Link, and otherwise writes the reason to the Execution.
 // Behind requests that have been unanswered for its whole timeout, it would only fill the connection.
 bool may_send_best_effort(Link& link, LeaseClock::duration timeout, Execution& execution) {
-  const Connection* const connection = link.open_connection();
-  if (link.is_usable() && connection->silence() < timeout) return true;
+  Connection* const connection = link.open_connection();
+  const bool is_resting = connection != nullptr && connection->loop().cached_now() < connection->state().rests_until;
+  if (link.is_usable() && connection->silence() < timeout && !is_resting) return true;
   execution.lacks_connection = connection == nullptr;
   execution.error = no_reply(link.server());
   return false;

@@ -74,10 +74,21 @@ struct Node {
   Deadline failing_since{Deadline::max()};
 };
 
-// Returns whether this early renewal may cause a connection to be opened. A TLS handshake costs a server milliseconds,
-// and those of a thousand Clients would keep a restarted one loading several times as long.
+// Returns whether this early renewal has to wait for the Client's turn to connect: see plan/connect_turns.hpp.
+inline bool connects_in_turns(const RenewRequest& request, const Node& node) noexcept {
+  return !request.has_interval && node.commands.endpoint().kind == ServerConfig::Kind::tls;
+}
+
+// Returns whether this early renewal may cause a connection to be opened.
 inline bool may_connect_early(const RenewRequest& request, const Node& node) noexcept {
-  return request.has_interval || node.commands.endpoint().kind != ServerConfig::Kind::tls;
+  return request.is_turn_to_connect || !connects_in_turns(request, node);
+}
+
+// Starts to connect for this early renewal, if it may. Returns whether it has started.
+inline bool connect_if_allowed(const RenewRequest& request, Node& node) noexcept {
+  if (!may_connect_early(request, node)) return false;
+  return node.commands.connect_early(connects_in_turns(request, node) ? EarlyConnectPace::slow
+                                                                      : EarlyConnectPace::fast);
 }
 
 // Chooses the node to which a command goes. The default implementations suit a single server.

@@ -201,9 +201,9 @@ void RedisBackend::on_early_renewal(const RenewRequest& request, const Execution
 
 void RedisBackend::connect_early(const RenewRequest& request) {
   Node* const node = router_->node_for(request.key);
-  if (node == nullptr || !may_connect_early(request, *node)) return;
+  if (node == nullptr) return;
   const bool has_failed_before = static_cast<bool>(node->commands.last_error().code);
-  const bool has_started = node->commands.connect_early();
+  const bool has_started = connect_if_allowed(request, *node);
   if (has_started && has_failed_before) router_->on_early_failure();
 }
 
