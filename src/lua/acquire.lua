@@ -44,4 +44,10 @@ redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
 -- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
 if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+
+-- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
+if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
+  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+end
 return {'granted', fence, now_us, request_id}

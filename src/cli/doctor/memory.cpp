@@ -10,6 +10,14 @@
 namespace redlease::cli::doctor {
 namespace {
 
+// The test lease need not exist. The server looks for a key, and for its slot, only after it has checked the
+// permission.
+bool may_bless(Probe& probe) {
+  const std::optional<Reply> reply = probe.ask({"BLESS", "SET", probe.scratch_key(), "NO-EVICT"});
+  if (!reply) return false;
+  return !reply->is_error() || reply->text.starts_with("ERR no such key") || reply->first_word() == "MOVED";
+}
+
 Verdict policy(Probe& probe) {
   const auto limit = to_integer(probe.fact("maxmemory", "maxmemory"));
   if (!limit) return probe.unknown();
@@ -20,15 +28,25 @@ Verdict policy(Probe& probe) {
   if (*policy == "noeviction") return ok(found);
   const bool only_with_ttl = policy->starts_with("volatile-");
   if (!only_with_ttl && !policy->starts_with("allkeys-")) return unknown(found);
+  const std::string remedy =
+      "if this server is a cache, or its policy cannot be changed, move the leases as \"Moving to a new server\" in "
+      "redlease's docs/server.md says. Only if you accept that all writes fail when memory is full: " +
+      probe.advise_settings({"maxmemory-policy noeviction"});
+  const bool has_bless = probe.info("blessed_keys").has_value();
+  if (has_bless && may_bless(probe)) {
+    return warn(found + "; leases are protected by BLESS",
+                "when memory is full, the server may still evict a lease that has no fence, and the record of a write "
+                "or a job, which can then run twice",
+                remedy);
+  }
   return fail(
       found,
       only_with_ttl
           ? "when memory is full, the server evicts keys with a ttl, and every lease is one: an evicted lease can "
             "have two holders"
           : "when memory is full, the server evicts any key: an evicted lease can have two holders",
-      "if this server is a cache, or its policy cannot be changed, move the leases as \"Moving to a new server\" in "
-      "redlease's docs/server.md says. Only if you accept that all writes fail when memory is full: " +
-          probe.advise_settings({"maxmemory-policy noeviction"}));
+      has_bless ? "give this user the permission +bless|set, with which leases protect themselves. Or, " + remedy
+                : remedy);
 }
 
 Verdict evictions(Probe& probe) {

@@ -11,6 +11,7 @@
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/ending.lua
 -- include lib/foreign.lua
 -- include lib/notify.lua

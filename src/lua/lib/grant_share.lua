@@ -42,6 +42,7 @@ local function grant_share(lease, request, retention_ms, now_us)
   count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
   redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  bless_key()
   lease.type = 'shares'
   return fence, slot
 end

@@ -7,6 +7,7 @@ local function grant_exclusive(request, condition, retention_ms, now_us, last_fe
   local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
   if not fence then return nil, reason end
   if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  bless_key()
   return fence
 end
 

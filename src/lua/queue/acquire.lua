@@ -12,6 +12,7 @@
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/extend.lua
 -- include lib/busy.lua
 -- include lib/notify.lua

@@ -28,6 +28,7 @@ end
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/ending.lua
 -- include lib/notify.lua
 -- include lib/queue.lua

@@ -9,6 +9,7 @@
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/extend.lua
 -- include lib/busy.lua
 
@@ -46,4 +47,5 @@ write_meta({fence = fence, token = token, granted_us = now_us, holder_name = hol
 if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then
   return {'busy', not_granted_because('raced'), request_id}
 end
+bless_key()
 return {'granted', fence, now_us, fence_time_us, request_id}

@@ -11,6 +11,7 @@
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/extend.lua
 
 local token, ttl_ms, holder_name, fence, not_after_us, retention_ms, held_ms, min_hold, request_id = unpack(ARGV)
@@ -37,4 +38,5 @@ if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 local grant = {fence = fence, token = token, granted_us = now_us - tonumber(held_ms) * 1000, holder_name = holder_name}
 write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
+bless_key()
 return {'restored', request_id}

@@ -4,6 +4,7 @@
 
 -- include lib/lease.lua
 -- include lib/meta.lua
+-- include lib/bless.lua
 -- include lib/busy.lua
 -- include lib/shares.lua
 -- include lib/totals.lua

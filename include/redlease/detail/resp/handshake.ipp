@@ -48,7 +48,8 @@ std::optional<Error> eviction_risk_in(std::string_view info, const ServerConfig&
   return Error{
       Errc::unsupported,
       fmt::format("{} has maxmemory-policy {}: when its memory is full, it may evict a lease that is held, and "
-                  "grant it to a second client. Run redlease doctor for the remedy",
+                  "grant it to a second client, unless BLESS of Redis 8.12 protects that lease. It may also evict the "
+                  "record of a write or a job, which can then run twice. Run redlease doctor for the remedy",
                   to.display, in_quotes(policy))};
 }
 

@@ -1,5 +1,5 @@
-// Tests the check replication.settings. `scripts/compat servers` runs these tests on several versions of Redis and
-// Valkey, which differ in their settings.
+// Tests the checks replication.settings and memory.policy. `scripts/compat servers` runs these tests on several
+// versions of Redis and Valkey, which differ in their settings.
 #include <map>
 
 #include "framework/contains.hpp"
@@ -37,6 +37,20 @@ class DoctorUnsafeSettings : public ::testing::Test {
 
   const std::string id_{"replication.settings"};
 };
+
+TEST_F(DoctorUnsafeSettings, EvictionIsOnlyAWarningIfLeasesCanBeBlessed) {
+  const RedisServer server({"maxmemory 100mb", "maxmemory-policy volatile-lru"});
+  RawClient raw(server.unix_url());
+  if (!contains(raw.command({"INFO", "stats"}).text, "blessed_keys")) {
+    expect_finding(examine(server.unix_url()), "memory.policy", "fail", "volatile-lru");
+    return;
+  }
+  expect_finding(examine(server.unix_url()), "memory.policy", "warn", "leases are protected by BLESS");
+  raw.command({"ACL", "SETUSER", "default", "-bless"});
+  expect_finding(examine(server.unix_url()), "memory.policy", "fail", "+bless|set");
+  raw.command({"ACL", "SETUSER", "default", "+bless|set"});
+  EXPECT_EQ(examine(server.unix_url()).status("memory.policy"), "warn");
+}
 
 TEST_F(DoctorUnsafeSettings, WritableReplicas) {
   const RedisServer server({"replica-read-only no"});

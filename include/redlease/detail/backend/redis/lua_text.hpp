@@ -110,6 +110,18 @@ namespace redlease::inline v0::detail::lua {
   "end\n" \
   ""
 
+#define REDLEASE_LUA_BLESS \
+  "-- Protecting a lease from eviction, which Redis can do from 8.12 on.\n" \
+  "\n" \
+  "-- Call this after the lease's key has been written. It stays protected until it is deleted or expires. The permission\n" \
+  "-- is checked first, since the server would log each refusal.\n" \
+  "local function bless_key()\n" \
+  "  if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end\n" \
+  "  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')\n" \
+  "  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end\n" \
+  "end\n" \
+  ""
+
 #define REDLEASE_LUA_BUSY \
   "-- The STATE in a busy reply, which says why the caller has not got the name.\n" \
   "\n" \
@@ -288,6 +300,7 @@ namespace redlease::inline v0::detail::lua {
   "  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)\n" \
   "  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))\n" \
   "  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end\n" \
+  "  bless_key()\n" \
   "  lease.type = 'shares'\n" \
   "  return fence, slot\n" \
   "end\n" \
@@ -314,6 +327,7 @@ namespace redlease::inline v0::detail::lua {
   "  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)\n" \
   "  if not fence then return nil, reason end\n" \
   "  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end\n" \
+  "  bless_key()\n" \
   "  return fence\n" \
   "end\n" \
   "\n" \
@@ -1064,9 +1078,15 @@ redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
 -- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
 if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+
+-- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
+if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
+  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+end
 return {'granted', fence, now_us, request_id}
 )lua";
-inline constexpr std::string_view acquire_sha = "48f398d038ce0e74d517ae48716c1811361f4d2a";
+inline constexpr std::string_view acquire_sha = "4dd7e32c04a24778454a684c98da03b7116979d7";
 
 inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
 --
@@ -1081,6 +1101,7 @@ inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_ENDING R"lua(
 )lua" REDLEASE_LUA_FOREIGN R"lua(
 )lua" REDLEASE_LUA_NOTIFY R"lua(
@@ -1146,7 +1167,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "3b4e7d9ca5bcac14579b68996f33d24f9acb3a8f";
+inline constexpr std::string_view common_break_sha = "76b24261bc62893625777b362c0c4f7b0c5e6ff9";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1616,6 +1637,7 @@ inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an ex
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_EXTEND R"lua(
 )lua" REDLEASE_LUA_BUSY R"lua(
 )lua" REDLEASE_LUA_NOTIFY R"lua(
@@ -1672,7 +1694,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "030e26c375efc55718ab2b47832ed3af4ac9c60c";
+inline constexpr std::string_view queue_acquire_sha = "9a1397fe7759f16583f02118e07f63d2024f0f1b";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1704,6 +1726,7 @@ end
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_ENDING R"lua(
 )lua" REDLEASE_LUA_NOTIFY R"lua(
 )lua" REDLEASE_LUA_QUEUE R"lua(
@@ -1751,7 +1774,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "393bed9fe93736e2b3eaa81771c1d2ac0622bcc3";
+inline constexpr std::string_view queue_release_sha = "60f2f8b754671bd7ef9149c5d40b1008ae0e99bd";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1764,6 +1787,7 @@ inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a leas
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_EXTEND R"lua(
 )lua" REDLEASE_LUA_BUSY R"lua(
 
@@ -1801,9 +1825,10 @@ write_meta({fence = fence, token = token, granted_us = now_us, holder_name = hol
 if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then
   return {'busy', not_granted_because('raced'), request_id}
 end
+bless_key()
 return {'granted', fence, now_us, fence_time_us, request_id}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "b6bfd23e292f164370e2560ddf7d7d8b079d8480";
+inline constexpr std::string_view quorum_acquire_sha = "57e75eefb32c071b13e4c7b0cf32dee39ac0466b";
 
 inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
@@ -1929,6 +1954,7 @@ inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_EXTEND R"lua(
 
 local token, ttl_ms, holder_name, fence, not_after_us, retention_ms, held_ms, min_hold, request_id = unpack(ARGV)
@@ -1955,9 +1981,10 @@ if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 local grant = {fence = fence, token = token, granted_us = now_us - tonumber(held_ms) * 1000, holder_name = holder_name}
 write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
+bless_key()
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "9a128648d0c51bc041e9c64b472eb122c66253c4";
+inline constexpr std::string_view quorum_renew_sha = "ed49add93d7fa930c2f1fb43ddbeff33aa4fd247";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
@@ -2017,6 +2044,7 @@ inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a sh
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_EXTEND R"lua(
 )lua" REDLEASE_LUA_BUSY R"lua(
 )lua" REDLEASE_LUA_NOTIFY R"lua(
@@ -2106,7 +2134,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "8aaf01030e0011531520dfd91ed5783277bbc32c";
+inline constexpr std::string_view shares_acquire_sha = "9cde49fad66f3f21c88b3ce0946022b57ebb2f34";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -2114,6 +2142,7 @@ inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- G
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_BUSY R"lua(
 )lua" REDLEASE_LUA_SHARES R"lua(
 )lua" REDLEASE_LUA_TOTALS R"lua(
@@ -2142,7 +2171,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "cf263e16356abed98479feb2edcb862874ff5e8b";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "41d968de59e733b336647c61d3e2da292c501fb4";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the free permits with its next request.
@@ -2170,6 +2199,7 @@ inline constexpr std::string_view shares_release_script = R"lua(-- Releases a sh
 
 )lua" REDLEASE_LUA_LEASE R"lua(
 )lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_BLESS R"lua(
 )lua" REDLEASE_LUA_ENDING R"lua(
 )lua" REDLEASE_LUA_NOTIFY R"lua(
 )lua" REDLEASE_LUA_QUEUE R"lua(
@@ -2207,7 +2237,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "56b601015d113cb8955d71d13d129e2806c6b1cb";
+inline constexpr std::string_view shares_release_sha = "5912926db419c15615ccad74383cdeee6950a229";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -2274,6 +2304,7 @@ inline constexpr std::string_view shares_touch_sha = "2b1a0ff25af8c3ad2ef96e05fe
 
 #undef REDLEASE_LUA_ADMIT
 #undef REDLEASE_LUA_ANNOUNCE
+#undef REDLEASE_LUA_BLESS
 #undef REDLEASE_LUA_BUSY
 #undef REDLEASE_LUA_ENDING
 #undef REDLEASE_LUA_EXTEND

@@ -1,0 +1,9 @@
+-- Protecting a lease from eviction, which Redis can do from 8.12 on.
+
+-- Call this after the lease's key has been written. It stays protected until it is deleted or expires. The permission
+-- is checked first, since the server would log each refusal.
+local function bless_key()
+  if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
+  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+end
