@@ -60,9 +60,8 @@ struct REDLEASE_EXPORT LeaseOptions {
   std::optional<bool> renew{};
   /// A guard renews about this often; 10 ms to ttl/3. A renewal also shows whether the server has lost the lease. By
   /// default, a guard therefore renews about twice a second, or less often if its Client has more than 10 leases.
-  /// Each renewal is a write at the server, and ttl/3 sends the fewest. Over TLS, only a guard with a short interval
-  /// soon connects again after its connection has closed. See "How soon a loss is noticed" in docs/usage.md.
-  /// Invalid for a Lease, and with `renew = false`.
+  /// Each renewal is a write at the server, and ttl/3 sends the fewest. See "How soon a loss is noticed" in
+  /// docs/usage.md. Invalid for a Lease, and with `renew = false`.
   std::optional<Millis> renew_interval{};
   /// The longest time that a guard holds the lease, however often it is renewed; positive. Invalid for a Lease.
   std::optional<Millis> max_hold{};
