@@ -54,6 +54,7 @@ struct Renewal {
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
   ClockOffset clock_offset{};           // if the lease was renewed, what is known of the server's clock
+  bool keeps_connection{false};         // the server is loading, and the next renewal should open no other connection
 
   // These members concern only early renewals.
   bool lacks_connection{false};  // the renewal has failed because this backend has no connection to its server

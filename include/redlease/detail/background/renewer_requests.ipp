@@ -204,7 +204,8 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   const Renewal& renewal = co_await renewing.in_place();
   // A server that accepts no new connections still replies on existing ones. So after the outcome `unavailable`, the
   // next renewal tries the connection of the program's calls.
-  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
+  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable && !renewal.keeps_connection)
+    entry.use_call_loop = true;
   on_result(renewal);
 }
 

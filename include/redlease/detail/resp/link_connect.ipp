@@ -40,6 +40,7 @@ bool Link::connect_early(Millis min_pause) noexcept {
 
 void Link::on_renewed(std::uint64_t id, bool is_best_effort) noexcept {
   early_pace_.on_renewed();
+  if (current_) current_->state().kept_until = Deadline::min();
   if (!is_best_effort && current_ && current_->state().is_provisional) replace(id);
 }
 
@@ -135,6 +136,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
     replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
     // With Sentinel or Cluster, the Dialer has verified the server, and a failover closes the connection.
     opened.value()->state().is_provisional = is_best_effort && !dialer_.follows_failover();
+    if (is_best_effort && endpoint().kind == ServerConfig::Kind::tls)
+      opened.value()->state().kept_until = Deadline::max();
     rival.cancel();
     install(std::move(opened).value());
     co_return;

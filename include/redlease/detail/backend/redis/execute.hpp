@@ -48,6 +48,7 @@ struct Execution : Response {
   bool asking{false};   // whether the command has followed an ASK redirection to that node
   // Whether an early renewal was not sent because that node has no connection.
   bool lacks_connection{false};
+  bool keeps_connection{false};  // the server is loading, and ConnectionState::kept_until is not over
 };
 
 // Sends the command and waits for its reply. It follows MOVED and ASK, sends a script's text after NOSCRIPT, replaces a

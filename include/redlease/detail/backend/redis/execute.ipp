@@ -142,15 +142,25 @@ class Attempts {
       }
     }
     Connection* const connection = link_to(node).find(execution.connection);
-    if (connection != nullptr && text.starts_with("LOADING "))
-      connection->state().rests_until = execution.received_at + rest_while_loading;
+    if (connection != nullptr && text.starts_with("LOADING ")) on_loading(execution, connection->state());
     if (!is_from_replica(text)) {
-      if (may_replace && connection != nullptr && should_replace(*connection, execution.error))
+      if (may_replace && !execution.keeps_connection && connection != nullptr &&
+          should_replace(*connection, execution.error))
         link_to(node).replace(execution.connection);
       return Next::done;
     }
     if (connection != nullptr) connection->on_demoted();
     return on_refusal_by_replica(execution, node);
+  }
+
+  // A kept connection may lead to a former primary, so each lease gives it only a small part of the time that it has
+  // left.
+  void on_loading(Execution& execution, ConnectionState& connection) const noexcept {
+    const Deadline now = router_.loop().cached_now();
+    connection.rests_until = now + rest_while_loading;
+    if (command_.priority != Link::Priority::renewal || command_.is_best_effort) return;
+    connection.kept_until = std::min(connection.kept_until, now + time_left(command_.late_until, now) / 4);
+    execution.keeps_connection = now < connection.kept_until;
   }
 
   Next on_refusal_by_replica(Execution& execution, const Node& node) {

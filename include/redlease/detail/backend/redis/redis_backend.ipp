@@ -156,6 +156,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   renewal.kept_meta = kept_meta;
+  renewal.keeps_connection = execution.keeps_connection;
   if (renewal.outcome == RenewOutcome::renewed) renewal.clock_offset = execution.node->clock_offset(execution);
   recycle_reply(execution);
 
