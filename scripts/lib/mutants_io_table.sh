@@ -843,7 +843,8 @@ early 'at a quorum, they postpone no renewal while a server is missing' backend/
 
 # --- The lock delay ---
 delay() { mutant "lock delay: $1" "$2" "$3" waiting_virtual_test "LockDelay$4"; }
-delay 'a waiter remembers the fence' backend/redis/redis_queue.ipp '/waiter.seen_fence = /d' .StandbyStartsOnlyAfterTheLeaderKnowsOfACrash
+delay 'a waiter remembers the fence' backend/redis/redis_queue.ipp '/waiter.seen_fence = attempt/d' .StandbyStartsOnlyAfterTheLeaderKnowsOfACrash
+delay 'several names remember it' lease/guard_builder.ipp '/wait.set_seen_fence/d' .CallForSeveralNamesRemembersTheFenceWhenItStartsAgain
 delay 'a closed name has no leader' lua/lib/lock_delay.lua '/revoke_token/d' .ClosedNameKeepsOutNewcomersAndHasNoLeader
 delay 'an earlier lease is extended' lua/lib/lock_delay.lua '/extend_key/d' InFailover.ReplicaHasAnEarlierLeaseThatExpiresSoon/sentinel
 delay "another library's key is not" lua/lib/lock_delay.lua 's/meta.granted_us and //' .KeyOfAnotherLibraryIsLeftAlone

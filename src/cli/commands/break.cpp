@@ -74,7 +74,9 @@ Failure not_confirmed(const Context& context, const std::string& key, const Aim&
   std::string next_step =
       "A break without a fence can also hit a healthy successor. Add --yes only after you have stopped all processes "
       "that use this lease, and their commands";
-  if (aim.fence) {
+  if (has_lock_delay(seen)) {
+    next_step = fmt::format("The name is closed for a few seconds, {}. Let that time pass", closed_because);
+  } else if (aim.fence) {
     next_step = check_holder + "Only then run: " + break_line(context, key, aim.fence, login);
   } else if (seen.foreign) {
     next_step =
@@ -91,6 +93,7 @@ Failure not_confirmed(const Context& context, const std::string& key, const Aim&
 std::string broken_text(const std::string& key, const Aim& aim, const LeaseInfo& seen) {
   const std::string taken = fmt::format("broken: took {} from {}", printable(key), aim_text(aim, seen));
   if (seen.foreign) return taken + ". The value is deleted. If it was a lock, its holder may still be working";
+  if (has_lock_delay(seen)) return taken + ". The holder whose grant the server has lost may still be working";
   if (aim.holder && seen.released) return taken + ". Only its min-hold had kept it busy";
   return taken + ". A holder that is alive will notice at its next renewal";
 }

@@ -63,6 +63,7 @@ std::string last_holder_text(const std::optional<LeaseInfo::LastHolder>& last) {
 }
 
 std::string exclusive_state_text(const LeaseInfo& info, const Screen& screen) {
+  if (has_lock_delay(info)) return screen.tinted(Tint::bad, fmt::format("closed, {}", closed_because));
   if (info.released) return screen.tinted(Tint::warn, "released, busy until its min-hold is over");
   if (info.held) return screen.tinted(Tint::warn, "held");
   return screen.tinted(Tint::good, "free");

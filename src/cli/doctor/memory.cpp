@@ -10,12 +10,10 @@
 namespace redlease::cli::doctor {
 namespace {
 
-// The test lease need not exist. The server looks for a key, and for its slot, only after it has checked the
-// permission.
+// The test lease need not exist. Other errors, as for a missing key or a full server, come only after these two checks.
 bool may_bless(Probe& probe) {
   const std::optional<Reply> reply = probe.ask({"BLESS", "SET", probe.scratch_key(), "NO-EVICT"});
-  if (!reply) return false;
-  return !reply->is_error() || reply->text.starts_with("ERR no such key") || reply->first_word() == "MOVED";
+  return reply && reply->first_word() != "NOPERM" && !reply->text.starts_with("ERR unknown command");
 }
 
 Verdict policy(Probe& probe) {

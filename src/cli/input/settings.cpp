@@ -72,6 +72,8 @@ std::optional<std::string> text_in_place_of_tls_file(const CLI::App& app, const 
     if (std::ranges::any_of(option.results(), is_text))
       return fmt::format("{} or {} {}", name, option.get_envname(), detail::tls_path_expected);
   }
+  if (std::ranges::any_of(app.get_option("--tls-name")->results(), detail::has_pem_marker))
+    return "--tls-name or REDLEASE_TLS_NAME must be a host name or an address, but seems to be a key or a certificate";
   return std::nullopt;
 }
 

@@ -23,6 +23,7 @@ std::string_view name_of(ChangeKind kind) noexcept {
     case ChangeKind::released: return "released";
     case ChangeKind::expired: return "expired";
     case ChangeKind::handed_over: return "handed_over";
+    case ChangeKind::closed: return "closed";
     case ChangeKind::waiting: return "waiting";
   }
   return "?";
@@ -49,7 +50,9 @@ std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Milli
       out.back().may_be_data = now.may_be_data;
     }
   }
-  if (before != nullptr && out.empty() && now.released && now.fence != last.fence) {
+  if (has_lock_delay(now)) {
+    if (!has_lock_delay(last)) out.push_back({ChangeKind::closed, now.holders.back(), now.waiters});
+  } else if (before != nullptr && out.empty() && now.released && now.fence != last.fence) {
     // The lease was acquired and released again between the two inspections.
     out.push_back({ChangeKind::released, first_holder(now), now.waiters});
   }

@@ -14,9 +14,10 @@ namespace redlease::cli {
 enum class ChangeKind : std::uint8_t {
   held,         ///< the lease was already held when it was first inspected
   acquired,     ///< there is a new holder
-  released,     ///< the lease was released or broken before its ttl ended
+  released,     ///< the lease was released, broken or lost by the server before its ttl ended
   expired,      ///< the holder is gone, and its ttl has run out
   handed_over,  ///< the lease went from one exclusive holder to another without being seen free
+  closed,       ///< a waiter has closed the name, because the server has lost a grant
   waiting,      ///< the number of waiters changed
 };
 /// Returns the name that JSON output uses for a kind of change, such as "handed_over".

@@ -7,6 +7,7 @@
 
 #include "cli/base/participant.hpp"
 #include "cli/base/quantity.hpp"
+#include "cli/base/text.hpp"
 
 namespace redlease::cli {
 
@@ -45,6 +46,10 @@ PermitUse permit_use(const LeaseInfo& info) {
     use.held += share.permits;
   }
   return use;
+}
+
+bool has_lock_delay(const LeaseInfo& info) {
+  return std::ranges::contains(info.holders, lock_delay_holder, &LeaseInfo::Holder::holder);
 }
 
 std::string holder_name(const LeaseInfo::Holder& holder) {

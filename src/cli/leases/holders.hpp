@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "redlease/lease_info.hpp"
@@ -15,6 +16,11 @@ inline bool is_shared(const Share& share) noexcept { return share.kind != Share:
 inline bool is_shared(const LeaseInfo& info) noexcept {
   return !info.holders.empty() && is_shared(info.holders.front().share);
 }
+
+/// Whether the name is closed because the server has lost a grant. `closed_because` completes a sentence about that.
+bool has_lock_delay(const LeaseInfo&);
+inline constexpr std::string_view closed_because =
+    "because the server has lost a grant whose holder may not know that yet";
 
 /// Returns the oldest holder. If the lease was released but its min_hold still keeps it busy, this returns the holder
 /// that released it. If there is no such holder either, the result is empty except for the name's last fence.

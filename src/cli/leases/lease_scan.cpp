@@ -198,6 +198,7 @@ bool scan_server(const Context& context, const std::string& pattern, KeyFilter w
     for (const std::string& key : others) add(key);
     std::ranges::sort(names);
     names.erase(std::ranges::unique(names).begin(), names.end());
+    std::ranges::sort(names, {}, std::hash<std::string>());  // BatchSize needs them mixed.
     std::vector<Look> looks = pass.inspect(names);
     for (Look& look : looks) look.is_job = std::ranges::find(jobs, look.key) != jobs.end();
     page(std::move(looks));

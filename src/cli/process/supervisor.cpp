@@ -371,7 +371,7 @@ std::string_view Supervisor::what_runs() const {
 
 std::string Supervisor::why_lost(const Guard::Grant& grant) const {
   if (grant.loss == LossCause::gone) return "the key is gone (broken, released, evicted, or lost by the server)";
-  if (grant.loss == LossCause::taken) return "another client holds it now";
+  if (grant.loss == LossCause::taken) return "another client holds it now, or has found that the server has lost it";
   const std::string last_error = renewals_.last_error(grant.key);
   if (!last_error.empty()) return "renewals are failing: " + last_error;
   // With a very short --grace, was_paused_ misses a pause that the watchdog has ended at the deadline.

@@ -21,7 +21,7 @@ std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const Lease
   std::vector<Cell> cells{{printable(key)}};
   if (!info.held) {
     cells.push_back({"(free)", Tint::good});
-  } else if (info.released) {
+  } else if (info.released && !has_lock_delay(info)) {
     cells.push_back({printable(holder.holder) + " (released)", Tint::faint});
   } else if (holder.holder.empty()) {
     cells.push_back({"(unknown)", Tint::warn});

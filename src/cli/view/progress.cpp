@@ -53,6 +53,8 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   if (!info.held) {
     // A free lease can be refused for a while, for example by servers of a quorum that have just restarted.
     line += "free, but not granted yet";
+  } else if (has_lock_delay(info)) {
+    line += fmt::format("closed for a few seconds, {}", closed_because);
   } else if (info.may_be_data) {
     line += "this key may be data, and never expires. Find out which program writes it";
   } else if (info.holders.empty()) {

@@ -40,6 +40,7 @@ std::string sentence(const std::string& key, const Change& change) {
     case ChangeKind::expired: return fmt::format("{} lost by {}: it expired", name, who);
     case ChangeKind::handed_over:
       return fmt::format("{} handed over from {} to {}{}", name, holder_name(*change.before), who, fence);
+    case ChangeKind::closed: return fmt::format("{} closed for a few seconds, {}", name, closed_because);
     case ChangeKind::waiting: break;
   }
   return fmt::format("{} waiters {}", name, change.waiters);

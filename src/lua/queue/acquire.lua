@@ -1,7 +1,7 @@
 -- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
 -- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
--- `seen_fence` is the fence in the waiter's latest busy reply, or 0: see lib/lock_delay.lua.
+-- `seen_fence` is the holder's fence that the waiter has seen last, or 0: see lib/lock_delay.lua.
 -- The replies are:
 --   granted, fence, now_us
 --   busy, STATE                                              STATE is from held_by or not_granted_because
@@ -40,6 +40,7 @@ local fence, reason
 if owner == token then
   -- The reply to an earlier request was lost, or a release has handed the lease to this waiter.
   fence, reason = repeat_exclusive_grant(request, retention_ms, now_us)
+  bless_key()  -- The client that has handed it over may have been unable to.
 elseif not owner then
   -- The lease is free, but its last holder may have expired while others were waiting. The first of them gets it.
   local first, gave_up = first_waiter(function(waiter) return waiter.token == token or is_alive(waiter, now_us) end)

@@ -38,6 +38,7 @@ if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script
 
 -- The token may hold the name already: the reply to an earlier request was lost, or a release has admitted this waiter.
 local own_grant = extend_share(lease, token, request.ttl_ms, now_us)
+if own_grant or lease.owner == token then bless_key() end  -- The client that has admitted it may have been unable to.
 if own_grant then
   extend_meta(request.ttl_ms, retention_ms)
   return {'granted_before', own_grant, now_us, request_id}

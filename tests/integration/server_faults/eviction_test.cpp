@@ -73,6 +73,16 @@ TEST_F(Eviction, LeaseThatIsHandedOverIsProtected) {
   }
 }
 
+TEST_F(Eviction, ClaimProtectsALeaseFromAUserThatMayNotBless) {
+  if (!has_bless()) GTEST_SKIP() << "this server lacks BLESS, which Redis has from 8.12 on";
+  raw.command({"ACL", "SETUSER", "app", "on", ">word", "allkeys", "allchannels", "+@all", "-bless"});
+  const Client limited("unix://app:word@" + server.socket_path());
+  for (const Target<Guard>& next : {Target<Guard>(LeaseKey("job")), Target<Guard>(shared_lease("job"))}) {
+    const Guard holder = hand_over(limited.acquire("job", idle), next);
+    EXPECT_TRUE(is_blessed(raw, "job"));
+  }
+}
+
 TEST_F(Eviction, QuorumProtectsItsGrantsAndRepairs) {
   if (!has_bless()) GTEST_SKIP() << "this server lacks BLESS, which Redis has from 8.12 on";
   QuorumServers servers(3);

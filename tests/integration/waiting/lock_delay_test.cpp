@@ -1,5 +1,5 @@
 // Tests that a waiter keeps a name closed after the server has lost a grant, until its holder has been told.
-#include <optional>
+#include <deque>
 #include <string>
 #include <thread>
 #include <vector>
@@ -97,6 +97,32 @@ TEST_F(LockDelay, FlushIsFoundByTheNextHeartbeat) {
   });
   sleep_for(1s);
   flush();
+}
+
+TEST_F(LockDelay, CallForSeveralNamesRemembersTheFenceWhenItStartsAgain) {
+  for (const bool fenced : {true, false}) {
+    const Guard leader = client.acquire("job", patient);
+    const std::jthread standby = start([&] {
+      const Guard all = other.acquire(multi_lease("before", "job", "later"), {.wait = 1min, .fenced = fenced});
+      served_at = LeaseClock::now();
+    });
+    sleep_for(1s);
+    served_at = {};
+    flush();  // The caller learns of that from the name that it holds, and not from the one that it waits for.
+    sleep_for(lock_delay);
+    EXPECT_EQ(served_at, Deadline());
+  }
+}
+
+TEST_F(LockDelay, WaiterRemembersTheFenceOfAnEvictedHelperKey) {
+  const Guard leader = client.acquire("job", patient);
+  std::jthread standby = stand_by(LeaseKey("job"), leader);
+  primary().redis().command({"DEL", "job:{job}lease:meta"});
+  sleep_for(20s);
+  primary().restart(sim::Node::Data::lost);
+  const Deadline restarted_at = LeaseClock::now();
+  standby.join();
+  EXPECT_GE(served_at - restarted_at, lock_delay);
 }
 
 TEST_F(LockDelay, SecondLossDuringTheDelayStartsItAgain) {
@@ -229,6 +255,18 @@ TEST_P(LockDelayInFailover, ReplicaHasOnlyTheEarlierShares) {
   EXPECT_GE(served_at - promoted_at, lock_delay);
   EXPECT_LE(served_at - promoted_at, lock_delay + 2s);
   EXPECT_TRUE(earlier.held());
+}
+
+TEST_P(LockDelayInFailover, DelayIsNamedBesideManyReaders) {
+  std::deque<Guard> readers;
+  for (int i = 0; i < 20; ++i) readers.push_back(client.acquire(shared_lease("job"), patient));
+  cut_off_replica();
+  const Guard later = client.acquire(shared_lease("job"), patient);
+  const std::jthread standby = stand_by(LeaseKey("job"), later);
+  fail_over();
+  sleep_for(3s);
+  EXPECT_EQ(holder_for_newcomer(shared_lease("job")), "redlease-lock-delay");
+  readers.clear();
 }
 
 TEST_P(LockDelayInFailover, NoneIfTheReplicaHasTheLease) {

@@ -33,8 +33,14 @@ TEST(BatchSize, GrowsFastWhileTheRoundsAreQuick) {
 }
 
 TEST(BatchSize, StillGrowsAtADistantServer) {
+  BatchSize far, further;
+  EXPECT_EQ(sizes_of(far, 7, 200ms, 0ms), Sizes({8, 16, 32, 64, 128, 256, 512}));
+  EXPECT_EQ(sizes_of(further, 7, 300ms, 0ms), Sizes({8, 1, 2, 4, 8, 16, 32}));
+}
+
+TEST(BatchSize, SlowFirstRoundIsNotDoubled) {
   BatchSize batch;
-  EXPECT_EQ(sizes_of(batch, 7, 300ms, 0ms), Sizes({8, 16, 32, 64, 128, 256, 512}));
+  EXPECT_EQ(sizes_of(batch, 4, 0ms, 75ms), Sizes({8, 1, 2, 2}));
 }
 
 TEST(BatchSize, StaysSmallIfTheRequestsAreCostly) {

@@ -69,8 +69,8 @@ struct Waiter {
   // names tells from this whether the holder may be a rival that is about to release it. So a holder that cannot be
   // such a rival, like a reader or another library, counts as very old.
   LeaseClock::duration holder_age{};
-  // The holder's fence in the latest busy reply, or 0. A server that no longer has it has lost a grant whose holder may
-  // still be working, and then keeps the name busy for a while: see src/lua/lib/lock_delay.lua.
+  // The holder's fence in the latest reply that had one, or 0. A server that no longer has it has lost a grant whose
+  // holder may still be working, and then keeps the name busy for a while: see src/lua/lib/lock_delay.lua.
   FencingToken seen_fence{};
   // Whether the wait has ended while the latest request was waiting for a distant server. The near servers may have
   // become free since they reported the lease as busy, so the waiter must ask once more.

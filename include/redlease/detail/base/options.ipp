@@ -66,6 +66,9 @@ std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
   if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {
     return "tls.cert_file and tls.key_file must be given together or not at all";
   }
+  // Messages show this name, so it must not be a key that has ended up in the wrong setting.
+  if (o.tls.server_name.size() > 253 || o.tls.server_name.find_first_of(" \t\r\n/+=") != std::string::npos)
+    return "tls.server_name must be a host name or an address";
   if (o.tls.verify && !o.tls.verify_name && o.tls.ca_file.empty()) {
     return "tls.verify_name = false needs tls.ca_file with the server's private authority: the system's authorities "
            "issue certificates to anybody, so anybody could pose as the server";

@@ -7,9 +7,11 @@
 #include <exception>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
 
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/wait.hpp"
@@ -121,6 +123,9 @@ class GuardBuilder {
   const Front front_;
   const Need need_;
   std::optional<SeveralNames> several_;
+  // Wait::seen_fence() of the names that were not granted. A server that loses its data takes the earlier names too, so
+  // this must outlast start_again().
+  std::map<std::string, FencingToken, std::less<>> seen_fences_;
   Guard guard_{GuardState::make_guard(nullptr)};
   // The guard has the first `index_` names of the target, and `last_` is the last of them. After a pipeline in which a
   // try has failed, the guard's list goes on with the names that were granted behind that try.

@@ -47,7 +47,10 @@ GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
 GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Millis limit, std::stop_token stop)
     : loss_callback(builder.make_loss_callback()),
       wait(builder.core_, key, builder.target_.share, builder.options_, limit, std::move(stop), builder.need_,
-           &builder.guard_) {}
+           &builder.guard_) {
+  const auto seen = builder.seen_fences_.find(key.str());
+  if (seen != builder.seen_fences_.end()) wait.set_seen_fence(seen->second);
+}
 
 GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target, const LeaseOptions& options,
                            Millis wait, const std::stop_token& stop, Front front, Need need)
@@ -171,6 +174,7 @@ std::optional<AcquireFailure> GuardBuilder::end_round() {
   for (Name& name : round_) {
     if (name.wait.is_granted()) continue;
     AcquireFailure failure = name.wait.take_failure();
+    if (several_) seen_fences_[std::string(name.wait.context().key.str())] = name.wait.seen_fence();
     if (!first && several_) several_->holder_age = name.wait.holder_age();
     // The outcome `unavailable` promises that nothing is left on the server, so a later `unknown` replaces it.
     const bool replaces =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <numeric>
+#include <random>
 #include <utility>
 
 #include "redlease/detail/base/function_ref.hpp"
@@ -22,12 +23,13 @@ class BatchReader {
   using Read = FunctionRef<Task<Error>(std::size_t)>;
 
   BatchReader(std::size_t count, Read read) : read_(read), unread_(count) {
-    std::iota(unread_.rbegin(), unread_.rend(), std::size_t{0});  // NOLINT(*-use-ranges): libc++ 20 lacks that iota
+    std::iota(unread_.begin(), unread_.end(), std::size_t{0});  // NOLINT(*-use-ranges): libc++ 20 lacks that iota
   }
 
   // Returns the error that has ended the reading, or one without a code.
   Task<Error> run(Loop& loop) {
     Caller* const caller = co_await CurrentCaller();
+    std::ranges::shuffle(unread_, std::mt19937_64(loop.random()));
     while (!error_.code && !unread_.empty()) {
       const Deadline begun = loop.now();
       const std::size_t count = std::min(size_.get(), unread_.size());

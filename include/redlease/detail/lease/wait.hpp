@@ -54,6 +54,9 @@ class Wait {
   bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
   // If the lease was busy, returns Waiter::holder_age.
   LeaseClock::duration holder_age() const noexcept { return holder_age_; }
+  // Waiter::seen_fence. A call that waits for the same name again passes it on to its next Wait, before run().
+  FencingToken seen_fence() const noexcept { return seen_fence_; }
+  void set_seen_fence(FencingToken fence) noexcept { seen_fence_ = fence; }
   // Returns the granted lease, which the caller must release from now on. It calls no observer, so it may run under the
   // loop's lock.
   LeaseState take_lease();
@@ -106,6 +109,7 @@ class Wait {
   InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   LeaseClock::duration holder_age_{};
+  FencingToken seen_fence_{};
   ClockOffset clock_offset_;
   Deadline step_begun_{begun_};
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event

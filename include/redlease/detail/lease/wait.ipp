@@ -190,6 +190,7 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
                               .op_timeout = context_.op_timeout,
                               .fenced = options_.fenced};
   Waiter waiter(backend_.loop(), wanted, token_, in_doubt_requests_);
+  waiter.seen_fence = seen_fence_;
   const bool lines_up = may_wait() && need_ != Need::rival;
   const bool subscribed = lines_up && backend_.attach(waiter);
   if (lines_up && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
@@ -317,6 +318,7 @@ Task<bool> Wait::on_not_granted(const Waiter& waiter, WaitReply& reply, WaitPlan
                                 Deadline deadline) {
   contended_ = true;
   holder_age_ = waiter.holder_age;
+  seen_fence_ = waiter.seen_fence;
   const bool is_late = backend_.loop().cached_now() >= deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
   const auto* const error = std::get_if<Error>(&reply.outcome);

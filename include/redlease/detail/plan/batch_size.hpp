@@ -10,6 +10,7 @@ namespace redlease::inline v0::detail {
 
 // A server handles a batch in one go, and its other clients wait meanwhile. One request may take it a thousand times as
 // long as another, and the link may be slow. So the batches start small, and grow only while the rounds stay quick.
+// Similar names tend to cost the same, so take them in a random order, or a batch says little about the next.
 class BatchSize {
  public:
   std::size_t get() const noexcept { return size_; }
@@ -17,7 +18,12 @@ class BatchSize {
   // Records that the replies to `sent` requests have taken this long.
   void on_round(std::size_t sent, LeaseClock::duration elapsed) noexcept {
     elapsed = std::max(elapsed, LeaseClock::duration(1));
+    const bool is_first = fastest_ == LeaseClock::duration::max();
     fastest_ = std::min(fastest_, elapsed);
+    if (is_first && elapsed > slow_round) {
+      size_ = 1;  // This shows whether the server is far away, or the requests are costly.
+      return;
+    }
     // No round is quick at a distant server, but smaller batches would not help there.
     const LeaseClock::duration allowed = std::max<LeaseClock::duration>(quick_round, 2 * fastest_);
     if (sent < size_ && elapsed <= allowed) return;  // The last few requests say nothing about a full batch.
@@ -29,7 +35,7 @@ class BatchSize {
 
  private:
   static constexpr std::size_t max_growth = 4, max_size = 512;
-  static constexpr Millis quick_round{50};
+  static constexpr Millis quick_round{50}, slow_round{250};
 
   std::size_t size_{8};
   LeaseClock::duration fastest_{LeaseClock::duration::max()};

@@ -156,6 +156,15 @@ TEST_F(TlsText, ToolShowsNothingOfATextThatTheShellHasSplitIntoWords) {
   }
 }
 
+TEST_F(TlsText, KeyInPlaceOfTheServersNameIsNotShown) {
+  const std::string text = forms_of(files_.back().path).at("PEM");
+  const ToolResult result =
+      run_tool({"run", "job", "true"}, {.url = server_.url(), .env = {{"REDLEASE_TLS_NAME", text}}});
+  EXPECT_EQ(result.exit, 64);
+  EXPECT_FALSE(result.err.contains("PRIVATE KEY")) << result.err;
+  EXPECT_TRUE(validate(ClientOptions{.tls = {.server_name = text}}));
+}
+
 TEST_F(TlsText, PathsAreStillUsedAndNamed) {
   const std::string odd = dir_.path() + "/-----BEGIN\n" + std::string(100, 'M');
   std::filesystem::copy_file(files_.front().path, odd);

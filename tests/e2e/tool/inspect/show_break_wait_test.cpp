@@ -49,6 +49,23 @@ class ToolShow : public ::testing::Test {
   const LeaseOptions long_{.ttl = Millis(600'000), .label = "the night's run"};
 };
 
+TEST_F(ToolShow, LockDelayIsExplainedAndNotCalledARelease) {
+  const std::string token = std::string(16, '0') + '.' + std::string(32, 'a');
+  raw_.command({"SET", "nightly", token, "PX", "600000"});
+  raw_.command({"SET", "nightly:{nightly}lease:meta", "v1 7 " + token + " 1-redlease-lock-delay", "PX", "600000"});
+  for (const std::vector<std::string>& words : {std::vector<std::string>{"show", "nightly"},
+                                                {"acquire", "nightly"},
+                                                {"wait", "nightly", "--wait", "100ms"},
+                                                {"watch", "nightly", "--for", "100ms"},
+                                                {"break", "nightly"},
+                                                {"break", "nightly", "--fence", "7", "--yes"}}) {
+    const ToolResult result = run(words);
+    const std::string said = result.out + result.err;
+    EXPECT_PRED_FORMAT2(IsSubstring, "the server has lost", said) << words.front();
+    EXPECT_FALSE(said.contains("released") || said.contains("min-hold")) << said;
+  }
+}
+
 TEST_F(ToolShow, NameThatANewerVersionHasUsedIsNotFreeUntilAForcedBreak) {
   raw_.command({"SET", "nightly:{nightly}lease:meta", "v2 of a later release", "PX", "600000"});
   EXPECT_PRED_FORMAT2(IsSubstring, "holder    newer-redlease-version\n", run({"show", "nightly"}).out);

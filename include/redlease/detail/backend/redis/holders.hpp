@@ -43,7 +43,9 @@ struct BusyState {
   // The latest time at which the holder may have got the lease, in microseconds on the server's clock. It is 0 unless
   // the holder is an exclusive lease of redlease that has not been released.
   std::int64_t granted_by_us{0};
-  FencingToken fence{};  // that of the name's last grant, or 0 unless the name is held with a fence
+  // That of the name's last grant. It is 0 if another library holds the name, and empty if the server does not tell it,
+  // for example because it has evicted the helper key `meta`.
+  std::optional<FencingToken> fence{};
 };
 
 // Reads the part of a busy reply that describes the holders, which the scripts call STATE. `token` is the owner token

@@ -10,6 +10,7 @@
 
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 
 namespace redlease::inline v0::detail {
@@ -43,6 +44,7 @@ BusyState held_by(std::int64_t remaining_ms, std::string_view value, std::string
   if (!owner.is_foreign && !owner.is_revoked)
     state.granted_by_us = owner.granted_us.value_or(std::numeric_limits<std::int64_t>::max());
   if (owner.granted_us) state.fence = last_fence_in(meta);
+  if (owner.is_foreign) state.fence = FencingToken{};
   state.busy.remaining = remaining_of(remaining_ms);
   state.busy.holder = owner.holder_name;
   state.busy.released = owner.is_revoked;
@@ -99,6 +101,8 @@ std::optional<BusyState> read_shared_state(const Reply& state, std::string_view 
   // If there are many holders, the script lists none, and tells only when one of them may have expired.
   busy.remaining = remaining_of(sweep_in_ms);
   if (shares->elements > 0) explain_shares(busy, read_shares(*shares, 0), token, first_waiter);
+  // Only the lock delay is admitted beside other shares with a limit of 1.
+  if (limit == 1 && holders > 1) busy.holder = lock_delay_holder;
   return BusyState{.busy = std::move(busy), .fence = to_fence(fence)};
 }
 

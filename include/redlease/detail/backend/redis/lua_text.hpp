@@ -1626,7 +1626,7 @@ inline constexpr std::string_view if_held_sha = "f39cced8a08b6cdf358cfa614a50c46
 inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
 -- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
--- `seen_fence` is the fence in the waiter's latest busy reply, or 0: see lib/lock_delay.lua.
+-- `seen_fence` is the holder's fence that the waiter has seen last, or 0: see lib/lock_delay.lua.
 -- The replies are:
 --   granted, fence, now_us
 --   busy, STATE                                              STATE is from held_by or not_granted_because
@@ -1665,6 +1665,7 @@ local fence, reason
 if owner == token then
   -- The reply to an earlier request was lost, or a release has handed the lease to this waiter.
   fence, reason = repeat_exclusive_grant(request, retention_ms, now_us)
+  bless_key()  -- The client that has handed it over may have been unable to.
 elseif not owner then
   -- The lease is free, but its last holder may have expired while others were waiting. The first of them gets it.
   local first, gave_up = first_waiter(function(waiter) return waiter.token == token or is_alive(waiter, now_us) end)
@@ -1694,7 +1695,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "9a1397fe7759f16583f02118e07f63d2024f0f1b";
+inline constexpr std::string_view queue_acquire_sha = "ef14b2e6fe4ec7de69aabf2b13e827a7fc72c72a";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -2076,6 +2077,7 @@ if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script
 
 -- The token may hold the name already: the reply to an earlier request was lost, or a release has admitted this waiter.
 local own_grant = extend_share(lease, token, request.ttl_ms, now_us)
+if own_grant or lease.owner == token then bless_key() end  -- The client that has admitted it may have been unable to.
 if own_grant then
   extend_meta(request.ttl_ms, retention_ms)
   return {'granted_before', own_grant, now_us, request_id}
@@ -2134,7 +2136,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "9cde49fad66f3f21c88b3ce0946022b57ebb2f34";
+inline constexpr std::string_view shares_acquire_sha = "eeb6a8b4a7037621d8a54a505ba9e55c63e4b2c6";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --

@@ -176,7 +176,7 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   // Only a waiter's first request may be a plain SET NX. Even if that request has failed, it may have stored the token.
   // A second SET NX would not extend the key, yet the waiter would find its token there and wrongly count a whole ttl
   // from the second request. So later requests use the scripts, which do extend the key.
-  attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
+  attempt.is_plain = !waiter.request.fenced && !waiter.has_requested && waiter.seen_fence == FencingToken{};
 
   // After a request in doubt, the next request uses the same connection. The server executes the two in order, so the
   // reply to the second also shows whether the first has got the lease. This is tried only once, because a connection
@@ -199,7 +199,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   waiter.holder_age = attempt.holder_age;
   if (attempt.clock_offset.is_known()) waiter.clock_offset = attempt.clock_offset;
   Acquisition& outcome = attempt.reply.outcome;
-  if (std::holds_alternative<Busy>(outcome)) waiter.seen_fence = attempt.reply.holder_fence;
+  waiter.seen_fence = attempt.reply.holder_fence.value_or(waiter.seen_fence);
   if (attempt.was_sent) waiter.has_requested = true;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();

@@ -22,7 +22,7 @@ struct AcquireReply {
   bool queue_refused{false};
   bool too_late{false};           // the server refused the request as too late; sending it again may succeed
   std::int64_t granted_by_us{0};  // if the lease is busy, BusyState::granted_by_us
-  FencingToken holder_fence{};    // if the lease is busy, BusyState::fence
+  std::optional<FencingToken> holder_fence{};  // if the lease is busy, BusyState::fence
 };
 
 // `token` is the request's owner token, whose suffix says how many permits it has asked for.
