@@ -791,7 +791,7 @@ early 'they request no time beyond max_hold' background/renewer_requests.ipp 's/
   EarlyRenewal.KeyIsNotExtendedBeyondMaxHold/server
 early 'the observers get the slack from the plan' background/renewer_requests.ipp 's/entry.plan.slack(now)/entry.plan.deadline() - now/' \
   EarlyRenewalWithManualClock.RenewalsBeforeTheEndOfMaxHoldDoNotLookLate
-early 'they open no connection while the calls have one' background/renewer_requests.ipp '/renewal = co_await renew_on_call_loop/d' \
+early 'they open no connection while the calls have one' background/renewer_requests.ipp '/^  renewal = co_await renew_on_call_loop/d' \
   EarlyRenewalCost.HealthyServerGetsNoConnectionForThem
 early 'they connect if the Client has no connection' background/renewer_requests.ipp '/backend_.connect_early(/d' \
   $in_outage.EmptyServerIsNoticedSoonAfterAnOutageOfAnyLength/server

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -114,6 +115,29 @@ TEST_F(EarlyRenewalAtTlsServer, ClientsConnectOnceAndAtDifferentTimes) {
   EXPECT_GT(LeaseClock::now() - killed_at, 1'250ms);
   for (const LeaseGuard& guard : guards) await_renewal(guard);
   EXPECT_EQ(connections() - before, 30);
+}
+
+TEST(EarlyRenewalAtLoadingTlsServer, RegularRenewalKeepsTheEarlyConnection) {
+  const WithCertificate tls;
+  ProxiedServer primary(tls.certificate, {.config = {"loading-process-events-interval-bytes 1024", "rdbcompression no",
+                                                     "key-load-delay 50000"}});
+  {
+    RawClient raw(primary.server.unix_url());
+    for (int i = 0; i < 1'000; ++i) raw.command({"SET", std::to_string(i), std::string(1'024, 'x')});
+  }
+  const auto metrics = std::make_shared<Metrics>();
+  const Client client(fmt::format("rediss://127.0.0.1:{}", primary.port),
+                      {.observer = metrics, .tls = {.ca_file = tls.certificate.cert_file}});
+  // The first regular renewal comes after 10 s, and may stay with the server for as long again.
+  const LeaseGuard guard = client.acquire("job", {.wait = 30s});
+  WithCertificate::await_renewal(guard);
+  primary.server.restart_with_data(RedisServer::Await::answer);
+  RawClient raw(primary.server.unix_url());
+  const auto connections = [&] { return std::stoll(raw.info("total_connections_received")); };
+  const long long before = connections();
+
+  ASSERT_TRUE(eventually([&] { return metrics->snapshot().renew_failed >= 2; }, 30s));
+  EXPECT_LE(connections() - before, 1);
 }
 
 struct EarlyRenewalInTlsCluster : ::testing::Test, WithCertificate {};

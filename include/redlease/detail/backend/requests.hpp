@@ -54,9 +54,8 @@ struct Renewal {
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
   ClockOffset clock_offset{};           // if the lease was renewed, what is known of the server's clock
-  bool keeps_connection{false};         // the server is loading, and the next renewal should open no other connection
 
-  // These members concern only early renewals.
+  // These members concern only early renewals, and the first also RenewRequest::is_fallback.
   bool lacks_connection{false};  // the renewal has failed because this backend has no connection to its server
   bool is_connecting{false};     // that connection is being opened
   bool is_unconfirmed{false};    // the primary has renewed the lease, but `acks` also requires replicas to have it
@@ -96,6 +95,12 @@ struct RenewRequest {
   // If true, the lease does not depend on this renewal, so it must not add to the servers' trouble in an outage. It
   // uses only connections that are open, replaces none, and waits neither for replicas nor for a late reply.
   bool is_early{false};
+  // Whether this regular renewal uses the calls' connection because the last one has failed. Over TLS, it opens none,
+  // since the renewals' own handshake may be queued at that very server. Renewal::lacks_connection then says so.
+  bool is_fallback{false};
+  // For a regular renewal, how long its lease can afford to stay with a server that is loading, and may be a former
+  // primary: see ConnectionState::kept_until.
+  std::optional<Deadline> may_wait_until{};
   // These two are for may_connect_early(): whether the holder has set LeaseOptions::renew_interval, and what
   // ConnectTurns says.
   bool has_interval{false};

@@ -141,6 +141,7 @@ class Renewer {
   Renewal unanswered() const;
   void expire_in_flight(Deadline now) noexcept;
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Cancellation&);
+  Task<Renewal> renew_as_fallback(const RenewRequest&, const Cancellation&);
   Task<Renewal> renew_on_open_connection(const RenewRequest&, const Cancellation&);
   Task<void> withdraw_lost(const RenewalEntry&);
 

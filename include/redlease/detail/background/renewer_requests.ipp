@@ -198,14 +198,14 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
     co_return;
   }
   early_.schedule(entry.slot);  // This renewal takes the place of an early one that is about due.
+  request.may_wait_until = loop_.cached_now() + std::min(left, time_left(entry.plan.signal().at, now)) / 2;
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
-      on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
+      on_call_loop ? renew_as_fallback(request, cancellation) : backend_.renew(request, cancellation);
   const Renewal& renewal = co_await renewing.in_place();
   // A server that accepts no new connections still replies on existing ones. So after the outcome `unavailable`, the
   // next renewal tries the connection of the program's calls.
-  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable && !renewal.keeps_connection)
-    entry.use_call_loop = true;
+  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
   on_result(renewal);
 }
 
@@ -335,6 +335,15 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
   if (!renewal) co_return unanswered();
   co_return *std::move(renewal);
+}
+
+// Tries the connection of the program's calls, or else that of the renewals again: see RenewRequest::is_fallback.
+Task<Renewal> Renewer::renew_as_fallback(const RenewRequest& request, const Cancellation& cancellation) {
+  RenewRequest fallback = request;
+  fallback.is_fallback = true;
+  Renewal renewal = co_await renew_on_call_loop(fallback, cancellation);
+  if (renewal.lacks_connection) renewal = co_await backend_.renew(request, cancellation);
+  co_return std::move(renewal);
 }
 
 // A new connection is costly for a server, and all its Clients want one at the same time. So an early renewal takes any

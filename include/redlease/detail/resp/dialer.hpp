@@ -46,6 +46,10 @@ class Dialer {
   std::size_t address_count() const noexcept { return address_count_; }
   // When a server has last accepted a login. open() may have failed afterwards, if the server could not be verified.
   Deadline logged_in_at() const noexcept { return logged_in_at_; }
+  // Whether a server has accepted a connection since then, on which a TLS handshake has begun.
+  bool shook_hands_since(Deadline time) const noexcept {
+    return endpoint_.kind == ServerConfig::Kind::tls && progress_.patient_until > time;
+  }
   // Tells the observers if the TLS files can no longer be loaded. The Link calls this after open(). open() does not
   // report the warning itself, because it also runs on the event loop that watches sentinels, and that loop's events
   // might never reach an observer.

@@ -122,6 +122,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
       error != nullptr && (!is_unreachable(error->code) || error->code == Errc::connection_closed);
   const bool has_reached_server = dialer_.logged_in_at() >= begun || was_turned_away;
   if (is_best_effort && has_reached_server) early_pace_.on_server_reached(loop());
+  if (error != nullptr && error->code == Errc::timed_out && dialer_.shook_hands_since(begun))
+    early_pace_.on_handshake_timeout(loop().cached_now());
   if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
   if (error == nullptr || !is_best_effort) {
     has_reported_failure_ = error != nullptr;
@@ -136,8 +138,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
     replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
     // With Sentinel or Cluster, the Dialer has verified the server, and a failover closes the connection.
     opened.value()->state().is_provisional = is_best_effort && !dialer_.follows_failover();
-    if (is_best_effort && endpoint().kind == ServerConfig::Kind::tls)
-      opened.value()->state().kept_until = Deadline::max();
+    if (endpoint().kind == ServerConfig::Kind::tls) opened.value()->state().kept_until = Deadline::max();
     rival.cancel();
     install(std::move(opened).value());
     co_return;

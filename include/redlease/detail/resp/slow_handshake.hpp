@@ -30,6 +30,7 @@ class HandshakeStep;
 struct ConnectProgress {
   std::string_view step;                    // says what the latest attempt is waiting for, to be used in error messages
   IntrusiveList<HandshakeStep> handshakes;  // the steps that are running
+  Deadline patient_until{Deadline::min()};  // that of the latest step, even if it has ended
 };
 
 // One step of a handshake runs while this object exists: TLS, the login, or the check of which server has answered.
@@ -38,7 +39,9 @@ class HandshakeStep : public ListHook<> {
   // `progress` may be null. The step may go on until the later of `until` and the attempt's deadline.
   HandshakeStep(ConnectProgress* progress, Deadline until, const Cancellation& attempt) noexcept
       : patient_until(until), limit{std::max(attempt.deadline, until), attempt.stop} {
-    if (progress != nullptr) progress->handshakes.push_back(*this);
+    if (progress == nullptr) return;
+    progress->handshakes.push_back(*this);
+    progress->patient_until = until;
   }
 
   const Deadline patient_until;

@@ -135,8 +135,10 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellati
     }
     encode_quorum_renew(out, retention_, request, grant, repair, now);
   };
-  const Command command{
-      .priority = Link::Priority::renewal, .late_until = request.late_until, .is_best_effort = request.is_early};
+  const Command command{.priority = Link::Priority::renewal,
+                        .late_until = request.late_until,
+                        .is_best_effort = request.is_early,
+                        .may_wait_until = request.may_wait_until};
   FanOut requests(servers_, command, cancellation);
   const RenewalInFlight in_flight(*this, request.token, requests, restoring);
   requests.send_all(encode);

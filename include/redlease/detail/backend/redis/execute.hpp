@@ -31,6 +31,8 @@ struct Command {
   // none, and starts no search for a failover. It does not wait beyond the call's deadline, but its connection counts
   // as stalled only if it has had no reply by `late_until`.
   bool is_best_effort{false};
+  // See RenewRequest::may_wait_until.
+  std::optional<Deadline> may_wait_until{};
   // While a cluster moves a slot, its nodes may refuse scripts with several keys, and the command backs off. From this
   // time on, it is sent in a form that has only one key (Encoder::single_key), and follows ASK redirections.
   Deadline single_key_from{Deadline::max()};
@@ -48,7 +50,6 @@ struct Execution : Response {
   bool asking{false};   // whether the command has followed an ASK redirection to that node
   // Whether an early renewal was not sent because that node has no connection.
   bool lacks_connection{false};
-  bool keeps_connection{false};  // the server is loading, and ConnectionState::kept_until is not over
 };
 
 // Sends the command and waits for its reply. It follows MOVED and ASK, sends a script's text after NOSCRIPT, replaces a

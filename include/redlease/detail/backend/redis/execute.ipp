@@ -142,10 +142,9 @@ class Attempts {
       }
     }
     Connection* const connection = link_to(node).find(execution.connection);
-    if (connection != nullptr && text.starts_with("LOADING ")) on_loading(execution, connection->state());
+    const bool is_kept = connection != nullptr && text.starts_with("LOADING ") && on_loading(connection->state());
     if (!is_from_replica(text)) {
-      if (may_replace && !execution.keeps_connection && connection != nullptr &&
-          should_replace(*connection, execution.error))
+      if (may_replace && !is_kept && connection != nullptr && should_replace(*connection, execution.error))
         link_to(node).replace(execution.connection);
       return Next::done;
     }
@@ -153,14 +152,13 @@ class Attempts {
     return on_refusal_by_replica(execution, node);
   }
 
-  // A kept connection may lead to a former primary, so each lease gives it only a small part of the time that it has
-  // left.
-  void on_loading(Execution& execution, ConnectionState& connection) const noexcept {
+  // Returns whether even a regular renewal keeps this connection to a server that is loading.
+  bool on_loading(ConnectionState& connection) const noexcept {
     const Deadline now = router_.loop().cached_now();
     connection.rests_until = now + rest_while_loading;
-    if (command_.priority != Link::Priority::renewal || command_.is_best_effort) return;
-    connection.kept_until = std::min(connection.kept_until, now + time_left(command_.late_until, now) / 4);
-    execution.keeps_connection = now < connection.kept_until;
+    if (!command_.may_wait_until) return false;
+    connection.kept_until = std::min(connection.kept_until, *command_.may_wait_until);
+    return now < connection.kept_until;
   }
 
   Next on_refusal_by_replica(Execution& execution, const Node& node) {

@@ -74,9 +74,11 @@ struct Node {
   Deadline failing_since{Deadline::max()};
 };
 
+inline bool uses_tls(const Node& node) noexcept { return node.commands.endpoint().kind == ServerConfig::Kind::tls; }
+
 // Returns whether this early renewal has to wait for the Client's turn to connect: see plan/connect_turns.hpp.
 inline bool connects_in_turns(const RenewRequest& request, const Node& node) noexcept {
-  return !request.has_interval && node.commands.endpoint().kind == ServerConfig::Kind::tls;
+  return !request.has_interval && uses_tls(node);
 }
 
 // Returns whether this early renewal may cause a connection to be opened.

@@ -129,6 +129,11 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
 }
 
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
+  if (request.is_fallback) {
+    Node* const node = router_->node_for(request.key);
+    if (node != nullptr && uses_tls(*node) && node->commands.open_connection() == nullptr)
+      co_return Renewal{.lacks_connection = true};
+  }
   Execution execution;
   bool kept_meta = false;
   const auto encode = [&](Encoder& out) {
@@ -150,13 +155,13 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
                         .idempotent = true,
                         .late_until = request.late_until,
                         .is_best_effort = request.is_early,
+                        .may_wait_until = request.may_wait_until,
                         .single_key_from = Deadline::min(),
                         .on_reply = on_reply};
   const Deadline begun = loop().cached_now();
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   renewal.kept_meta = kept_meta;
-  renewal.keeps_connection = execution.keeps_connection;
   if (renewal.outcome == RenewOutcome::renewed) renewal.clock_offset = execution.node->clock_offset(execution);
   recycle_reply(execution);
 
