@@ -130,7 +130,7 @@ TEST(EarlyRenewalAtLoadingTlsServer, RegularRenewalKeepsTheEarlyConnection) {
                       {.observer = metrics, .tls = {.ca_file = tls.certificate.cert_file}});
   // The first regular renewal comes after 10 s, and may stay with the server for as long again.
   const LeaseGuard guard = client.acquire("job", {.wait = 30s});
-  WithCertificate::await_renewal(guard);
+  std::this_thread::sleep_for(3'500ms);  // Shortly after an acquire, a Client would connect for its calls too.
   primary.server.restart_with_data(RedisServer::Await::answer);
   RawClient raw(primary.server.unix_url());
   const auto connections = [&] { return std::stoll(raw.info("total_connections_received")); };
