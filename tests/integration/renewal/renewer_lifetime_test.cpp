@@ -64,7 +64,8 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   const LeaseGuard again = acquire_guard(client, key + "1", with_ttl(5s));
   const int renewals = events->renewals;
   EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
-  EXPECT_EQ(renewers(), 1);
+  // A thread that the Renewer has just started for the observer still has its name.
+  EXPECT_TRUE(eventually([] { return renewers() == 1; }));
 }
 
 TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
