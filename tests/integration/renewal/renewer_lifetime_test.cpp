@@ -63,9 +63,10 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   EXPECT_TRUE(eventually([&] { return thread_count() == before; }));
   const LeaseGuard again = acquire_guard(client, key + "1", with_ttl(5s));
   const int renewals = events->renewals;
-  EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
-  // A thread that the Renewer has just started for the observer still has its name.
-  EXPECT_TRUE(eventually([] { return renewers() == 1; }));
+  // The Renewer starts a thread to report its first renewal, and that thread has the Renewer's name for a moment. By
+  // the second renewal, it has got its own.
+  EXPECT_TRUE(eventually([&] { return events->renewals > renewals + 1; }));
+  EXPECT_EQ(renewers(), 1);
 }
 
 TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
