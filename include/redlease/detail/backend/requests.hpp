@@ -55,10 +55,12 @@ struct Renewal {
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
   ClockOffset clock_offset{};           // if the lease was renewed, what is known of the server's clock
 
-  // These members concern only early renewals, and the first also RenewRequest::is_fallback.
-  bool lacks_connection{false};  // the renewal has failed because this backend has no connection to its server
-  bool is_connecting{false};     // that connection is being opened
-  bool is_unconfirmed{false};    // the primary has renewed the lease, but `acks` also requires replicas to have it
+  // Whether an early renewal or a fallback has failed because this backend has no connection to its server.
+  bool lacks_connection{false};
+
+  // These members concern only early renewals.
+  bool is_connecting{false};   // that connection is being opened
+  bool is_unconfirmed{false};  // the primary has renewed the lease, but `acks` also requires replicas to have it
   // Whether a regular renewal would have used the same connection, and would have kept it.
   bool used_regular_connection{true};
 };
@@ -95,11 +97,12 @@ struct RenewRequest {
   // If true, the lease does not depend on this renewal, so it must not add to the servers' trouble in an outage. It
   // uses only connections that are open, replaces none, and waits neither for replicas nor for a late reply.
   bool is_early{false};
-  // Whether this regular renewal uses the calls' connection because the last one has failed. Over TLS, it opens none,
-  // since the renewals' own handshake may be queued at that very server. Renewal::lacks_connection then says so.
+  // Whether this regular renewal is sent on the connection of the program's calls, because the last renewal has failed.
+  // Over TLS, a fallback does not open that connection, since a handshake for the renewals may already be queued at the
+  // same server. Its result then has Renewal::lacks_connection set.
   bool is_fallback{false};
-  // For a regular renewal, how long its lease can afford to stay with a server that is loading, and may be a former
-  // primary: see ConnectionState::kept_until.
+  // Until when this regular renewal's lease can afford to wait for a server that is loading. That server may be a
+  // former primary, so the connection is replaced afterwards: see ConnectionState::kept_until.
   std::optional<Deadline> may_wait_until{};
   // These two are for may_connect_early(): whether the holder has set LeaseOptions::renew_interval, and what
   // ConnectTurns says.

@@ -198,6 +198,7 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
     co_return;
   }
   early_.schedule(entry.slot);  // This renewal takes the place of an early one that is about due.
+  // The other half of the time remains for finding a new primary.
   request.may_wait_until = loop_.cached_now() + std::min(left, time_left(entry.plan.signal().at, now)) / 2;
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
@@ -337,7 +338,8 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   co_return *std::move(renewal);
 }
 
-// Tries the connection of the program's calls, or else that of the renewals again: see RenewRequest::is_fallback.
+// Sends the renewal on the connection of the program's calls. If that would first need a TLS handshake, it uses the
+// connection of the renewals again instead.
 Task<Renewal> Renewer::renew_as_fallback(const RenewRequest& request, const Cancellation& cancellation) {
   RenewRequest fallback = request;
   fallback.is_fallback = true;

@@ -46,7 +46,8 @@ class Dialer {
   std::size_t address_count() const noexcept { return address_count_; }
   // When a server has last accepted a login. open() may have failed afterwards, if the server could not be verified.
   Deadline logged_in_at() const noexcept { return logged_in_at_; }
-  // Whether a server has accepted a connection since then, on which a TLS handshake has begun.
+  // Whether the latest step of a TLS handshake was allowed to last beyond this time, even if it has ended sooner. That
+  // is true of any step that has begun since then.
   bool shook_hands_since(Deadline time) const noexcept {
     return endpoint_.kind == ServerConfig::Kind::tls && progress_.patient_until > time;
   }

@@ -27,8 +27,8 @@ struct ConnectionState {
   bool is_provisional{false};
   // The server has just said that it is loading, so no best-effort command is sent before this time.
   Deadline rests_until{Deadline::min()};
-  // Until this time, not even a regular renewal replaces the connection because the server is loading. It has cost that
-  // server a TLS handshake already, and another would prolong the loading.
+  // Until this time, a regular renewal keeps the connection although the server replies that it is loading. A new TLS
+  // connection has just cost that server a handshake, and another one would prolong the loading.
   Deadline kept_until{Deadline::min()};
   ServerClock clock{};
   // The Script::bit() of each script whose next call must carry its text, usually because it has got NOSCRIPT. This

@@ -30,7 +30,7 @@ class HandshakeStep;
 struct ConnectProgress {
   std::string_view step;                    // says what the latest attempt is waiting for, to be used in error messages
   IntrusiveList<HandshakeStep> handshakes;  // the steps that are running
-  Deadline patient_until{Deadline::min()};  // that of the latest step, even if it has ended
+  Deadline patient_until{Deadline::min()};  // until when the latest step could go on, even if it has ended
 };
 
 // One step of a handshake runs while this object exists: TLS, the login, or the check of which server has answered.
