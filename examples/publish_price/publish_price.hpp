@@ -17,10 +17,8 @@ inline bool publish_price(const redlease::Client& redis, const std::string& item
   const redlease::LeaseGuard& lease = *result;  // Throws AcquireError if the acquire has failed for another reason.
 
   const std::string price = compute_price();
-  lease.ensure_held();  // Throws LeaseLost if the guard knows that its lease has ended.
 
-  // The lease can still end before the write arrives, so the write carries the fencing token.
-  // value() throws std::system_error if a later holder has published a price, or if the write has failed otherwise.
-  redlease::fenced_set(redis, "price:" + item, price, lease.fencing_token()).value();
+  // The server runs the command only if the lease is still ours. Otherwise value() throws std::system_error.
+  redis.write(lease, {{"SET", "price:" + item, price}}).value();
   return true;
 }

@@ -4,10 +4,14 @@
 #include <chrono>
 #include <cstdlib>
 #include <exception>
-#include <iostream>
+#include <map>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <redlease/testing/manual_clock.hpp>
 #include <stdexcept>
+#include <string>
+#include <system_error>
+#include <vector>
 
 using namespace std::chrono_literals;
 
@@ -15,39 +19,49 @@ static void expect(bool condition, const char* expectation) {
   if (!condition) throw std::logic_error(expectation);
 }
 
+struct Shop {
+  redlease::CommandReply run(const std::vector<std::string>& words) {  // publish_price sends only SET.
+    data[words[1]] = words[2];
+    return "OK";
+  }
+
+  std::map<std::string, std::string> data;
+  redlease::ManualClock clock;
+  const redlease::Client redis{"memory:", {.clock = &clock, .store = [this](const auto& words) { return run(words); }}};
+};
+
 static void skips_a_busy_item() {
-  const redlease::Client redis{"memory:"};
-  const auto other_holder = redis.acquire("lock:price:tea");
-  expect(!publish_price(redis, "tea", [] { return "3.50"; }), "a busy item is skipped");
+  Shop shop;
+  const auto other_holder = shop.redis.acquire("lock:price:tea");
+  expect(!publish_price(shop.redis, "tea", [] { return "3.50"; }), "a busy item is skipped");
 }
 
 static void writes_nothing_after_a_long_pause() {
-  redlease::ManualClock clock;
-  const redlease::Client redis{"memory:", {.clock = &clock}};
+  Shop shop;
   const auto pause_beyond_the_ttl = [&] {
-    clock.advance(31s);
+    shop.clock.advance(31s);
     return "3.50";
   };
   try {
-    publish_price(redis, "tea", pause_beyond_the_ttl);
+    publish_price(shop.redis, "tea", pause_beyond_the_ttl);
     throw std::logic_error("a lost lease is reported");
-  } catch (const redlease::LeaseLost&) {
-    expect(!redlease::fenced_get(redis, "price:tea").value().has_value(), "no price is written");
+  } catch (const std::system_error& error) {
+    expect(error.code() == redlease::Errc::lost && shop.data.empty(), "no price is written");
   }
 }
 
 static void keeps_the_price_of_a_later_holder() {
-  const redlease::Client redis{"memory:"};
+  Shop shop;
   const auto let_another_holder_overtake = [&] {
-    expect(redis.break_lease("lock:price:tea").value(), "the lease is held during the work");
-    expect(publish_price(redis, "tea", [] { return "4.00"; }), "the later holder publishes its price");
+    expect(shop.redis.break_lease("lock:price:tea").value(), "the lease is held during the work");
+    expect(publish_price(shop.redis, "tea", [] { return "4.00"; }), "the later holder publishes its price");
     return "3.50";
   };
   try {
-    publish_price(redis, "tea", let_another_holder_overtake);
+    publish_price(shop.redis, "tea", let_another_holder_overtake);
     throw std::logic_error("a refused write is reported");
-  } catch (const std::runtime_error&) {
-    expect(redlease::fenced_get(redis, "price:tea").value() == "4.00", "the later price remains");
+  } catch (const std::system_error&) {
+    expect(shop.data["price:tea"] == "4.00", "the later price remains");
   }
 }
 
