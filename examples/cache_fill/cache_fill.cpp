@@ -2,11 +2,13 @@
 // the others wait for it. A writer that has changed the database invalidates the value.
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <format>
 #include <functional>
 #include <future>
 #include <iostream>
+#include <print>
 #include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
@@ -55,7 +57,8 @@ std::string get_or_fill(const redlease::Client& redis, const Keys& keys, const s
     std::string value = compute();
     // After a loss, our own caller can use the value, but it may be too old for the cache.
     const auto stored = redis.write(lease, {{"SET", keys.value, value, "EX", 300}});
-    if (!stored.has_value() && stored.error().code != redlease::Errc::lost) std::cerr << stored.error().detail << '\n';
+    if (!stored.has_value() && stored.error().code != redlease::Errc::lost)
+      std::println(stderr, "{}", stored.error().detail);
     return value;
   };
 
@@ -75,7 +78,8 @@ std::string get_or_fill(const redlease::Client& redis, const Keys& keys, const s
 
 // Your slow query goes here.
 std::string ask_for_forecast() {
-  std::cout << "What is the forecast?" << std::endl;
+  std::println("What is the forecast?");
+  std::fflush(stdout);
   std::string forecast;
   std::getline(std::cin, forecast);
   if (forecast.empty()) throw std::runtime_error("the input has no forecast");
@@ -98,8 +102,8 @@ int main(int argc, char** argv) try {
   const auto serve = [&] { return get_or_fill(redis, keys, ask_for_forecast); };
   std::vector<std::future<std::string>> requests(std::stoul(action));
   for (auto& request : requests) request = std::async(std::launch::async, serve);
-  for (auto& request : requests) std::cout << request.get() << '\n';
+  for (auto& request : requests) std::println("{}", request.get());
 } catch (const std::exception& error) {  // The query, a Redis command or an acquire has failed.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

@@ -2,10 +2,11 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <exception>
-#include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -31,7 +32,7 @@ redlease::OnceOptions options_from(int argc, char** argv) {
 int send_invoices(const redlease::LeaseGuard& lease, const redlease::RunRecord& run) {
   for (int number = 1; number <= 3; ++number) {
     lease.ensure_held();  // throws LeaseLost if the lease was lost
-    std::cout << "invoice " << number << " of " << run.period << '\n';
+    std::println("invoice {} of {}", number, run.period);
   }
   return EXIT_SUCCESS;
 }
@@ -48,9 +49,9 @@ int main(int argc, char** argv) {
     // Wait for longer than the job takes, so that the other machines learn its result.
     const auto result = redlease::run_once(redis, "cron:invoices", nightly, {.wait = 10s}, send_invoices);
     if (result.done()) return EXIT_SUCCESS;  // The job has succeeded, here or on another machine.
-    std::cerr << result.message << '\n';
+    std::println(stderr, "{}", result.message);
   } catch (const std::exception& error) {  // run_once passes on any exception that the job throws.
-    std::cerr << "The job has failed: " << error.what() << '\n';
+    std::println(stderr, "The job has failed: {}", error.what());
   }
   return EXIT_FAILURE;
 }

@@ -5,9 +5,10 @@
 #include <boost/beast/http.hpp>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
-#include <iostream>
+#include <print>
 #include <redlease/boost_asio.hpp>
 #include <stdexcept>
 #include <string>
@@ -35,10 +36,10 @@ asio::awaitable<void> sleep_for(redlease::Millis duration) {
 }
 
 asio::awaitable<void> ship(const Service& service, const std::string& order, const redlease::AsyncGuard& lease) {
-  std::cout << "shipping " << order << ", fence " << lease.fencing_token() << std::endl;
+  std::println("shipping {}, fence {}", order, lease.fencing_token());
   // Your work goes here. Pass the fence to whatever it writes to. If the lease is lost, co_await throws.
   co_await sleep_for(service.work_time);
-  std::cout << "shipped " << order << std::endl;
+  std::println("shipped {}", order);
 }
 
 asio::awaitable<http::status> handle(const Service& service, const Request& request) {
@@ -54,11 +55,11 @@ asio::awaitable<http::status> handle(const Service& service, const Request& requ
     co_await service.leases.async_run("order:" + order, {.ttl = 10s, .wait = 5s}, work, use_awaitable);
     co_return http::status::ok;
   } catch (const redlease::AcquireError& error) {  // The lease was not acquired, so the work did not run.
-    std::cerr << error.what() << '\n';
+    std::println(stderr, "{}", error.what());
     const bool busy = error.outcome() == redlease::AcquireOutcome::busy;
     co_return busy ? http::status::conflict : http::status::service_unavailable;
   } catch (const std::exception& error) {  // The lease was lost or the work has thrown, so it may be partly done.
-    std::cerr << error.what() << '\n';
+    std::println(stderr, "{}", error.what());
     co_return http::status::internal_server_error;
   }
 }
@@ -94,6 +95,7 @@ asio::awaitable<void> accept_all(const Service& service, tcp::acceptor& acceptor
 }  // namespace
 
 int main(int argc, char** argv) try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
@@ -106,10 +108,10 @@ int main(int argc, char** argv) try {
   asio::signal_set signals{io, SIGINT, SIGTERM};
   signals.async_wait([&](boost::system::error_code, int) { acceptor.close(); });
   asio::co_spawn(io, accept_all(service, acceptor), asio::detached);
-  std::cout << "listening on port " << acceptor.local_endpoint().port() << std::endl;
+  std::println("listening on port {}", acceptor.local_endpoint().port());
   io.run();  // returns after a signal, when the accepted requests have their responses
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {  // The URL or an argument is invalid, or the port is in use.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

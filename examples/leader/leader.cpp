@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
-#include <iostream>
 #include <mutex>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <stop_token>
@@ -20,7 +20,7 @@ std::timed_mutex leading;  // locked while lead() runs
 
 void lead(const redlease::LeaseGuard& lease) {
   const std::scoped_lock lock{leading};
-  std::cout << "leader, term " << lease.fencing_token() << std::endl;
+  std::println("leader, term {}", lease.fencing_token());
   // held() reads the clock, so it notices at once if the lease has expired while this process was paused. The stop
   // token also reports a shutdown, and warns `stop_before` ahead of the end of a lease that could not be renewed.
   while (lease.held() && !lease.stop_token().stop_requested()) {
@@ -28,7 +28,7 @@ void lead(const redlease::LeaseGuard& lease) {
     // One short step of your work goes here. Pass the fencing token to whatever it writes to.
     std::this_thread::sleep_for(100ms);
   }
-  std::cout << "hands over" << std::endl;
+  std::println("hands over");
 }
 
 // A loss frees the lease, but not a thread that hangs, so this replica would never stand again. Ending the process lets
@@ -55,6 +55,7 @@ std::stop_token stop_on_signal() {
 }  // namespace
 
 int main() try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   const std::stop_token shutdown = stop_on_signal();
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
@@ -63,6 +64,6 @@ int main() try {
       .ttl = 5s, .progress_timeout = 10s, .stop_before = 1s, .on_lost = end_process_if_hung};
   redlease::run_as_leader(redis, "leader:billing", options, shutdown, lead);
 } catch (const std::exception& error) {  // The URL is invalid, or the server has refused the password.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

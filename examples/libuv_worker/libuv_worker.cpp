@@ -5,12 +5,13 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <functional>
-#include <iostream>
 #include <mutex>
 #include <optional>
+#include <print>
 #include <redlease/async.hpp>
 #include <stdexcept>
 #include <stop_token>
@@ -42,7 +43,7 @@ class Mailbox {
   }
 
  private:
-  void drain() {
+  void drain() noexcept {
     std::unique_lock lock{mutex_};
     const auto functions = std::exchange(queue_, {});
     lock.unlock();  // The functions may call post(), which takes this lock.
@@ -56,9 +57,9 @@ class Mailbox {
 
 void poll_feed(const std::string& name, const redlease::LeaseGuard& lease) try {
   // One short step of your work goes here. Pass the fence to whatever it writes to.
-  std::cout << "polls " << name << ", fence " << lease.fencing_token() << std::endl;
+  std::println("polls {}, fence {}", name, lease.fencing_token());
 } catch (const std::exception& error) {  // No exception may reach libuv, which is written in C.
-  std::cerr << "cannot poll " << name << ": " << error.what() << '\n';
+  std::println(stderr, "cannot poll {}: {}", name, error.what());
 }
 
 // Acquires the feeds' leases, and polls the feeds that it holds. Only the loop's thread uses it, so it needs no lock.
@@ -77,7 +78,7 @@ class Worker {
       if (feed.lease && feed.lease->held()) {
         poll_feed(feed.name, *feed.lease);
       } else if (feed.lease) {
-        std::cout << "lost " << feed.name << std::endl;
+        std::println("lost {}", feed.name);
         feed.lease.reset();
       } else if (!feed.pending) {
         acquire(feed);
@@ -104,7 +105,7 @@ class Worker {
       feed.pending = false;
       // If the lease was granted just as the shutdown began, destroying the result releases it.
       if (shutdown_.stop_requested()) return;
-      if (result.outcome() != redlease::AcquireOutcome::acquired) std::cerr << result.error().detail << '\n';
+      if (result.outcome() != redlease::AcquireOutcome::acquired) std::println(stderr, "{}", result.error().detail);
       feed.lease = std::move(result).lease();
     };
     leases_.try_acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
@@ -116,7 +117,7 @@ class Worker {
     leases_.release(*std::exchange(feed.lease, std::nullopt), [&feed](redlease::ReleaseOutcome outcome) {
       feed.pending = false;
       const bool released = outcome == redlease::ReleaseOutcome::released;
-      std::cout << (released ? "released " : "could not release ") << feed.name << std::endl;
+      std::println("{}{}", released ? "released " : "could not release ", feed.name);
     });
     feed.pending = true;
   }
@@ -126,13 +127,15 @@ class Worker {
   std::vector<Feed> feeds_;
 };
 
-void on_timer(uv_timer_t* timer) { static_cast<Worker*>(timer->loop->data)->tick(); }
-void on_signal(uv_signal_t* signal, int) { static_cast<Worker*>(signal->loop->data)->shut_down(); }
+// No exception may reach libuv, not even one from std::println, which throws if it cannot write.
+void on_timer(uv_timer_t* timer) noexcept { static_cast<Worker*>(timer->loop->data)->tick(); }
+void on_signal(uv_signal_t* signal, int) noexcept { static_cast<Worker*>(signal->loop->data)->shut_down(); }
 void close_handle(uv_handle_t* handle, void*) { uv_close(handle, nullptr); }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   // Declare the Client first, so that it is destroyed last. Its destructor waits for releases that are still queued.
@@ -158,6 +161,6 @@ int main(int argc, char** argv) try {
   check(uv_loop_close(&loop));
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {  // The URL or the name of a feed is invalid.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

@@ -2,9 +2,10 @@
 // a file, and no addition may be lost. This one polls as they do, because waiters in redlease's queue would always be
 // served before them.
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <iostream>
+#include <print>
 #include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
@@ -46,6 +47,6 @@ int main(int argc, char** argv) try {
   }
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {  // The file could not be used, an acquire has failed, or the lease was lost.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

@@ -1,10 +1,11 @@
 // A job that ends before Prometheus could scrape it. It leaves its metrics in a file, from which the node exporter's
 // textfile collector takes them.
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 
@@ -18,7 +19,7 @@ void work(const std::shared_ptr<redlease::Metrics>& metrics) {
   redlease::Client redis{url, {.observer = metrics}};
   const auto lease = redis.acquire("report:monthly", {.ttl = 30s, .wait = 5s});
   lease.ensure_held();
-  std::cout << "report written, fence " << lease.fencing_token() << '\n';
+  std::println("report written, fence {}", lease.fencing_token());
 }  // Destroying the Client delivers its last events, so the metrics are complete after this.
 
 // The collector must never see half a file, so the new one replaces the old one in one step.
@@ -40,12 +41,12 @@ int main(int argc, char** argv) try {
   try {
     work(metrics);
   } catch (const std::system_error& error) {  // Save the metrics after a failed acquire or a lost lease too.
-    std::cerr << error.what() << '\n';
+    std::println(stderr, "{}", error.what());
     status = EXIT_FAILURE;
   }
   save(*metrics, argc > 1 ? argv[1] : "redlease.prom");
   return status;
 } catch (const std::exception& error) {
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

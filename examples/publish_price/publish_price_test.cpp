@@ -2,6 +2,7 @@
 #include "publish_price.hpp"
 
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <map>
@@ -69,9 +70,9 @@ int main() try {
   skips_a_busy_item();
   writes_nothing_after_a_long_pause();
   keeps_the_price_of_a_later_holder();
-  std::cout << "All tests have passed.\n";
+  std::println("All tests have passed.");
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {
-  std::cerr << "Failed: " << error.what() << '\n';
+  std::println(stderr, "Failed: {}", error.what());
   return EXIT_FAILURE;
 }

@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <format>
-#include <iostream>
 #include <mutex>
+#include <print>
 #include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
@@ -44,17 +44,17 @@ void do_next_job(const redlease::Client& redis, const std::string& customer, con
   };
   if (read({{"HGET", attempts, job}})[0].integer_or(0) >= 3) {
     move_to("dead-letters:" + customer, job);
-    std::cout << "gives up " << customer << ' ' << job << std::endl;
+    std::println("gives up {} {}", customer, job);
     return;
   }
   // The attempt is counted first, since the job may hang or crash the process.
   write({{"HINCRBY", attempts, job, 1}});
-  std::cout << "begins " << customer << ' ' << job << std::endl;
+  std::println("begins {} {}", customer, job);
   try {
     move_to("results:" + customer, work(job));
-    std::cout << "finished " << customer << ' ' << job << std::endl;
+    std::println("finished {} {}", customer, job);
   } catch (const std::exception& error) {
-    std::cout << "failed " << customer << ' ' << job << ": " << error.what() << std::endl;
+    std::println("failed {} {}: {}", customer, job, error.what());
     std::this_thread::sleep_for(1s);  // While this consumer keeps the lease, no other repeats the job.
   }
 }
@@ -87,6 +87,7 @@ void consume(const redlease::Client& redis) {
 }  // namespace
 
 int main() try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   std::signal(SIGTERM, [](int) { stopping = 1; });
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
@@ -95,11 +96,11 @@ int main() try {
     try {
       consume(redis);
     } catch (const std::exception& error) {  // A read, a write or an acquire has failed.
-      std::cerr << error.what() << '\n';
+      std::println(stderr, "{}", error.what());
       std::this_thread::sleep_for(1s);
     }
   }
 } catch (const std::exception& error) {  // The URL is invalid.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

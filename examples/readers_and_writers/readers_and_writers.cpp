@@ -1,9 +1,11 @@
 // Reads a catalog item for each line of its input, under a lease that it shares with other readers. With the argument
 // "write", it changes the items instead, under an exclusive lease.
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -15,7 +17,7 @@ namespace {
 void for_each_item(const char* action, const auto& lease) {
   for (std::string item; std::getline(std::cin, item);) {
     lease.ensure_held();
-    std::cout << action << ' ' << item << " with fence " << lease.fencing_token() << std::endl;
+    std::println("{} {} with fence {}", action, item, lease.fencing_token());
   }
   lease.ensure_held();  // If the lease was lost during the last item, a writer may have changed that item.
 }
@@ -23,6 +25,7 @@ void for_each_item(const char* action, const auto& lease) {
 }  // namespace
 
 int main(int argc, char** argv) try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   redlease::Client redis{url};
@@ -34,6 +37,6 @@ int main(int argc, char** argv) try {
     for_each_item("reads", reader);
   }
 } catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

@@ -1,5 +1,6 @@
 #include <chrono>
-#include <iostream>
+#include <cstdio>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 
@@ -12,9 +13,9 @@ int main(int argc, char** argv) try {
   const auto lease = redis.acquire("lock:report:monthly", {.ttl = 30s, .wait = 5s});
   for (int page = 1; page <= 3; ++page) {
     lease.ensure_held();  // throws if the lease was lost
-    std::cout << "page " << page << " with fence " << lease.fencing_token() << '\n';
+    std::println("page {} with fence {}", page, lease.fencing_token());
   }
 } catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return 1;
 }

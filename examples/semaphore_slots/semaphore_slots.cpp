@@ -1,8 +1,10 @@
 // Takes one of two GPUs, and renders a frame for each line of its input.
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -10,6 +12,7 @@
 using namespace std::chrono_literals;
 
 int main() try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) throw std::invalid_argument("REDLEASE_URL is not set");
   redlease::Client redis{url};
@@ -17,9 +20,9 @@ int main() try {
   const redlease::SemaphoreGuard::Slot gpu = permit.slot().value();
   for (std::string frame; std::getline(std::cin, frame);) {
     permit.ensure_held();
-    std::cout << frame << " on GPU " << gpu.index << " with fence " << gpu.fence << std::endl;
+    std::println("{} on GPU {} with fence {}", frame, gpu.index, gpu.fence);
   }
 } catch (const std::exception& error) {  // The server is unreachable, or the lease stayed busy or was lost.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

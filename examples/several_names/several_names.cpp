@@ -4,12 +4,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <limits>
 #include <memory>
 #include <optional>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <sstream>
 #include <stdexcept>
@@ -101,6 +103,7 @@ std::string transfer(const redlease::Client& redis, PGconn* db, const std::strin
 }  // namespace
 
 int main(int argc, char** argv) try {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Write each line at once, even to a pipe or a file.
   if (argc != 3) throw std::invalid_argument("usage: several_names FROM TO");
   // libpq takes the database's address and login from PGHOST, PGDATABASE, PGUSER and so on.
   const std::unique_ptr<PGconn, decltype(&PQfinish)> db{PQconnectdb(""), PQfinish};
@@ -118,12 +121,12 @@ int main(int argc, char** argv) try {
       throw std::invalid_argument("expected an id and a whole number of cents, but got: " + line);
     }
     const std::string outcome = transfer(redis, db.get(), id, argv[1], argv[2], amount);
-    std::cout << id << ' ' << outcome << std::endl;
+    std::println("{} {}", id, outcome);
   }
 } catch (const std::invalid_argument& error) {  // Repeating the request will not help.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return 2;
 } catch (const std::exception& error) {  // A server has failed, an account stayed busy, or our fence was stale.
-  std::cerr << error.what() << "\nRepeat the transfers that got no answer, with the same ids.\n";
+  std::println(stderr, "{}\nRepeat the transfers that got no answer, with the same ids.", error.what());
   return EXIT_FAILURE;
 }

@@ -3,10 +3,12 @@
 #include <libpq-fe.h>
 
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -33,7 +35,8 @@ bool correct_stock(PGconn* db, redlease::FencingToken token) {
   // Store our fence while we read the count. After that, no earlier holder can change what we have read.
   const auto books = run(db, "UPDATE stock SET fence = $1 WHERE item = 42 AND fence <= $1 RETURNING count", {fence});
   if (!books) return false;
-  std::cout << *books << " in the books. How many are on the shelf?" << std::endl;
+  std::println("{} in the books. How many are on the shelf?", *books);
+  std::fflush(stdout);
   unsigned shelf = 0;
   if (!(std::cin >> shelf)) throw std::runtime_error("that is not a number");
   return run(db, "UPDATE stock SET count = $2 WHERE item = 42 AND fence = $1 RETURNING count",
@@ -53,9 +56,9 @@ int main() try {
   redlease::Client redis{url};
   const auto lease = redis.acquire("lock:stock:42", {.ttl = 5s, .wait = 20s, .max_hold = 10min});
   const bool corrected = correct_stock(db.get(), lease.fencing_token());
-  std::cout << (corrected ? "corrected" : "refused: somebody else has counted since") << '\n';
+  std::println("{}", corrected ? "corrected" : "refused: somebody else has counted since");
   return corrected ? EXIT_SUCCESS : EXIT_FAILURE;
 } catch (const std::exception& error) {  // The database, the input or the acquire has failed.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

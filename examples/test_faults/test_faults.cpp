@@ -3,7 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <redlease/testing/fault_proxy.hpp>
 #include <redlease/testing/redis_server.hpp>
@@ -60,7 +60,7 @@ int main() {
     server.resume();
   });
 
-  std::cout << "when its network fails, the job " << (if_cut ? "stops in time\n" : "GOES ON\n")
-            << "when the server hangs, the job " << (if_hung ? "stops in time\n" : "GOES ON\n");
+  std::println("when its network fails, the job {}", if_cut ? "stops in time" : "GOES ON");
+  std::println("when the server hangs, the job {}", if_hung ? "stops in time" : "GOES ON");
   return if_cut && if_hung ? 0 : 1;
 }

@@ -2,11 +2,12 @@
 // that gets its lease first. All threads use one Client.
 #include <atomic>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <future>
-#include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -56,9 +57,9 @@ int main(int argc, char** argv) try {
     pool.push_back(std::async(std::launch::async, [&] { work(redis, folder, next, made); }));
   }
   for (std::future<void>& thread : pool) thread.get();  // throws what the thread has thrown
-  std::cout << "rendered " << made << " of " << pictures << '\n';
+  std::println("rendered {} of {}", made, pictures);
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {  // A file could not be written, or an acquire has failed.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

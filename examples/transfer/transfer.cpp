@@ -2,8 +2,10 @@
 // paused between its read and its write.
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -22,7 +24,8 @@ int main(int argc, char** argv) try {
   const redlease::Replies old = redis.read(both, {{"HGET", from, "balance"}, {"HGET", to, "balance"}}).value();
   const std::int64_t from_balance = old[0].integer_or(0), to_balance = old[1].integer_or(0);
 
-  std::cout << from << " has " << from_balance << ". How much goes to " << to << '?' << std::endl;
+  std::println("{} has {}. How much goes to {}?", from, from_balance, to);
+  std::fflush(stdout);
   std::int64_t amount = 0;
   std::cin >> amount;  // Your decision goes here.
   if (amount < 1 || amount > from_balance) throw std::invalid_argument("the amount must be from 1 up to the balance");
@@ -30,18 +33,18 @@ int main(int argc, char** argv) try {
   const redlease::Result<redlease::Replies> written = redis.write(
       both, {{"HSET", from, "balance", from_balance - amount}, {"HSET", to, "balance", to_balance + amount}});
   if (written.has_value()) {
-    std::cout << "transferred " << amount << '\n';
+    std::println("transferred {}", amount);
     return EXIT_SUCCESS;
   }
   using enum redlease::Errc;
   const redlease::Error& error = written.error();
   if (error.code == unknown_outcome || error.code == unconfirmed || error.code == command_failed) {
-    std::cerr << "check the balances before you try again: " << error.detail << '\n';
+    std::println(stderr, "check the balances before you try again: {}", error.detail);
   } else {
-    std::cerr << (error.code == lost ? "a lease was lost, so " : "") << "nothing has moved: " << error.detail << '\n';
+    std::println(stderr, "{}nothing has moved: {}", error.code == lost ? "a lease was lost, so " : "", error.detail);
   }
   return EXIT_FAILURE;
 } catch (const std::exception& error) {  // The input is wrong, or the acquire or the read has failed.
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return EXIT_FAILURE;
 }

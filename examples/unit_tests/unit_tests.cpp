@@ -2,8 +2,8 @@
 #include <chrono>
 #include <cstdlib>
 #include <functional>
-#include <iostream>
 #include <map>
+#include <print>
 #include <redlease/redlease.hpp>
 #include <redlease/testing/manual_clock.hpp>
 #include <string>
@@ -29,7 +29,7 @@ static redlease::Result<redlease::Replies> withdraw(const redlease::Client& redi
 }
 
 static void check(bool holds, const char* what) {
-  std::cout << (holds ? "ok      " : "FAILED  ") << what << '\n';
+  std::println("{}{}", holds ? "ok      " : "FAILED  ", what);
   if (!holds) std::exit(EXIT_FAILURE);
 }
 

@@ -2,8 +2,9 @@
 #include "bank.hpp"
 
 #include <charconv>
+#include <cstdio>
 #include <exception>
-#include <iostream>
+#include <print>
 #include <string_view>
 
 int main(int argc, char** argv) try {
@@ -14,8 +15,8 @@ int main(int argc, char** argv) try {
   if (error != std::errc{} || *end != '\0') throw std::invalid_argument("the amount must be a whole number below 2^63");
   const redlease::Client redis{argv[1]};
   const bool moved = transfer(redis, argv[2], argv[3], argv[4], amount);
-  std::cout << (moved ? "transferred\n" : "not enough money\n");
+  std::println("{}", moved ? "transferred" : "not enough money");
 } catch (const std::exception& error) {
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return 1;
 }
