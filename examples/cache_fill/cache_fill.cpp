@@ -57,8 +57,7 @@ std::string get_or_fill(const redlease::Client& redis, const Keys& keys, const s
     std::string value = compute();
     // After a loss, our own caller can use the value, but it may be too old for the cache.
     const auto stored = redis.write(lease, {{"SET", keys.value, value, "EX", 300}});
-    if (!stored.has_value() && stored.error().code != redlease::Errc::lost)
-      std::println(stderr, "{}", stored.error().detail);
+    if (!stored.has_value() && stored.error().code != redlease::Errc::lost) std::println(stderr, "{}", stored.error());
     return value;
   };
 

@@ -28,11 +28,11 @@ AcquireOutcome report(redlease::AcquireResult result) {
         return AcquireOutcome::busy;
       },
       [](redlease::Unknown unknown) {
-        std::println("unknown: {}", unknown.error.detail);
+        std::println("unknown: {}", unknown.error);
         return AcquireOutcome::unknown;
       },
       [](redlease::Unavailable unavailable) {
-        std::println("unavailable: {}", unavailable.error.detail);
+        std::println("unavailable: {}", unavailable.error);
         return AcquireOutcome::unavailable;
       });
 }

@@ -105,7 +105,7 @@ class Worker {
       feed.pending = false;
       // If the lease was granted just as the shutdown began, destroying the result releases it.
       if (shutdown_.stop_requested()) return;
-      if (result.outcome() != redlease::AcquireOutcome::acquired) std::println(stderr, "{}", result.error().detail);
+      if (result.outcome() != redlease::AcquireOutcome::acquired) std::println(stderr, "{}", result.error());
       feed.lease = std::move(result).lease();
     };
     leases_.try_acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
@@ -117,7 +117,7 @@ class Worker {
     leases_.release(*std::exchange(feed.lease, std::nullopt), [&feed](redlease::ReleaseOutcome outcome) {
       feed.pending = false;
       const bool released = outcome == redlease::ReleaseOutcome::released;
-      std::println("{}{}", released ? "released " : "could not release ", feed.name);
+      std::println("{} {}", released ? "released" : "could not release", feed.name);
     });
     feed.pending = true;
   }

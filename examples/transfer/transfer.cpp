@@ -39,9 +39,9 @@ int main(int argc, char** argv) try {
   using enum redlease::Errc;
   const redlease::Error& error = written.error();
   if (error.code == unknown_outcome || error.code == unconfirmed || error.code == command_failed) {
-    std::println(stderr, "check the balances before you try again: {}", error.detail);
+    std::println(stderr, "check the balances before you try again: {}", error);
   } else {
-    std::println(stderr, "{}nothing has moved: {}", error.code == lost ? "a lease was lost, so " : "", error.detail);
+    std::println(stderr, "{}nothing has moved: {}", error.code == lost ? "a lease was lost, so " : "", error);
   }
   return EXIT_FAILURE;
 } catch (const std::exception& error) {  // The input is wrong, or the acquire or the read has failed.

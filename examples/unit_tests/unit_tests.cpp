@@ -29,7 +29,7 @@ static redlease::Result<redlease::Replies> withdraw(const redlease::Client& redi
 }
 
 static void check(bool holds, const char* what) {
-  std::println("{}{}", holds ? "ok      " : "FAILED  ", what);
+  std::println("{:8}{}", holds ? "ok" : "FAILED", what);
   if (!holds) std::exit(EXIT_FAILURE);
 }
 

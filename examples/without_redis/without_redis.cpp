@@ -31,7 +31,7 @@ class Cache {
 
  private:
   void go_without(const redlease::Error& why) {
-    std::println(stderr, "{}", why.detail);
+    std::println(stderr, "{}", why);
     ask_redis_from_ = redlease::deadline_in(2s);  // until then, no request asks Redis
     ask_source("without a lease");
   }
