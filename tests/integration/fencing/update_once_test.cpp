@@ -12,7 +12,7 @@ namespace {
 
 using namespace testing_support;
 
-// This is the function of that page, word for word.
+// The value is a count, followed by the ids of the operations that it includes, as in "2,order:17,order:18,".
 void add_one(const redlease::Client& redis, const redlease::Client& store, const std::string& id) {
   const auto lease = redis.acquire("lock:orders", {.wait = 1min});
   const std::string old = redlease::fenced_get(store, "orders", lease.fencing_token()).value().value_or("0,");
