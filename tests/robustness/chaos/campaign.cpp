@@ -1,6 +1,7 @@
 #include "campaign.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -21,6 +22,8 @@
 
 namespace redlease::inline v0 {
 namespace {
+
+constexpr Millis lock_delay{5'000};
 
 // After a fault, each lease must be granted again within this time. Sentinels may need half of it.
 constexpr Millis back_within{60'000};
@@ -154,7 +157,13 @@ class Round {
         return key.find("lease:") != key.npos || key.starts_with(counter_prefix);
       };
       const auto free = [&] { return std::ranges::all_of(client.keys(), may_stay); };
-      if (!eventually(free, arenas_[0]->config.ttl + Millis(1'000))) broken("a lease was left behind");
+      // A waiter that has noticed a loss of data keeps the name busy for the lock delay.
+      const Millis longest_left = std::max(arenas_[0]->config.ttl, lossy_ ? lock_delay : Millis(0));
+      if (!eventually(free, longest_left + Millis(1'000))) {
+        std::vector<std::string> left = client.keys();
+        std::erase_if(left, may_stay);
+        broken(fmt::format("a lease was left behind: {}", fmt::join(left, ", ")));
+      }
     }
     if (lossy_ && total().overlaps == 0) {
       broken("no overlap was seen though leases were lost: the campaign is blind");
