@@ -1,6 +1,7 @@
 #pragma once
 // The result of try_acquire: a guard or lease, or one of three reasons why there is none.
 #include <concepts>
+#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -142,6 +143,13 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
     auto* const holder = std::get_if<Holder>(&value_);
     if (holder == nullptr) return std::nullopt;
     return std::move(*holder);
+  }
+
+  /// Moves the lease or guard, or else error(), into a std::expected. Keep that in a variable, because the lease is
+  /// released when it is destroyed.
+  operator std::expected<Holder, Error>() && noexcept {
+    if (auto* const holder = std::get_if<Holder>(&value_)) return std::move(*holder);
+    return std::unexpected(std::move(std::get_if<detail::AcquireFailure>(&value_)->reason.error));
   }
 
   /// Calls the handler for this outcome, and returns what it returns. The handler gets the holder, a Busy, an Unknown

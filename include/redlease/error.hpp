@@ -1,12 +1,14 @@
 #pragma once
 // How the library reports failures: error codes, Error and Result, and the exceptions AcquireError and LeaseLost.
 #include <concepts>
+#include <expected>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <system_error>  // and std::runtime_error, its base
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "redlease/export.hpp"
 #include "redlease/types.hpp"
@@ -101,51 +103,105 @@ REDLEASE_EXPORT const Error& no_error() noexcept;
 [[noreturn]] REDLEASE_EXPORT void throw_system_error(const Error&);
 [[noreturn]] REDLEASE_EXPORT void throw_acquire_error(AcquireOutcome, const Error&);
 [[noreturn]] REDLEASE_EXPORT void throw_invalid_argument(const char* what);
+[[noreturn]] REDLEASE_EXPORT void throw_bad_variant_access();
 }  // namespace detail
 
-/// A T or an Error. It has no operator bool, because `if (result)` would be misread for a Result<bool>.
+/// The value of a Result that says only whether something worked.
+struct Unit {};
+
+/// A T or an Error. It converts from and to a `std::expected<T, Error>`, and chains calls in the same way:
+///
+///     std::expected<bool, redlease::Error> is_held(const redlease::Client& client) {
+///       return client.inspect("lock:invoices").transform([](const redlease::LeaseInfo& info) { return info.held; });
+///     }
+///
+/// Unlike std::expected, it has no operator bool, because `if (result)` would be misread for a Result<bool>.
 template <class T>
 class [[nodiscard]] Result {
  public:
   /// Makes a result that holds a value.
   template <class U>
     requires std::same_as<std::remove_cvref_t<U>, T>
-  Result(U&& value) : v_(std::in_place_index<0>, std::forward<U>(value)) {}
+  Result(U&& value) : expected_(std::in_place, std::forward<U>(value)) {}
   /// Makes a result that holds an error.
-  Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
+  Result(Error error) : expected_(std::unexpect, std::move(error)) {}
+  /// Makes a result from a `std::expected<T, Error>` or a `std::unexpected<Error>`.
+  template <class U>
+    requires std::same_as<std::remove_cvref_t<U>, std::expected<T, Error>> ||
+             std::same_as<std::remove_cvref_t<U>, std::unexpected<Error>>
+  Result(U&& expected) : expected_(std::forward<U>(expected)) {}
+
+  /// Copies the value or the error.
+  operator std::expected<T, Error>() const& { return expected_; }
+  /// Moves the value or the error out.
+  operator std::expected<T, Error>() && { return std::move(expected_); }
 
   /// Whether there is a value. If not, there is an error.
-  [[nodiscard]] bool has_value() const noexcept { return v_.index() == 0; }
+  [[nodiscard]] bool has_value() const noexcept { return expected_.has_value(); }
 
   /// The value. Throws std::system_error with the error's code and detail if there is none.
   T& value() & {
     check();
-    return std::get<0>(v_);
+    return *expected_;
   }
   /// The value of a const result. Throws std::system_error if there is an error instead.
   const T& value() const& {
     check();
-    return std::get<0>(v_);
+    return *expected_;
   }
   /// Moves the value out, or throws std::system_error if there is none. It returns no reference, so `for (auto& w :
   /// client.inspect(key).value().waiting)` is safe.
   T value() && {
     check();
-    return std::get<0>(std::move(v_));
+    return *std::move(expected_);
+  }
+  /// The value, or `fallback` if there is an error instead.
+  template <class U = T>
+  [[nodiscard]] T value_or(this auto&& self, U&& fallback) {
+    return std::forward_like<decltype(self)>(self.expected_).value_or(std::forward<U>(fallback));
   }
 
   /// The error. Throws std::bad_variant_access if there is a value instead.
-  const Error& error() const { return std::get<1>(v_); }
+  const Error& error() const {
+    if (has_value()) detail::throw_bad_variant_access();
+    return expected_.error();
+  }
+
+  /// Returns `next(value)`, which must be a Result or a std::expected with an Error. If there is no value, it returns
+  /// the error in that type, and does not call `next`.
+  template <class Next>
+  [[nodiscard]] auto and_then(this auto&& self, Next&& next) {
+    auto&& expected = std::forward_like<decltype(self)>(self.expected_);
+    using Expected = decltype(expected);
+    using Returned = std::remove_cvref_t<std::invoke_result_t<Next, decltype(*std::declval<Expected>())>>;
+    if (!expected.has_value()) return Returned(std::unexpected(std::forward<Expected>(expected).error()));
+    return Returned(std::invoke(std::forward<Next>(next), *std::forward<Expected>(expected)));
+  }
+  /// Returns a Result with `convert(value)`, or with a Unit if `convert` returns nothing. If there is no value, it
+  /// returns the error, and does not call `convert`.
+  template <class Convert>
+  [[nodiscard]] auto transform(this auto&& self, Convert&& convert) {
+    auto converted = std::forward_like<decltype(self)>(self.expected_).transform(std::forward<Convert>(convert));
+    using Value = decltype(converted)::value_type;
+    if constexpr (std::is_void_v<Value>) {
+      return Result<Unit>(std::move(converted).transform([] { return Unit{}; }));
+    } else {
+      return Result<Value>(std::move(converted));
+    }
+  }
+  /// Returns this result if it has a value, else `recover(error)`, which must convert to a Result<T>.
+  template <class Recover>
+  Result or_else(this auto&& self, Recover&& recover) {
+    if (self.has_value()) return std::forward<decltype(self)>(self);
+    return std::invoke(std::forward<Recover>(recover), std::forward_like<decltype(self)>(self.expected_).error());
+  }
 
  private:
   void check() const {
-    if (const Error* e = std::get_if<1>(&v_)) detail::throw_system_error(*e);
+    if (!has_value()) detail::throw_system_error(expected_.error());
   }
-  std::variant<T, Error> v_;
+  std::expected<T, Error> expected_;
 };
-
-/// The value of a Result that says only whether something worked.
-struct Unit {};
 
 /// A guard did not get its lease. `outcome()` is `busy`, `unknown` or `unavailable`. `code()` is Errc::busy,
 /// Errc::unknown_outcome, or the reason why nothing was executed.
@@ -153,14 +209,21 @@ class REDLEASE_EXPORT AcquireError : public std::system_error {
  public:
   /// Makes the exception for a failed acquire. Your tests may throw one, to check the code that catches it.
   AcquireError(AcquireOutcome, Error);
+  /// Copies the exception, without throwing. A move copies too, so that its source keeps the error.
+  AcquireError(const AcquireError&) = default;
+  /// Assigns a copy, without throwing.
+  AcquireError& operator=(const AcquireError&) = default;
+
   /// How the acquire has ended: `busy`, `unknown` or `unavailable`.
   AcquireOutcome outcome() const noexcept { return outcome_; }
+  /// Why the lease was not acquired. Its Error::is_final() says whether trying again is useless.
+  const Error& error() const noexcept { return *error_; }
   /// Says for people why the lease was not acquired. The text is Error::detail.
   const char* what() const noexcept override;
 
  private:
   AcquireOutcome outcome_;
-  std::runtime_error detail_;  // holds the message; unlike a std::string, it is copied without throwing
+  std::shared_ptr<const Error> error_;  // shared, because copying an exception must not throw
 };
 
 /// The lease is no longer held, so stop the work. `code()` is Errc::lost.
@@ -172,7 +235,7 @@ class REDLEASE_EXPORT LeaseLost : public std::system_error {
   const char* what() const noexcept override;
 
  private:
-  std::runtime_error detail_;
+  std::runtime_error detail_;  // holds the message; unlike a std::string, it is copied without throwing
 };
 
 }  // namespace redlease::inline v0

@@ -1,6 +1,7 @@
 // Tests that the shortest and most natural way to write a call is also the safe one. For example, acquire() returns a
 // guard that is renewed, and a guard's stop token is stopped when the lease is released.
 #include <atomic>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -32,6 +33,21 @@ TEST_P(ShortestCall, TryAcquireGivesAGuardThatIsRenewed) {
   sleep_for(5s);
   EXPECT_TRUE(lease->held());
   EXPECT_TRUE(info("job").held);
+}
+
+TEST_P(ShortestCall, ExpectedKeepsTheGuardOfATryAcquire) {
+  const auto acquire = [](const Client& at) -> std::expected<LeaseGuard, Error> {
+    return at.try_acquire("job", {.ttl = 1s});
+  };
+  {
+    const auto lease = acquire(client);
+    sleep_for(5s);
+    EXPECT_TRUE(lease.value().held());
+    const auto refused = acquire(other);
+    ASSERT_FALSE(refused.has_value());
+    EXPECT_EQ(refused.error().code, Errc::busy);
+  }
+  EXPECT_FALSE(info("job").held);
 }
 
 TEST_P(ShortestCall, TryAcquireWaitsAndCanBeStopped) {

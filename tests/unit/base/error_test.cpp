@@ -4,11 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <expected>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <utility>
+#include <variant>
 
 namespace redlease {
 namespace {
@@ -93,6 +96,94 @@ TEST(Result, ValueOfTemporaryResultDoesNotDangle) {
     return Result<Items>(std::move(items));
   };
   for ([[maybe_unused]] const int item : make().value().all) EXPECT_FALSE(alive.expired());
+}
+
+const Error denied{Errc::denied, "no"};
+
+static_assert(!std::is_constructible_v<bool, Result<bool>>);
+static_assert(!std::is_constructible_v<Result<bool>, std::expected<int, Error>>);
+
+TEST(Result, ConvertsFromAndToExpected) {
+  using Expected = std::expected<bool, Error>;
+  for (const bool value : {false, true}) {
+    const Result<bool> result = Expected(value);
+    EXPECT_EQ(result.value(), value);
+    EXPECT_EQ(Expected(result).value(), value);
+  }
+
+  // The error must not turn into the value, however the conversion is written.
+  const Result<bool> failed = std::unexpected(denied);
+  const Expected copied = failed;
+  Expected assigned;
+  assigned = failed;
+  for (const Expected& each : {copied, assigned, Expected(failed), Expected{Result<bool>(denied)}}) {
+    ASSERT_FALSE(each.has_value());
+    EXPECT_EQ(Result<bool>(each).error().detail, "no");
+  }
+}
+
+TEST(Result, ValueOrGivesTheFallbackOnlyForAnError) {
+  EXPECT_FALSE(Result<bool>(false).value_or(true));
+  EXPECT_EQ(Result<std::string>(denied).value_or("none"), "none");
+  EXPECT_EQ(Result<std::string>(denied).value_or({}), "");
+}
+
+TEST(Result, ChainStopsAtTheFirstError) {
+  int calls = 0;
+  const auto halve = [&calls](int number) -> Result<int> {
+    ++calls;
+    if (number % 2 != 0) return denied;
+    return number / 2;
+  };
+  const auto text = [](int number) { return std::to_string(number); };
+  EXPECT_EQ(halve(12).and_then(halve).transform(text).value(), "3");
+  EXPECT_EQ(halve(3).and_then(halve).transform(text).error().code, Errc::denied);
+  EXPECT_EQ(calls, 3);
+
+  const Result<Unit> done = halve(2).transform([&calls](int) { calls = 0; });
+  EXPECT_TRUE(done.has_value());
+  EXPECT_EQ(calls, 0);
+}
+
+TEST(Result, ChainsWithExpectedInBothDirections) {
+  const auto expected = [](int number) { return std::expected<int, Error>(number + 1); };
+  EXPECT_EQ(Result<int>(1).and_then(expected).value(), 2);
+  EXPECT_EQ(Result<int>(denied).and_then(expected).error().code, Errc::denied);
+  const auto result = [](int number) { return Result<int>(number + 1); };
+  EXPECT_EQ(Result<int>(expected(1)).and_then(result).value(), 3);
+}
+
+TEST(Result, OrElseRecoversOnlyFromAnError) {
+  const auto recover = [](const Error& error) { return error.detail; };
+  EXPECT_EQ(Result<std::string>(denied).or_else(recover).value(), "no");
+  EXPECT_EQ(Result<std::string>(std::string("yes")).or_else(recover).value(), "yes");
+}
+
+TEST(Result, MovesOnlyOutOfATemporary) {
+  using Pointer = std::unique_ptr<int>;
+  const std::expected<Pointer, Error> moved =
+      Result<Pointer>(std::make_unique<int>(7))
+          .transform([](Pointer same) { return same; })
+          .and_then([](Pointer same) { return Result<Pointer>(std::move(same)); })
+          .or_else([](const Error&) { return Pointer(); });
+  EXPECT_EQ(*moved.value(), 7);
+
+  const std::string text(100, 'x');
+  Result<std::string> kept = text;
+  EXPECT_EQ(kept.value_or(""), text);
+  EXPECT_EQ(kept.transform([](std::string copy) { return copy; }).value(), text);
+  EXPECT_EQ(kept.and_then([](std::string copy) { return Result<std::string>(std::move(copy)); }).value(), text);
+  EXPECT_EQ(kept.or_else([](const Error& error) { return error; }).value(), text);
+  EXPECT_EQ(kept.value(), text);
+}
+
+static_assert(std::is_nothrow_copy_constructible_v<AcquireError>);
+
+TEST(AcquireError, GivesItsError) {
+  EXPECT_TRUE(AcquireError(AcquireOutcome::unavailable, denied).error().is_final());
+  const AcquireError busy(AcquireOutcome::busy, {Errc::busy, "held"});
+  EXPECT_FALSE(busy.error().is_final());
+  EXPECT_EQ(busy.error().detail, "held");
 }
 
 TEST(AcquireError, AcquireErrorKeepsOutcomeCodeAndDetail) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <variant>
 
 #include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/base/immortal.hpp"
@@ -113,6 +114,8 @@ void detail::throw_acquire_error(AcquireOutcome outcome, const Error& error) { t
 
 void detail::throw_invalid_argument(const char* what) { throw std::invalid_argument(what); }
 
+void detail::throw_bad_variant_access() { throw std::bad_variant_access(); }
+
 std::string_view to_string(Errc code) noexcept {
   const ErrorRow* const row = row_of(static_cast<int>(code));
   return row != nullptr ? row->name : "?";
@@ -121,14 +124,14 @@ std::string_view to_string(Errc code) noexcept {
 std::error_code make_error_code(Errc code) noexcept { return {static_cast<int>(code), category()}; }
 
 AcquireError::AcquireError(AcquireOutcome outcome, Error error)
-    : std::system_error(error.code), outcome_(outcome), detail_(error.detail) {}
+    : std::system_error(error.code), outcome_(outcome), error_(std::make_shared<const Error>(std::move(error))) {}
 
 LeaseLost::LeaseLost(Error error) : std::system_error(error.code), detail_(error.detail) {}
 
 // These two functions must not be inline. If all virtual functions of a class are inline, each module gets its own copy
 // of the class's type information. libc++ compares those copies by their addresses, so a plugin that is loaded with
 // RTLD_LOCAL would not catch the exceptions that the shared library throws.
-const char* AcquireError::what() const noexcept { return detail_.what(); }
+const char* AcquireError::what() const noexcept { return error_->detail.c_str(); }
 
 const char* LeaseLost::what() const noexcept { return detail_.what(); }
 
