@@ -3,6 +3,7 @@
 #include "redlease/detail/base/endpoint.ipp"
 #include "redlease/detail/base/error.ipp"
 #include "redlease/detail/base/event_queue.ipp"
+#include "redlease/detail/base/format.ipp"
 #include "redlease/detail/base/logger.ipp"
 #include "redlease/detail/base/metrics.ipp"
 #include "redlease/detail/base/metrics_text.ipp"

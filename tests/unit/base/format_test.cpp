@@ -1,29 +1,28 @@
-// Tests that enums and fencing tokens are printed in the same way by streams, fmt and std::format.
-#include "redlease/format.hpp"
-
+// Tests that the library's types are printed in the same way by streams, fmt and std::format.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <format>
 #include <iomanip>
 #include <sstream>
 #include <string>
 
-#include "redlease/endpoint.hpp"
-#include "redlease/observer.hpp"
-#include "redlease/once.hpp"
+#include "redlease/redlease.hpp"
 
 namespace redlease {
 namespace {
 
+using namespace std::chrono_literals;
+
 template <class Value>
-void expect_printed_as(Value value, const std::string& text) {
-  const std::string padded = std::string(24 - text.size(), ' ') + text;
+void expect_printed_as(const Value& value, const std::string& text) {
+  const std::string padded = std::string(99 - text.size(), ' ') + text;
   std::ostringstream stream;
-  stream << value << std::setw(24) << value;
+  stream << value << std::setw(99) << value;
   EXPECT_EQ(stream.str(), text + padded);
-  EXPECT_EQ(fmt::format("{0}{0:>24}", value), text + padded);
-  EXPECT_EQ(std::format("{0}{0:>24}", value), text + padded);
+  EXPECT_EQ(fmt::format("{0}{0:>99}", value), text + padded);
+  EXPECT_EQ(std::format("{0}{0:>99}", value), text + padded);
 }
 
 // Checks that the enumerators from `first` on are printed as the space-separated `names`, and that the value after the
@@ -72,6 +71,45 @@ TEST(Format, FencesPrintAsNumbers) {
   expect_printed_as(FencingToken{1885276733643311}, "1885276733643311");
   expect_printed_as(SharedFence{1885276733643311}, "1885276733643311");
   EXPECT_EQ(fmt::format("{:#x} {:04}", FencingToken{255}, SharedFence{7}), "0xff 0007");
+}
+
+TEST(Format, ErrorPrintsItsDetailOrElseItsCode) {
+  expect_printed_as(Error{Errc::denied, "the password is {wrong}"}, "the password is {wrong}");
+  expect_printed_as(Error{Errc::denied, ""}, "the server denied access");
+  expect_printed_as(Error{}, "no error");
+}
+
+TEST(Format, BusySaysWhoHoldsTheLeaseAndForHowLong) {
+  expect_printed_as(Busy{1'200ms, "host:7 cron"}, R"(held by "host:7 cron" for another 1200 ms)");
+  expect_printed_as(Busy{{}, ""}, "held by another without an expiry");
+  expect_printed_as(Busy{5ms, "host:7", true}, R"(released by "host:7", but busy for another 5 ms)");
+  expect_printed_as(Busy{5ms, "host:7", false, 3}, R"(held by "host:7" and 2 more for another 5 ms)");
+  expect_printed_as(Busy{5ms, "", false, 30}, "held by 30 holders for another 5 ms");
+  expect_printed_as(Busy{.remaining = {}, .holder = "", .may_be_data = true},
+                    "data, or another library's lock without an expiry");
+}
+
+TEST(Format, LeaseInfoPrintsOneLine) {
+  expect_printed_as(LeaseInfo{}, "free");
+  expect_printed_as(LeaseInfo{.fence = FencingToken{9}, .last_holder = LeaseInfo::LastHolder{"host:7"}},
+                    R"(free, last held by "host:7", fence 9)");
+  expect_printed_as(
+      LeaseInfo{
+          .held = true, .remaining = 5ms, .fence = FencingToken{9}, .holders{{"host:7", "cron"}, {}}, .waiters = 4},
+      R"(held by "host:7 cron" and 1 more for another 5 ms, fence 9, 4 waiting)");
+  expect_printed_as(LeaseInfo{.held = true, .remaining = 5ms, .foreign = true},
+                    "held by another library for another 5 ms");
+}
+
+TEST(Format, ControlCharactersAreEscaped) {
+  const std::string forged = "a\nb\x1b[2J\xff";
+  const std::string escaped = R"(a\x0ab\x1b[2J\xff)";
+  expect_printed_as(LeaseKey(forged), escaped);
+  expect_printed_as(Error{Errc::server_error, forged}, escaped);
+  expect_printed_as(Busy{{}, forged}, "held by \"" + escaped + "\" without an expiry");
+  expect_printed_as(LeaseInfo{.held = true, .holders{{"h:1", forged}}},
+                    "held by \"h:1 " + escaped + "\" without an expiry");
+  EXPECT_EQ(std::format("{}", LeaseKey("größe")), "größe");
 }
 
 }  // namespace

@@ -22,6 +22,17 @@ constexpr bool none_is_formattable = (... && (!std::formattable<Types, char> && 
 static_assert(none_is_formattable<OwnerToken, Guard::Grant, std::vector<Guard::Grant>, Lease, Guard, LeaseGuard,
                                   MultiLeaseGuard, BasicAcquireResult<Lease>, BasicAcquireResult<LeaseGuard>>);
 
+TEST(TokenSecrecy, ReportsOfAHeldLeaseShowNoToken) {
+  const Client client{"memory:"};
+  const LeaseGuard guard{client, "lock"};
+  const auto result = client.try_acquire("lock");
+  ASSERT_NE(result.busy(), nullptr);
+  const std::string text = std::format("{} {} {}", *result.busy(), result.error(), client.inspect("lock").value());
+  EXPECT_TRUE(text.starts_with("held by ")) << text;
+  const std::string& token = guard.token().str();
+  EXPECT_FALSE(text.contains(token.substr(token.find('.') + 1))) << text;
+}
+
 class GuardedCommandFormat : public ::testing::Test {
  protected:
   const Client client{"memory:"};
