@@ -117,6 +117,38 @@ TEST_F(EarlyRenewalAtTlsServer, ClientsConnectOnceAndAtDifferentTimes) {
   EXPECT_EQ(connections() - before, 30);
 }
 
+struct EarlyRenewalAtHungTlsServer : EarlyRenewalAtTlsServer {
+  // Cuts the Client's connections, and lets the server get nothing on the next one.
+  void hang_next_handshake() {
+    primary.proxy.on_next({.up = {.withhold = true}});
+    connections_before = primary.proxy.connections();
+    primary.proxy.cut_all();
+    ASSERT_TRUE(eventually([&] { return primary.proxy.connections() > connections_before; }, 30s));
+  }
+
+  const Client client{client_of(primary.proxy.url())};
+  std::size_t connections_before{};
+};
+
+TEST_F(EarlyRenewalAtHungTlsServer, HolderIsToldWhenTheServerGoesOn) {
+  const LeaseGuard guard = client.acquire("job", plain);
+  hang_next_handshake();
+  RawClient(primary.server.unix_url()).flushall();
+  std::this_thread::sleep_for(6s);  // longer than a request would wait for a handshake
+
+  primary.proxy.heal();
+  EXPECT_TRUE(eventually([&] { return !guard.held(); }, 30s));
+  EXPECT_EQ(primary.proxy.connections(), connections_before + 1);
+}
+
+TEST_F(EarlyRenewalAtHungTlsServer, RegularRenewalDoesNotWaitForTheEarlyHandshake) {
+  const LeaseGuard guard = client.acquire("job", {.wait = 30s});
+  std::this_thread::sleep_for(3'500ms);  // Shortly after an acquire, a Client would connect for its calls instead.
+  hang_next_handshake();
+  await_renewal(guard);
+  EXPECT_TRUE(guard.held());
+}
+
 TEST(EarlyRenewalAtLoadingTlsServer, RegularRenewalKeepsTheEarlyConnection) {
   const WithCertificate tls;
   ProxiedServer primary(tls.certificate, {.config = {"loading-process-events-interval-bytes 1024", "rdbcompression no",

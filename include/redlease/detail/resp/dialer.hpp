@@ -36,6 +36,12 @@ class Dialer {
   const std::string& dialed() const noexcept { return dialed_; }
   // Whether an attempt is in a handshake beside which no other one should be started: see slow_handshake.hpp.
   bool is_shaking_hands() const noexcept;
+  // Says whether the handshake of the next attempt may linger. Only a TLS handshake ever does.
+  void allow_lingering(bool allowed) noexcept {
+    progress_.may_linger = allowed && endpoint_.kind == ServerConfig::Kind::tls;
+  }
+  // Whether a handshake goes on only because it may linger.
+  bool is_lingering() const noexcept;
   // Whoever checks a new connection before using it makes that a step of the handshake, by calling this.
   HandshakeStep handshake_step(const Connection&, const Cancellation& attempt) noexcept;
 
@@ -46,11 +52,6 @@ class Dialer {
   std::size_t address_count() const noexcept { return address_count_; }
   // When a server has last accepted a login. open() may have failed afterwards, if the server could not be verified.
   Deadline logged_in_at() const noexcept { return logged_in_at_; }
-  // Whether the latest step of a TLS handshake was allowed to last beyond this time, even if it has ended sooner. That
-  // is true of any step that has begun since then.
-  bool shook_hands_since(Deadline time) const noexcept {
-    return endpoint_.kind == ServerConfig::Kind::tls && progress_.patient_until > time;
-  }
   // Tells the observers if the TLS files can no longer be loaded. The Link calls this after open(). open() does not
   // report the warning itself, because it also runs on the event loop that watches sentinels, and that loop's events
   // might never reach an observer.

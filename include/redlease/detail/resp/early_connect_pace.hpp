@@ -25,9 +25,6 @@ class EarlyConnectPace {
     pause_ = std::clamp(2 * pause_, min_pause_, max_pause);
     next_attempt_at_ = loop.cached_now() + loop.jittered(pause_);
   }
-  // Call this if a TLS handshake has timed out. The server may be working through the handshakes of a whole fleet, and
-  // will still pay for this one, so early renewals do not repeat it for a long time.
-  void on_handshake_timeout(Deadline now) noexcept { next_attempt_at_ = now + max_pause; }
   void on_renewed() noexcept { *this = {}; }
 
  private:

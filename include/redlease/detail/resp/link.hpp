@@ -142,6 +142,7 @@ class Link final : private Connection::Handler {
   bool is_replacement_paused() const noexcept;
   bool at_connection_limit() const noexcept;
   void start_attempt(Deadline) noexcept;
+  void cancel_attempts() noexcept;
   Task<void> connect(TaskGroup& rival, Deadline);
   Task<void> attempt(TaskGroup& rival, Deadline);
   void install(std::unique_ptr<Connection>);

@@ -25,6 +25,8 @@ void Link::reconnect(Deadline deadline) noexcept {
   loop().assert_locked();
   is_connecting_early_ = false;
   if (is_connecting() && dialer_.is_shaking_hands()) return;
+  // A request cannot rely on a handshake that lingers, because another server may have taken over the address.
+  if (dialer_.is_lingering()) cancel_attempts();
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
 }
@@ -53,10 +55,14 @@ void Link::replace(std::uint64_t id) noexcept {
 
 void Link::disconnect() noexcept {
   loop().assert_locked();
-  for (TaskGroup& each : attempts_) each.cancel();
+  cancel_attempts();
   if (current_) retire();
   draining_.clear();
   on_progress();
+}
+
+void Link::cancel_attempts() noexcept {
+  for (TaskGroup& each : attempts_) each.cancel();
 }
 
 // Returns true if opening another connection would force the Link to close an old one on which a caller still waits.
@@ -111,6 +117,9 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   attempt_deadline_ = cancellation.deadline;
+  dialer_.allow_lingering(is_connecting_early_);
+  // The time for which a handshake has lingered must not lengthen the timeouts of later attempts.
+  const LeaseClock::duration max_counted = is_connecting_early_ ? cancellation.deadline - begun : max_connect_timeout;
   Opened opened = co_await dialer_.open(cancellation);
   dialer_.report_tls_warning();
 
@@ -122,8 +131,6 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
       error != nullptr && (!is_unreachable(error->code) || error->code == Errc::connection_closed);
   const bool has_reached_server = dialer_.logged_in_at() >= begun || was_turned_away;
   if (is_best_effort && has_reached_server) early_pace_.on_server_reached(loop());
-  if (error != nullptr && error->code == Errc::timed_out && dialer_.shook_hands_since(begun))
-    early_pace_.on_handshake_timeout(loop().cached_now());
   if (error != nullptr && !needs_connection()) co_return;  // The old connection has recovered meanwhile.
   if (error == nullptr || !is_best_effort) {
     has_reported_failure_ = error != nullptr;
@@ -133,7 +140,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
                    .error = error});
   }
   if (error == nullptr) {
-    connect_time_ = loop().now() - opened.value()->address().tried_at;
+    connect_time_ = std::min(loop().now() - opened.value()->address().tried_at, max_counted);
     timed_out_after_ = {};
     replacement_pace_.on_connected(loop(), endpoint(), opened.value()->address().accepted_at);
     // With Sentinel or Cluster, the Dialer has verified the server, and a failover closes the connection.
@@ -143,7 +150,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
     install(std::move(opened).value());
     co_return;
   }
-  if (error->code == Errc::timed_out) timed_out_after_ = std::max(timed_out_after_, elapsed);
+  if (error->code == Errc::timed_out) timed_out_after_ = std::max(timed_out_after_, std::min(elapsed, max_counted));
   if (is_usable()) co_return;
   last_error_ = *error;
   fail_backlog(deadline, last_error_);

@@ -15,6 +15,9 @@
 namespace redlease::inline v0::detail {
 
 inline constexpr Millis max_handshake_patience{30'000};
+// A step for early renewals lingers for this long after its patience has run out, unless a request needs a connection.
+// The holder then hears at once when a server that has hung goes on, although it has made only one handshake.
+inline constexpr Millis handshake_linger{60'000};
 
 // Returns how long to wait for a server that has needed `so_far` for the earlier steps of a handshake. One that shows
 // no sign of life gets 5 s, since its successor at the same address is found that much later. One that has answered
@@ -30,21 +33,23 @@ class HandshakeStep;
 struct ConnectProgress {
   std::string_view step;                    // says what the latest attempt is waiting for, to be used in error messages
   IntrusiveList<HandshakeStep> handshakes;  // the steps that are running
-  Deadline patient_until{Deadline::min()};  // until when the latest step could go on, even if it has ended
+  bool may_linger{false};                   // whether only early renewals have asked for the latest attempt
 };
 
 // One step of a handshake runs while this object exists: TLS, the login, or the check of which server has answered.
 class HandshakeStep : public ListHook<> {
  public:
-  // `progress` may be null. The step may go on until the later of `until` and the attempt's deadline.
+  // `progress` may be null. Unless the step lingers, it may go on until the later of `until` and the attempt's
+  // deadline.
   HandshakeStep(ConnectProgress* progress, Deadline until, const Cancellation& attempt) noexcept
-      : patient_until(until), limit{std::max(attempt.deadline, until), attempt.stop} {
-    if (progress == nullptr) return;
-    progress->handshakes.push_back(*this);
-    progress->patient_until = until;
+      : patient_until(until),
+        lingers(progress != nullptr && progress->may_linger),
+        limit{std::max(attempt.deadline, lingers ? until + handshake_linger : until), attempt.stop} {
+    if (progress != nullptr) progress->handshakes.push_back(*this);
   }
 
   const Deadline patient_until;
+  const bool lingers;
   const Cancellation limit;  // when the step must give up
 };
 
