@@ -1,10 +1,5 @@
 # One way to build and test for all scripts. Sourced, with the current directory at the top of the project.
 
-# An older CMake does not understand the presets, and does not say why.
-if command -v cmake >/dev/null && ! { echo 4.4; cmake --version | sed -n 's/^cmake version //p'; } | sort -VC; then
-  echo "redlease needs CMake 4.4 or newer, and this machine has $(cmake --version | head -n 1). docs/install.md says how to get it." >&2
-  exit 1
-fi
 if command -v ninja >/dev/null; then export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"; fi
 if command -v ccache >/dev/null; then export CMAKE_CXX_COMPILER_LAUNCHER="${CMAKE_CXX_COMPILER_LAUNCHER:-ccache}"; fi
 # What ccache needs to know a source again that is compiled with a precompiled header.

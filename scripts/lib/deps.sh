@@ -1,7 +1,7 @@
 # Installs what is missing, and asks nobody for anything when all is there. Sourced.
 
 # package, and the command that makes it unnecessary ("-": only the package itself will do)
-build_packages="g++:g++ cmake:cmake ninja-build:ninja libfmt-dev:- libhiredis-dev:- libssl-dev:-"
+build_packages="ninja-build:ninja libfmt-dev:- libhiredis-dev:- libssl-dev:-"
 tool_packages="libcli11-dev:- nlohmann-json3-dev:-"
 server_packages="redis-server:redis-server"
 peer_packages="python3-redis:- php-cli:php php-redis:- php-symfony-lock:-"
@@ -67,8 +67,21 @@ go_on_without_apt() { # " package ..."
   echo "Going on. CMake will say if a library is missing." >&2
 }
 
+# The compiler and CMake of most distributions are too old, so we do not install them. export.hpp knows which compilers will do.
+require_compiler_and_cmake() {
+  local needed=""
+  ${CXX:-c++} ${CXXFLAGS:-} -std=c++23 -w -E -x c++ include/redlease/export.hpp &>/dev/null ||
+    needed="g++ 16 (or clang++ 22, named by CXX)"
+  [[ $(cmake --version 2>/dev/null) =~ version\ ([0-9]+)\.([0-9]+) ]] && ((BASH_REMATCH[1] * 1000 + BASH_REMATCH[2] >= 4004)) ||
+    needed+="${needed:+ and }CMake 4.4"
+  [ -n "$needed" ] || return 0
+  echo "redlease needs $needed, or newer. Nothing was installed. \"Requirements\" in docs/install.md says what to do." >&2
+  return 1
+}
+
 install_missing() { # "package:command ..." ...
   local pair missing=""
+  if [[ $* == *"$build_packages"* ]]; then require_compiler_and_cmake || return; fi
   for pair in $*; do
     installed "${pair%%:*}" "${pair#*:}" || missing="$missing ${pair%%:*}"
   done
