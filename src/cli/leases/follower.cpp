@@ -1,10 +1,10 @@
 #include "cli/leases/follower.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 
 #include "cli/base/glob.hpp"
 #include "cli/base/output.hpp"
@@ -62,10 +62,6 @@ std::vector<Look> Follower::round(const std::stop_token& stop) {
   return looks;
 }
 
-std::string utc_now() {
-  const auto now = std::chrono::floor<Millis>(std::chrono::system_clock::now());
-  const auto millis = now.time_since_epoch().count() % 1'000;
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(std::chrono::system_clock::to_time_t(now)), millis);
-}
+std::string utc_now() { return std::format("{:%FT%T}Z", std::chrono::floor<Millis>(std::chrono::system_clock::now())); }
 
 }  // namespace redlease::cli

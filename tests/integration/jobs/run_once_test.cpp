@@ -29,6 +29,15 @@ const OnceOptions today{.period_id = "2027-03-28"};
 const LeaseOptions patient{.ttl = 5min, .wait = 1min, .op_timeout = 20s};
 const std::string record_key = "job:{job}lease:once";
 
+// These texts name the periods in stored records.
+TEST(PeriodName, HasMillisecondsOnlyIfThereAreAny) {
+  const auto name = [](Millis since_epoch) { return detail::utc_text(detail::ServerTime(since_epoch)); };
+  EXPECT_EQ(name(0ms), "1970-01-01T00:00:00Z");
+  EXPECT_EQ(name(-10ms), "1969-12-31T23:59:59.990Z");
+  EXPECT_EQ(name(1'835'398'923'000ms), "2028-02-29T01:02:03Z");
+  EXPECT_EQ(name(1'835'398'923'040ms), "2028-02-29T01:02:03.040Z");
+}
+
 class OnceTest : public ::testing::Test {
  protected:
   OnceResult call(Client& at, const OnceOptions& options = today, int exit_code = 0) {

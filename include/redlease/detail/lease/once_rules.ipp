@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/number.hpp"
@@ -219,14 +220,9 @@ std::optional<JobRecord> decode_record(const RecordReply& reply) {
 }
 
 std::string utc_text(ServerTime time) {
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss<Millis> clock(time - day);
-  const auto millis = clock.subseconds().count();
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
-                     clock.minutes().count(), clock.seconds().count(),
-                     millis == 0 ? "" : fmt::format(".{:03}", millis));
+  // This text names the periods in stored records, so it must never change.
+  const auto second = std::chrono::floor<std::chrono::seconds>(time);
+  return time == second ? std::format("{:%FT%T}Z", second) : std::format("{:%FT%T}Z", time);
 }
 
 std::string run_text(const RunRecord& run) {
