@@ -36,11 +36,8 @@ endfunction()
 set(undefines "")
 foreach(library IN LISTS libraries)
   macro_of(${library} macro)
-  # Each line becomes an ordinary literal, because g++ before 13 allows no raw string of several lines in a macro.
   file(READ ${lua_source}/${library} text)
-  string(REGEX REPLACE "([\\\"])" "\\\\\\1" text "${text}")
-  string(REPLACE "\n" "\\n\" \\\n  \"" text "${text}")
-  string(APPEND header "\n#define ${macro} \\\n  \"${text}\"\n")
+  string(APPEND header "\n#define ${macro} R\"lua(${text})lua\"\n")
   string(APPEND undefines "#undef ${macro}\n")
 endforeach()
 

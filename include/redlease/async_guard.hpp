@@ -35,9 +35,10 @@ class InlineLabel {
 
 }  // namespace detail
 
-/// LeaseOptions for asynchronous calls, with the same meanings and bounds. LeaseOptions convert to them. There is no
-/// on_lost, so use the guard's stop_token(). There is no await_release either, because an asynchronous guard only
-/// queues its release.
+/// LeaseOptions for asynchronous calls, with the same meanings and bounds. LeaseOptions convert to them.
+///
+/// They are a type of their own, so that the compiler refuses the two options that do not apply: on_lost, for which an
+/// asynchronous guard has its stop_token(), and await_release, because such a guard only queues its release.
 struct AsyncOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h.
   Millis ttl{30'000};

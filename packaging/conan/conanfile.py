@@ -40,10 +40,10 @@ class Redlease(ConanFile):
             copy(self, f"{folder}/*", self._checkout, self.export_sources_folder)
 
     def requirements(self):
-        self.requires("fmt/[>=8 <13]")
+        self.requires("fmt/[>=9 <13]")
         self.requires("hiredis/[>=1 <2]")
         if self.options.with_tls:
-            self.requires("openssl/[>=1.1 <4]")
+            self.requires("openssl/[>=3 <4]")
 
     def validate(self):
         if self.settings.os == "Windows":

@@ -34,7 +34,7 @@ namespace {
     std::fprintf(stderr, "child %d threw what is no std::exception\n", index);
     status = 1;
   }
-#ifdef __SANITIZE_THREAD__
+#ifdef REDLEASE_THREAD_SANITIZED
   // The child does not destroy its Clients, so nobody joins their threads that have exited when idle. ThreadSanitizer
   // would report those as leaked in _exit(), so we make the system call directly.
   ::syscall(SYS_exit_group, status);

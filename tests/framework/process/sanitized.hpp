@@ -2,18 +2,10 @@
 /// In a build with AddressSanitizer or ThreadSanitizer, REDLEASE_SANITIZED is defined and `sanitized` is true. Such a
 /// build is several times slower, so heavy tests use this to do less work. With ThreadSanitizer,
 /// REDLEASE_THREAD_SANITIZED is defined too.
-#if defined(__SANITIZE_THREAD__)
-#define REDLEASE_THREAD_SANITIZED
-#elif defined(__SANITIZE_ADDRESS__)
-#define REDLEASE_SANITIZED
-#elif defined(__has_feature)  // clang++
 #if __has_feature(thread_sanitizer)
 #define REDLEASE_THREAD_SANITIZED
-#elif __has_feature(address_sanitizer)
-#define REDLEASE_SANITIZED
 #endif
-#endif
-#ifdef REDLEASE_THREAD_SANITIZED
+#if __has_feature(thread_sanitizer) || __has_feature(address_sanitizer)
 #define REDLEASE_SANITIZED
 #endif
 

@@ -5,20 +5,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__)
-#define REDLEASE_ASAN
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define REDLEASE_ASAN
-#endif
-#endif
-
-#ifdef REDLEASE_ASAN
 // Under AddressSanitizer no frame is recycled, because that would hide a use after free.
-constexpr std::size_t max_pooled_bytes = 1;
-#else
-constexpr std::size_t max_pooled_bytes = std::size_t{1} << 20;
-#endif
+constexpr std::size_t max_pooled_bytes = __has_feature(address_sanitizer) ? 1 : std::size_t{1} << 20;
 constexpr std::size_t frame_granule = 64;
 
 constexpr std::size_t size_class(std::size_t size) noexcept { return (size + frame_granule - 1) / frame_granule; }

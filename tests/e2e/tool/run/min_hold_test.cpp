@@ -77,10 +77,8 @@ TEST_F(ToolRunMinHold, UnrunnableCommandSkipsMinHold) {
 }
 
 TEST_F(ToolRunMinHold, DescriptorShortageSkipsMinHold) {
-#ifdef __has_feature
 #if __has_feature(undefined_behavior_sanitizer)
   GTEST_SKIP() << "The sanitizer needs a pipe to inspect an object, and reports an invalid vptr if it gets none";
-#endif
 #endif
   unsigned failed = 0;
   for (rlim_t maximum = 4; maximum <= 40; ++maximum) {

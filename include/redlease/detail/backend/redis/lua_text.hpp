@@ -5,1032 +5,1013 @@
 
 namespace redlease::inline v0::detail::lua {
 
-#define REDLEASE_LUA_ADMIT \
-  "-- Admitting requests and waiters of any kind to a name that is free or has shares.\n" \
-  "--\n" \
-  "-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has\n" \
-  "-- just left, or one that has just been granted: the totals tell which. A release may add `is_brief` for\n" \
-  "-- is_recent_grant.\n" \
-  "\n" \
-  "-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.\n" \
-  "local function grant_request(lease, request, retention_ms, now_us)\n" \
-  "  if share_of(request.token) ~= 'exclusive' then return grant_share(lease, request, retention_ms, now_us) end\n" \
-  "  local condition = lease.type == 'none' and 'NX' or 'XX'\n" \
-  "  local fence, reason = grant_exclusive(request, condition, retention_ms, now_us, lease.totals.fence)\n" \
-  "  if not fence then return nil, reason end\n" \
-  "  lease.type, lease.owner = 'string', request.token\n" \
-  "  count_holder(lease.totals, request.token, 0)\n" \
-  "  return fence\n" \
-  "end\n" \
-  "\n" \
-  "-- Grants to the waiters at the head of the queue for as long as they fit. An entry of `caller.token` ends the search if\n" \
-  "-- `caller.is_asking`, and is dropped otherwise. No refusal ends the script here. The result has:\n" \
-  "--   is_open         nobody is ahead of the caller any more\n" \
-  "--   head            the waiter at which the search has ended, if any\n" \
-  "--   notify_failed   a waiter was granted its share, but could not be told\n" \
-  "local function admit_waiters(lease, caller, retention_ms, now_us)\n" \
-  "  local function is_waiting(waiter)\n" \
-  "    if waiter.token == caller.token then return caller.is_asking end\n" \
-  "    -- After a cluster's slot has moved, a waiter may have two entries, and must get only one share.\n" \
-  "    if lease.type == 'shares' and redis.pcall('HGET', key, waiter.token) then return false end\n" \
-  "    return is_alive(waiter, now_us)\n" \
-  "  end\n" \
-  "  local function grant(waiter)\n" \
-  "    return grant_request(lease, waiter, retention_ms, now_us)\n" \
-  "  end\n" \
-  "  local function set_ttl(waiter, ttl_ms)\n" \
-  "    if lease.type == 'string' then\n" \
-  "      redis.call('PEXPIRE', key, digits(ttl_ms))\n" \
-  "      return\n" \
-  "    end\n" \
-  "    local _, granted = parse_share(redis.call('HGET', key, waiter.token), now_us)\n" \
-  "    rewrite_share(waiter.token, granted, ttl_ms, now_us)\n" \
-  "    lease.totals.sweep_ms = math.min(lease.totals.sweep_ms, math.floor(now_us / 1000) + ttl_ms)\n" \
-  "    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))\n" \
-  "  end\n" \
-  "\n" \
-  "  local is_quick\n" \
-  "  local function serve(waiter)\n" \
-  "    -- This is decided once, since each grant here would be a recent one for the next.\n" \
-  "    if is_quick == nil then\n" \
-  "      lease.totals.fence = lease.totals.fence or read_last_fence()\n" \
-  "      if not lease.totals.fence then return nil end\n" \
-  "      -- Of several holders, the one that has just left counts. The others may have come much later.\n" \
-  "      local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))\n" \
-  "      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us, lease.is_brief)\n" \
-  "    end\n" \
-  "    return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
-  "  end\n" \
-  "\n" \
-  "  local result = {}\n" \
-  "  local has_granted = false\n" \
-  "  while lease.totals.permits < lease.totals.limit do\n" \
-  "    local waiter, gave_up = first_waiter(is_waiting)\n" \
-  "    result.head = waiter\n" \
-  "    if not waiter then\n" \
-  "      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.\n" \
-  "      if gave_up and has_granted then wake_first_waiters() end\n" \
-  "      result.is_open = not gave_up\n" \
-  "      break\n" \
-  "    end\n" \
-  "    if waiter.is_newer then\n" \
-  "      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.\n" \
-  "      if waiter.channel_id then publish(waiter.channel_id, 'ask') end\n" \
-  "      break\n" \
-  "    end\n" \
-  "    if not fits(lease.totals, waiter.token) then break end\n" \
-  "\n" \
-  "    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.\n" \
-  "    local outcome = waiter.token ~= caller.token and serve(waiter)\n" \
-  "    if not outcome then\n" \
-  "      result.is_open = true\n" \
-  "      break\n" \
-  "    end\n" \
-  "    result.head = nil\n" \
-  "    has_granted = true\n" \
-  "    if outcome == 'not_notified' then result.notify_failed = true end\n" \
-  "  end\n" \
-  "  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.\n" \
-  "  if has_granted and not is_quick then wake_first_waiters(1) end\n" \
-  "  return result\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_ADMIT R"lua(-- Admitting requests and waiters of any kind to a name that is free or has shares.
+--
+-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
+-- just left, or one that has just been granted: the totals tell which. A release may add `is_brief` for
+-- is_recent_grant.
 
-#define REDLEASE_LUA_ANNOUNCE \
-  "-- Telling the waiters of a quorum, which has no queue, that a lease is free.\n" \
-  "\n" \
-  "-- Publishes how many waiters there are. Each of them asks after a random backoff, which grows with that number.\n" \
-  "-- Returns whether there are any.\n" \
-  "local function announce_free()\n" \
-  "  local channel = 'redlease:notify:free:' .. key\n" \
-  "  local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2] or 0\n" \
-  "  if subscribers == 0 then return false end\n" \
-  "  redis.pcall('PUBLISH', channel, subscribers)\n" \
-  "  return true\n" \
-  "end\n" \
-  ""
+-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.
+local function grant_request(lease, request, retention_ms, now_us)
+  if share_of(request.token) ~= 'exclusive' then return grant_share(lease, request, retention_ms, now_us) end
+  local condition = lease.type == 'none' and 'NX' or 'XX'
+  local fence, reason = grant_exclusive(request, condition, retention_ms, now_us, lease.totals.fence)
+  if not fence then return nil, reason end
+  lease.type, lease.owner = 'string', request.token
+  count_holder(lease.totals, request.token, 0)
+  return fence
+end
 
-#define REDLEASE_LUA_BLESS \
-  "-- Protecting a lease from eviction, which Redis can do from 8.12 on.\n" \
-  "\n" \
-  "-- Call this after the lease's key has been written. It stays protected until it is deleted or expires. The permission\n" \
-  "-- is checked first, since the server would log each refusal.\n" \
-  "local function bless_key()\n" \
-  "  if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end\n" \
-  "  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')\n" \
-  "  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end\n" \
-  "end\n" \
-  ""
+-- Grants to the waiters at the head of the queue for as long as they fit. An entry of `caller.token` ends the search if
+-- `caller.is_asking`, and is dropped otherwise. No refusal ends the script here. The result has:
+--   is_open         nobody is ahead of the caller any more
+--   head            the waiter at which the search has ended, if any
+--   notify_failed   a waiter was granted its share, but could not be told
+local function admit_waiters(lease, caller, retention_ms, now_us)
+  local function is_waiting(waiter)
+    if waiter.token == caller.token then return caller.is_asking end
+    -- After a cluster's slot has moved, a waiter may have two entries, and must get only one share.
+    if lease.type == 'shares' and redis.pcall('HGET', key, waiter.token) then return false end
+    return is_alive(waiter, now_us)
+  end
+  local function grant(waiter)
+    return grant_request(lease, waiter, retention_ms, now_us)
+  end
+  local function set_ttl(waiter, ttl_ms)
+    if lease.type == 'string' then
+      redis.call('PEXPIRE', key, digits(ttl_ms))
+      return
+    end
+    local _, granted = parse_share(redis.call('HGET', key, waiter.token), now_us)
+    rewrite_share(waiter.token, granted, ttl_ms, now_us)
+    lease.totals.sweep_ms = math.min(lease.totals.sweep_ms, math.floor(now_us / 1000) + ttl_ms)
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))
+  end
 
-#define REDLEASE_LUA_BUSY \
-  "-- The STATE in a busy reply, which says why the caller has not got the name.\n" \
-  "\n" \
-  "-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.\n" \
-  "local function held_by(owner)\n" \
-  "  local remaining_ms = redis.call('PTTL', key)\n" \
-  "  local meta = redis.pcall('GET', meta_key)\n" \
-  "  if type(meta) ~= 'string' then meta = '' end\n" \
-  "  return {'held', remaining_ms, shortened(owner), meta}\n" \
-  "end\n" \
-  "\n" \
-  "-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.\n" \
-  "local function not_granted_because(reason)\n" \
-  "  if reason ~= 'newer_format' then return {'free'} end\n" \
-  "  local remaining_ms = redis.call('PTTL', meta_key)\n" \
-  "  return {'newer_format', remaining_ms}\n" \
-  "end\n" \
-  ""
+  local is_quick
+  local function serve(waiter)
+    -- This is decided once, since each grant here would be a recent one for the next.
+    if is_quick == nil then
+      lease.totals.fence = lease.totals.fence or read_last_fence()
+      if not lease.totals.fence then return nil end
+      -- Of several holders, the one that has just left counts. The others may have come much later.
+      local own_fence = lease.own_share and tonumber(string.match(lease.own_share, ' (%d+)'))
+      is_quick = is_recent_grant(own_fence or lease.totals.fence, now_us, lease.is_brief)
+    end
+    return hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)
+  end
 
-#define REDLEASE_LUA_ENDING \
-  "-- What happens to meta and the key when a lease ends.\n" \
-  "\n" \
-  "-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has\n" \
-  "-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.\n" \
-  "-- Refusals are ignored, since the lease has been released already and meta only lives longer.\n" \
-  "local function expire_meta(token, ends_in_ms, retention_ms)\n" \
-  "  local text = redis.pcall('GET', meta_key)\n" \
-  "  local meta = parse_meta(text, token)\n" \
-  "  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end\n" \
-  "  local has_time, now_us = pcall(server_time_us)\n" \
-  "  if not has_time then return end\n" \
-  "  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))\n" \
-  "  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))\n" \
-  "end\n" \
-  "\n" \
-  "-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.\n" \
-  "-- If the server refuses that, this returns the text that meta should have got.\n" \
-  "local function revoke_token(token, retention_ms)\n" \
-  "  local text = redis.pcall('GET', meta_key)\n" \
-  "  local meta = parse_meta(text, token)\n" \
-  "  if meta.is_revoked then return end\n" \
-  "  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'\n" \
-  "  revoked = revoked .. (meta.holder_name or '')\n" \
-  "  local expiry = type(text) == 'string' and {'KEEPTTL'} or {'PX', digits(retention_ms)}\n" \
-  "  if not is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return end\n" \
-  "\n" \
-  "  -- A full server refuses SET only as a script's first write. PEXPIRE counts as one, even if meta is missing.\n" \
-  "  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))\n" \
-  "  if remaining_ms then redis.pcall('PEXPIRE', meta_key, digits(math.max(remaining_ms, retention_ms))) end\n" \
-  "  if is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return revoked end\n" \
-  "end\n" \
-  "\n" \
-  "-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it\n" \
-  "-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.\n" \
-  "local function keep_for_min_hold(granted_us, min_hold_ms)\n" \
-  "  if min_hold_ms == 0 then return nil end\n" \
-  "  local now_us = server_time_us()\n" \
-  "  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000\n" \
-  "  local remaining_ms = math.ceil(min_hold_ms - held_ms)\n" \
-  "  if remaining_ms <= 0 then return nil end\n" \
-  "  redis.call('PEXPIRE', key, digits(remaining_ms))\n" \
-  "  return remaining_ms\n" \
-  "end\n" \
-  ""
+  local result = {}
+  local has_granted = false
+  while lease.totals.permits < lease.totals.limit do
+    local waiter, gave_up = first_waiter(is_waiting)
+    result.head = waiter
+    if not waiter then
+      -- If more waiters can be admitted than one request looks at, the request of the next one goes on from here.
+      if gave_up and has_granted then wake_first_waiters() end
+      result.is_open = not gave_up
+      break
+    end
+    if waiter.is_newer then
+      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.
+      if waiter.channel_id then publish(waiter.channel_id, 'ask') end
+      break
+    end
+    if not fits(lease.totals, waiter.token) then break end
 
-#define REDLEASE_LUA_EXTEND \
-  "-- Extending what a holder has already: an exclusive lease, and meta.\n" \
-  "\n" \
-  "-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.\n" \
-  "local function extend_key(ttl_ms)\n" \
-  "  local remaining_ms = redis.call('PTTL', key)\n" \
-  "  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))\n" \
-  "end\n" \
-  "\n" \
-  "-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is\n" \
-  "-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.\n" \
-  "local function extend_meta(ttl_ms, retention_ms)\n" \
-  "  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))\n" \
-  "  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then\n" \
-  "    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))\n" \
-  "  end\n" \
-  "end\n" \
-  "\n" \
-  "-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if\n" \
-  "-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease\n" \
-  "-- was taken without a fence.\n" \
-  "local function repeat_exclusive_grant(request, retention_ms, now_us)\n" \
-  "  local meta = parse_meta(redis.call('GET', meta_key), request.token)\n" \
-  "  if meta.is_revoked then return nil, 'revoked' end\n" \
-  "  extend_key(request.ttl_ms)\n" \
-  "  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end\n" \
-  "  extend_meta(request.ttl_ms, retention_ms)\n" \
-  "  return meta.fence\n" \
-  "end\n" \
-  ""
+    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.
+    local outcome = waiter.token ~= caller.token and serve(waiter)
+    if not outcome then
+      result.is_open = true
+      break
+    end
+    result.head = nil
+    has_granted = true
+    if outcome == 'not_notified' then result.notify_failed = true end
+  end
+  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.
+  if has_granted and not is_quick then wake_first_waiters(1) end
+  return result
+end
+)lua"
 
-#define REDLEASE_LUA_EXTEND_SHARE \
-  "-- Changing when a share expires.\n" \
-  "\n" \
-  "-- Lets a token's share expire in remaining_ms.\n" \
-  "local function rewrite_share(token, grant, remaining_ms, now_us)\n" \
-  "  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.\n" \
-  "  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))\n" \
-  "  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))\n" \
-  "end\n" \
-  "\n" \
-  "-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.\n" \
-  "local function extend_share(lease, token, ttl_ms, now_us)\n" \
-  "  if not lease.own_share then return nil end\n" \
-  "  local remaining_ms, grant = parse_share(lease.own_share, now_us)\n" \
-  "  if remaining_ms < 0 then return nil end\n" \
-  "  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)\n" \
-  "  return grant\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_ANNOUNCE R"lua(-- Telling the waiters of a quorum, which has no queue, that a lease is free.
 
-#define REDLEASE_LUA_FOREIGN \
-  "-- Telling a lock from an application's data, before a break deletes it.\n" \
-  "\n" \
-  "-- Returns whether a value has a size that the lock of any library could have.\n" \
-  "local function has_size_of_lock(value)\n" \
-  "  return #value > 0 and #value <= MAX_TOKEN_SIZE\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns whether a value is one of our tokens. Those have 16 hexadecimal digits, a dot, and 32 more. A token of\n" \
-  "-- another form is ours if meta names it, which it does after that token was adopted.\n" \
-  "local function is_our_token(value)\n" \
-  "  local process_id, random_part = string.match(value, '^(%x+)%.(%x+)$')\n" \
-  "  if process_id and #process_id == 16 and #random_part == 32 then return true end\n" \
-  "  return parse_meta(redis.pcall('GET', meta_key), value).granted_us ~= nil\n" \
-  "end\n" \
-  ""
+-- Publishes how many waiters there are. Each of them asks after a random backoff, which grows with that number.
+-- Returns whether there are any.
+local function announce_free()
+  local channel = 'redlease:notify:free:' .. key
+  local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2] or 0
+  if subscribers == 0 then return false end
+  redis.pcall('PUBLISH', channel, subscribers)
+  return true
+end
+)lua"
 
-#define REDLEASE_LUA_GRANT_SHARE \
-  "-- Deciding whether a request fits beside a name's shares, and granting a share.\n" \
-  "\n" \
-  "-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.\n" \
-  "local function fits(totals, token)\n" \
-  "  if totals.holders == 0 then return true end\n" \
-  "  local kind, permits, limit = share_of(token)\n" \
-  "  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)\n" \
-  "end\n" \
-  "\n" \
-  "-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.\n" \
-  "-- Otherwise it returns nil and the reason of issue_fence.\n" \
-  "local function grant_share(lease, request, retention_ms, now_us)\n" \
-  "  local totals = lease.totals\n" \
-  "  local key_ttl_ms = request.ttl_ms\n" \
-  "  local min_meta_ttl_ms = 0\n" \
-  "  if totals.holders > 0 then\n" \
-  "    key_ttl_ms = covering_ttl_ms(request.ttl_ms)\n" \
-  "    -- The other holders count on the time that meta has, which may come from a longer retention than this one.\n" \
-  "    min_meta_ttl_ms = redis.call('PTTL', meta_key)\n" \
-  "  end\n" \
-  "  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)\n" \
-  "  if not fence then return nil, reason end\n" \
-  "\n" \
-  "  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.\n" \
-  "  redis.call('PEXPIRE', key, digits(key_ttl_ms))\n" \
-  "  if lease.type == 'string' then\n" \
-  "    redis.call('DEL', key)\n" \
-  "    lease.type = 'none'\n" \
-  "  end\n" \
-  "\n" \
-  "  local kind, permits = share_of(request.token)\n" \
-  "  local grant, slot = digits(fence), nil\n" \
-  "  if kind == 'semaphore' and permits == 1 then\n" \
-  "    slot = take_slot(totals)\n" \
-  "    grant = string.format('%s/%d', grant, slot)\n" \
-  "  end\n" \
-  "  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name\n" \
-  "  redis.call('HSET', key, request.token, share, grant, details)\n" \
-  "\n" \
-  "  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.\n" \
-  "  totals.fence = fence\n" \
-  "  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)\n" \
-  "  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))\n" \
-  "  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end\n" \
-  "  bless_key()\n" \
-  "  lease.type = 'shares'\n" \
-  "  return fence, slot\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or\n" \
-  "-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.\n" \
-  "local function shared_by(totals, first_token, now_us)\n" \
-  "  local MAX_LISTED_SHARES = 15\n" \
-  "  local shares = {}\n" \
-  "  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end\n" \
-  "  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))\n" \
-  "  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares,\n" \
-  "    totals.fence}\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_BLESS R"lua(-- Protecting a lease from eviction, which Redis can do from 8.12 on.
 
-#define REDLEASE_LUA_HAND_OVER \
-  "-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.\n" \
-  "\n" \
-  "-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.\n" \
-  "-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the\n" \
-  "-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.\n" \
-  "local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)\n" \
-  "  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)\n" \
-  "  if not fence then return nil, reason end\n" \
-  "  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end\n" \
-  "  bless_key()\n" \
-  "  return fence\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a\n" \
-  "-- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.\n" \
-  "--\n" \
-  "-- A holder that had to claim its grant got it a round trip later than the fence says. If that counted, each claim could\n" \
-  "-- make the next one necessary. So `is_brief` tells that the holder counts less than 100 ms from its claim. That allows\n" \
-  "-- only for one such round trip, since its release may have been long on the way.\n" \
-  "local function is_recent_grant(fence, now_us, is_brief)\n" \
-  "  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / (is_brief and 5 or 10)\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.\n" \
-  "local function read_last_fence()\n" \
-  "  local meta = parse_meta(redis.pcall('GET', meta_key))\n" \
-  "  if not meta.is_newer then return meta.fence end\n" \
-  "end\n" \
-  "\n" \
-  "-- Takes the first waiter out of the queue, grants it the lease, and tells it so.\n" \
-  "--\n" \
-  "-- The waiter may be frozen, and nobody could then work until its ttl is over. So the lease is only reserved for a\n" \
-  "-- moment, and the waiter claims its ttl with a request. That round trip would slow down a lease which changes hands\n" \
-  "-- quickly, so with `is_quick` the waiter gets its ttl at once.\n" \
-  "--\n" \
-  "-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of\n" \
-  "-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has\n" \
-  "-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.\n" \
-  "local function hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
-  "  local CLAIM_MS = 1500\n" \
-  "  if not pop_entry() then return nil end\n" \
-  "\n" \
-  "  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,\n" \
-  "  -- which is more than the time between two of its requests. It gets its full ttl when it asks.\n" \
-  "  local reservation_ms = math.floor(waiter.lifetime_ms / 2)\n" \
-  "  if not waiter.is_subscribed then\n" \
-  "    waiter.ttl_ms = reservation_ms\n" \
-  "  elseif not is_quick then\n" \
-  "    waiter.ttl_ms = math.min(waiter.ttl_ms, CLAIM_MS)\n" \
-  "  end\n" \
-  "\n" \
-  "  local has_finished, fence, slot = pcall(grant, waiter)\n" \
-  "  if not has_finished or not fence then\n" \
-  "    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)\n" \
-  "    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))\n" \
-  "    return nil\n" \
-  "  end\n" \
-  "  forget_heartbeat(waiter)\n" \
-  "\n" \
-  "  if not waiter.channel_id then return 'notified' end  -- it polls anyway\n" \
-  "  if not waiter.is_subscribed then\n" \
-  "    publish(waiter.channel_id, 'ask')  -- the server does not tell whether it listens, so it is told to ask\n" \
-  "    return 'not_notified'\n" \
-  "  end\n" \
-  "  local message = 'claim'\n" \
-  "  if is_quick then\n" \
-  "    local fence_and_slot = digits(fence)\n" \
-  "    if slot then fence_and_slot = fence_and_slot .. '/' .. slot end\n" \
-  "    local granted = fence_and_slot .. ' ' .. digits(now_us)\n" \
-  "    -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,\n" \
-  "    -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.\n" \
-  "    message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)\n" \
-  "  end\n" \
-  "  if publish(waiter.channel_id, message) then return 'notified' end\n" \
-  "  pcall(set_ttl, waiter, reservation_ms)\n" \
-  "  return 'not_notified'\n" \
-  "end\n" \
-  "\n" \
-  "-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive, `is_brief` of is_recent_grant.\n" \
-  "local function hand_over_exclusive(first, condition, retention_ms, now_us, is_brief)\n" \
-  "  local last_fence = read_last_fence()\n" \
-  "  if not last_fence then return nil end\n" \
-  "  local function grant(waiter)\n" \
-  "    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)\n" \
-  "  end\n" \
-  "  local function set_ttl(_, ttl_ms)\n" \
-  "    redis.call('PEXPIRE', key, digits(ttl_ms))\n" \
-  "  end\n" \
-  "  local is_quick = is_recent_grant(last_fence, now_us, is_brief)\n" \
-  "  local outcome = hand_over(first, is_quick, grant, set_ttl, retention_ms, now_us)\n" \
-  "  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.\n" \
-  "  if outcome == 'notified' and not is_quick then wake_first_waiters(1) end\n" \
-  "  return outcome\n" \
-  "end\n" \
-  ""
+-- Call this after the lease's key has been written. It stays protected until it is deleted or expires. The permission
+-- is checked first, since the server would log each refusal.
+local function bless_key()
+  if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
+  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+end
+)lua"
 
-#define REDLEASE_LUA_JOIN \
-  "-- Joining the queue, and staying in it.\n" \
-  "\n" \
-  "-- Gives a waiter a place in the queue, or keeps it alive there. The waiter has a token, entry, lifetime_ms, channel_id\n" \
-  "-- and arrival_us, which is 0 until a reply has told it. It repeats its arrival in each request, so it gets its place\n" \
-  "-- back if the entry was lost. Returns that arrival, and how many waiters are ahead.\n" \
-  "local function join_queue(waiter, retention_ms, now_us)\n" \
-  "  local entry, other_form = waiter.entry, without_channel(waiter.entry)\n" \
-  "  if waiter.channel_id == '-' then entry, other_form = other_form, entry end\n" \
-  "  local ttl_ms = queue_ttl_ms(waiter.lifetime_ms, retention_ms)\n" \
-  "  local knows_arrival = waiter.arrival_us ~= 0\n" \
-  "\n" \
-  "  -- A server whose memory is full refuses ZADD only as a script's first write, and a waiter must not lose its place.\n" \
-  "  if knows_arrival then redis.pcall('PEXPIRE', queue_key, ttl_ms) end\n" \
-  "\n" \
-  "  -- If the reply to its first request was lost, the waiter is in the queue already, in either form.\n" \
-  "  local other_score = other_form ~= entry and redis.pcall('ZSCORE', queue_key, other_form)\n" \
-  "  local arrival_us = waiter.arrival_us\n" \
-  "  if not knows_arrival then arrival_us = tonumber(other_score) or now_us end\n" \
-  "  local added = redis.call('ZADD', queue_key, 'NX', digits(arrival_us), entry)\n" \
-  "  if other_score then redis.call('ZREM', queue_key, other_form) end\n" \
-  "  if added == 0 and not knows_arrival then arrival_us = tonumber(redis.pcall('ZSCORE', queue_key, entry)) or now_us end\n" \
-  "\n" \
-  "  -- A queue without an expiry would stay for ever. So the entry is taken back, and redis.call reports the refusal.\n" \
-  "  if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms)) then\n" \
-  "    redis.pcall('ZREM', queue_key, entry)\n" \
-  "    redis.call('PEXPIRE', queue_key, ttl_ms)\n" \
-  "  end\n" \
-  "\n" \
-  "  if knows_arrival and needs_heartbeat(arrival_us, waiter.lifetime_ms, now_us) then\n" \
-  "    local written = redis.pcall('HSET', seen_key, waiter.token, digits(now_us / 1000 + waiter.lifetime_ms))\n" \
-  "    if not is_error(written) then redis.pcall('PEXPIRE', seen_key, ttl_ms) end\n" \
-  "  end\n" \
-  "  return arrival_us, tonumber(redis.pcall('ZRANK', queue_key, entry)) or 0\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns whether a grant could be announced on a channel: 'reachable', 'unsubscribed', 'unknown' or 'publish_refused'.\n" \
-  "-- Some servers refuse PUBLISH only in scripts, so the action 'join_and_probe' tries it on a channel that nobody uses.\n" \
-  "local function subscription_state(channel_id, action)\n" \
-  "  if channel_id == '-' then return 'reachable' end  -- this waiter polls, and expects no message\n" \
-  "  local subscribers = count_subscribers(channel_id)\n" \
-  "  if subscribers == 0 then return 'unsubscribed' end\n" \
-  "  if action == 'join_and_probe' then\n" \
-  "    local _, is_sharded = channel_name(channel_id)\n" \
-  "    if not publish(is_sharded and 'probe:' or 'probe', '') then return 'publish_refused' end\n" \
-  "  end\n" \
-  "  if not subscribers then return 'unknown' end\n" \
-  "  return 'reachable'\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_BUSY R"lua(-- The STATE in a busy reply, which says why the caller has not got the name.
 
-#define REDLEASE_LUA_LEASE \
-  "-- The keys of a lease, the server's clock, and the functions that most scripts need.\n" \
-  "\n" \
-  "-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.\n" \
-  "local key, meta_key, queue_key, seen_key = unpack(KEYS)\n" \
-  "\n" \
-  "local MAX_TOKEN_SIZE = 256\n" \
-  "\n" \
-  "-- Returns whether a reply of redis.pcall is an error.\n" \
-  "local function is_error(reply)\n" \
-  "  return type(reply) == 'table' and reply.err ~= nil\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns whether a reply of redis.pcall is an error other than \"the key has another type\".\n" \
-  "local function is_refusal(reply)\n" \
-  "  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')\n" \
-  "end\n" \
-  "\n" \
-  "-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.\n" \
-  "-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.\n" \
-  "local function digits(number)\n" \
-  "  if number < 2^31 then return string.format('%d', number) end\n" \
-  "  return string.format('%.0f', number)\n" \
-  "end\n" \
-  "\n" \
-  "local function server_time_us()\n" \
-  "  local time = redis.call('TIME')\n" \
-  "  return tonumber(time[1]) * 1000000 + tonumber(time[2])\n" \
-  "end\n" \
-  "\n" \
-  "-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.\n" \
-  "local function is_share_token(token)\n" \
-  "  return string.find(token, '+', 1, true) ~= nil\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.\n" \
-  "local function shortened(owner)\n" \
-  "  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)\n" \
-  "end\n" \
-  ""
+-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
+local function held_by(owner)
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.pcall('GET', meta_key)
+  if type(meta) ~= 'string' then meta = '' end
+  return {'held', remaining_ms, shortened(owner), meta}
+end
 
-#define REDLEASE_LUA_LOCK_DELAY \
-  "-- Closing a name whose last grant the server has lost, as in a restart without data or a failover.\n" \
-  "--\n" \
-  "-- The holder of that grant works on until a renewal tells it of the loss. Only a waiter can know that there is such a\n" \
-  "-- holder, because it has seen a fence that the server no longer has. The lock delay looks like any other holder, so it\n" \
-  "-- also keeps out callers that have not been waiting, and those of older versions.\n" \
-  "\n" \
-  "local LOCK_DELAY_MS = 5000\n" \
-  "local LOCK_DELAY_HOLDER = 'redlease-lock-delay'\n" \
-  "\n" \
-  "-- Keeps the name busy for the lock delay if the server has forgotten `seen_fence`. `lease` is a result of read_lease,\n" \
-  "-- with its totals unless it has an owner. The reply tells the waiter a new fence, so it does this once for each loss.\n" \
-  "local function apply_lock_delay(lease, seen_fence, waiter_token, retention_ms, now_us)\n" \
-  "  local meta = parse_meta(redis.pcall('GET', meta_key), lease.owner)\n" \
-  "  local last_fence = lease.totals and lease.totals.fence or meta.fence\n" \
-  "  if last_fence >= seen_fence or meta.is_newer then return end\n" \
-  "\n" \
-  "  if lease.owner then\n" \
-  "    -- An older snapshot has brought back an earlier lease. It is not replaced, because it could also be a newcomer's,\n" \
-  "    -- with a fence from a clock that is behind. The key of another library or of a lease without a fence is left alone.\n" \
-  "    local remaining_ms = meta.granted_us and redis.call('PTTL', key)\n" \
-  "    if remaining_ms and remaining_ms >= 0 then extend_key(LOCK_DELAY_MS) end\n" \
-  "    return\n" \
-  "  end\n" \
-  "\n" \
-  "  local token = string.rep('0', 16) .. '.' .. string.sub(redis.sha1hex(waiter_token .. digits(now_us)), 1, 32)\n" \
-  "  -- The other shares may still be held, so they stay. Nothing fits beside one more, whose limit is 1.\n" \
-  "  if lease.totals.holders > 0 then token = token .. '+1/1' end\n" \
-  "  local request = {token = token, ttl_ms = LOCK_DELAY_MS, fence_floor = seen_fence, holder_name = LOCK_DELAY_HOLDER}\n" \
-  "  grant_request(lease, request, retention_ms, now_us)\n" \
-  "  -- An exclusive lease that counts as released has no leader.\n" \
-  "  if lease.owner then revoke_token(token, retention_ms) end\n" \
-  "end\n" \
-  ""
+-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.
+local function not_granted_because(reason)
+  if reason ~= 'newer_format' then return {'free'} end
+  local remaining_ms = redis.call('PTTL', meta_key)
+  return {'newer_format', remaining_ms}
+end
+)lua"
 
-#define REDLEASE_LUA_META \
-  "-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.\n" \
-  "--\n" \
-  "-- Meta is \"v1 FENCE TOKEN GRANTED_US HOLDER\". A \"-\" replaces the space before the holder once the token is revoked.\n" \
-  "-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.\n" \
-  "\n" \
-  "local FENCES_PER_SECOND = 2^20\n" \
-  "local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53\n" \
-  "\n" \
-  "-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went\n" \
-  "-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing\n" \
-  "-- is granted and meta is not overwritten.\n" \
-  "local function parse_meta(text, token)\n" \
-  "  if type(text) ~= 'string' then return {fence = 0} end\n" \
-  "  local fence, token_at = string.match(text, '^v1 (%d+) ?()')\n" \
-  "  if not fence then\n" \
-  "    local is_newer = string.find(text, '^v[2-9]') ~= nil\n" \
-  "    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}\n" \
-  "  end\n" \
-  "  fence = tonumber(fence)\n" \
-  "  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end\n" \
-  "  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)\n" \
-  "  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the fence that stands for a time of the server's clock.\n" \
-  "local function clock_fence(time_us)\n" \
-  "  local micros = time_us % 1000000\n" \
-  "  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences\n" \
-  "-- growing after meta has expired or was lost. Returns nil if there is no higher fence.\n" \
-  "local function next_fence(last_fence, fence_floor, time_us)\n" \
-  "  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))\n" \
-  "  if fence > MAX_FENCE then return nil end\n" \
-  "  return fence\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.\n" \
-  "local function ms_until_fence(fence, now_us)\n" \
-  "  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))\n" \
-  "end\n" \
-  "\n" \
-  "-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.\n" \
-  "-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.\n" \
-  "-- If min_meta_ttl_ms is given, meta lasts for at least that long.\n" \
-  "local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)\n" \
-  "  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)\n" \
-  "  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)\n" \
-  "  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end\n" \
-  "  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))\n" \
-  "end\n" \
-  "\n" \
-  "-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.\n" \
-  "-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.\n" \
-  "-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.\n" \
-  "local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)\n" \
-  "  if not last_fence then\n" \
-  "    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.\n" \
-  "    local text = redis.pcall('GET', meta_key)\n" \
-  "    if is_error(text) and not request.entry then redis.call('GET', meta_key) end\n" \
-  "    local meta = parse_meta(text)\n" \
-  "    if meta.is_newer then return nil, 'newer_format' end\n" \
-  "    last_fence = meta.fence\n" \
-  "  end\n" \
-  "  local fence = next_fence(last_fence, request.fence_floor, now_us)\n" \
-  "  if not fence then return nil, 'no_fence_left' end\n" \
-  "  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}\n" \
-  "  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)\n" \
-  "  return fence\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_ENDING R"lua(-- What happens to meta and the key when a lease ends.
 
-#define REDLEASE_LUA_NOTIFY \
-  "-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.\n" \
-  "--\n" \
-  "-- The users of a server share these channels, so another tenant may hear a message, and publish an answer. No message\n" \
-  "-- may therefore contain a token. A grant carries a proof instead (see hand_over.lua), and a waiter that gets any other\n" \
-  "-- message only asks again.\n" \
-  "\n" \
-  "-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.\n" \
-  "-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.\n" \
-  "local function channel_name(channel_id)\n" \
-  "  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end\n" \
-  "  return 'redlease:notify:' .. channel_id, false\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns how many clients have received the message, or nil if the server refuses to publish.\n" \
-  "local function publish(channel_id, message)\n" \
-  "  local channel, is_sharded = channel_name(channel_id)\n" \
-  "  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end\n" \
-  "  return tonumber(redis.pcall('PUBLISH', channel, message))\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.\n" \
-  "local function count_subscribers(channel_id)\n" \
-  "  local channel, is_sharded = channel_name(channel_id)\n" \
-  "  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end\n" \
-  "  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]\n" \
-  "end\n" \
-  ""
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
 
-#define REDLEASE_LUA_QUEUE \
-  "-- Reading the queue, and taking waiters out of it.\n" \
-  "--\n" \
-  "-- The queue is a sorted set. An entry is \"v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER\", and its score is\n" \
-  "-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that\n" \
-  "-- polls has \"-\" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.\n" \
-  "--\n" \
-  "-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.\n" \
-  "\n" \
-  "-- One request looks at no more than 512 entries, so that a long queue cannot block the server.\n" \
-  "local entries_left = 512\n" \
-  "\n" \
-  "-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that\n" \
-  "-- each version can tell whether a waiter is alive.\n" \
-  "local function parse_entry(entry, arrival_us)\n" \
-  "  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =\n" \
-  "    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')\n" \
-  "  if not version then return nil end\n" \
-  "  return {\n" \
-  "    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',\n" \
-  "    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,\n" \
-  "    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,\n" \
-  "  }\n" \
-  "end\n" \
-  "\n" \
-  "-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks\n" \
-  "-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves\n" \
-  "-- nothing, since the server's clock has been set back.\n" \
-  "local function needs_heartbeat(arrival_us, lifetime_ms, now_us)\n" \
-  "  local waited_ms = (now_us - arrival_us) / 1000\n" \
-  "  return waited_ms < 0 or waited_ms >= lifetime_ms / 4\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and\n" \
-  "-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.\n" \
-  "local function is_alive(waiter, now_us)\n" \
-  "  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then\n" \
-  "    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))\n" \
-  "    waiter.has_heartbeat = alive_until_ms ~= nil\n" \
-  "    if not alive_until_ms then\n" \
-  "      if waiter.arrival_us > now_us then return false end\n" \
-  "      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms\n" \
-  "    end\n" \
-  "    if now_us / 1000 > alive_until_ms then return false end\n" \
-  "  end\n" \
-  "  if not waiter.channel_id then return true end\n" \
-  "  local subscribers = count_subscribers(waiter.channel_id)\n" \
-  "  waiter.is_subscribed = subscribers ~= nil and subscribers > 0\n" \
-  "  return subscribers ~= 0\n" \
-  "end\n" \
-  "\n" \
-  "-- Removes the first entry. Returns false if the server refuses that.\n" \
-  "local function pop_entry()\n" \
-  "  return not is_error(redis.pcall('ZPOPMIN', queue_key))\n" \
-  "end\n" \
-  "\n" \
-  "local function forget_heartbeat(waiter)\n" \
-  "  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter\n" \
-  "-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.\n" \
-  "local function first_waiter(is_waiting)\n" \
-  "  local found, gave_up\n" \
-  "  local removed = {}\n" \
-  "  while not found do\n" \
-  "    gave_up = entries_left == 0\n" \
-  "    if gave_up then break end\n" \
-  "    entries_left = entries_left - 1\n" \
-  "    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')\n" \
-  "    if not first[1] then break end\n" \
-  "    local waiter = parse_entry(first[1], first[2])\n" \
-  "    if waiter and is_waiting(waiter) then\n" \
-  "      found = waiter\n" \
-  "    elseif pop_entry() then\n" \
-  "      removed[#removed + 1] = waiter\n" \
-  "    else\n" \
-  "      break\n" \
-  "    end\n" \
-  "  end\n" \
-  "  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.\n" \
-  "  for _, waiter in ipairs(removed) do\n" \
-  "    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end\n" \
-  "  end\n" \
-  "  return found, gave_up\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.\n" \
-  "local function queue_ttl_ms(lifetime_ms, retention_ms)\n" \
-  "  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime\n" \
-  "  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))\n" \
-  "end\n" \
-  "\n" \
-  "-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.\n" \
-  "local function without_channel(entry)\n" \
-  "  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))\n" \
-  "end\n" \
-  "\n" \
-  "-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end\n" \
-  "-- the script: the client must know that the lease may still be granted to the entry.\n" \
-  "local function leave_queue(token, entry)\n" \
-  "  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then\n" \
-  "    redis.call('ZREM', queue_key, entry, without_channel(entry))\n" \
-  "  end\n" \
-  "  redis.pcall('HDEL', seen_key, token)\n" \
-  "end\n" \
-  "\n" \
-  "-- Tells the first waiters to ask, because their turn comes sooner than they know. By default it tells three, since the\n" \
-  "-- first may leave or die before its turn. Returns false if the server refuses to publish.\n" \
-  "local function wake_first_waiters(count)\n" \
-  "  local woken = 0\n" \
-  "  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do\n" \
-  "    local waiter = parse_entry(entry, 0)\n" \
-  "    if waiter and waiter.channel_id then\n" \
-  "      local receivers = publish(waiter.channel_id, 'ask')\n" \
-  "      if not receivers then return false end\n" \
-  "      woken = woken + receivers\n" \
-  "    end\n" \
-  "    if woken >= (count or 3) then break end\n" \
-  "  end\n" \
-  "  return true\n" \
-  "end\n" \
-  ""
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+-- If the server refuses that, this returns the text that meta should have got.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  local expiry = type(text) == 'string' and {'KEEPTTL'} or {'PX', digits(retention_ms)}
+  if not is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return end
 
-#define REDLEASE_LUA_SHARES \
-  "-- How the shares of a semaphore, or readers, are stored and read.\n" \
-  "--\n" \
-  "-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a\n" \
-  "-- cluster moves the key's slot. The fields are:\n" \
-  "--   redlease:shares:1   the totals, by which a request is admitted without reading the shares\n" \
-  "--   TOKEN               a share: \"EXPIRY_MS GRANT\". The expiry is its last millisecond, and GRANT is \"FENCE[/SLOT]\"\n" \
-  "--   GRANT               \"GRANTED_US HOLDER\" of that share, which a renewal therefore need not write again\n" \
-  "--   slots:N             see lib/totals.lua\n" \
-  "\n" \
-  "local TOTALS_FIELD = 'redlease:shares:1'\n" \
-  "local MAX_TTL_MS = 24 * 60 * 60 * 1000\n" \
-  "\n" \
-  "-- Reads the key, and returns a table with its `type`:\n" \
-  "--   'none'           there is no key\n" \
-  "--   'string'         an exclusive lease, whose token is `owner`\n" \
-  "--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one\n" \
-  "--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do\n" \
-  "--   'data'           anything else\n" \
-  "-- A command that the server refuses is repeated with redis.call, which ends the script with that error.\n" \
-  "local function read_lease(token)\n" \
-  "  -- A user who takes only exclusive leases may lack HMGET.\n" \
-  "  local is_share = is_share_token(token)\n" \
-  "  if not is_share then\n" \
-  "    local owner = redis.pcall('GET', key)\n" \
-  "    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end\n" \
-  "  end\n" \
-  "\n" \
-  "  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)\n" \
-  "  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end\n" \
-  "  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end\n" \
-  "\n" \
-  "  local owner = redis.pcall('GET', key)\n" \
-  "  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end\n" \
-  "  if is_refusal(owner) then redis.call('GET', key) end\n" \
-  "\n" \
-  "  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))\n" \
-  "  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end\n" \
-  "  return {type = 'data'}\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.\n" \
-  "local function loss_of(lease, token)\n" \
-  "  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end\n" \
-  "  return 'taken'\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.\n" \
-  "local function parse_share(share, now_us)\n" \
-  "  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')\n" \
-  "  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant\n" \
-  "end\n" \
-  "\n" \
-  "local function format_share(remaining_ms, grant, now_us)\n" \
-  "  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's\n" \
-  "-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.\n" \
-  "local function covering_ttl_ms(ttl_ms)\n" \
-  "  local remaining_ms = redis.call('PTTL', key)\n" \
-  "  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end\n" \
-  "  return math.max(remaining_ms, ttl_ms)\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns {'share', token, remaining_ms, GRANT, \"GRANTED_US HOLDER\"} for each share that has not expired, in no order.\n" \
-  "local function list_shares(now_us)\n" \
-  "  local fields = redis.call('HGETALL', key)\n" \
-  "  local values = {}\n" \
-  "  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end\n" \
-  "  local shares = {}\n" \
-  "  for index = 1, #fields, 2 do\n" \
-  "    local token = fields[index]\n" \
-  "    if is_share_token(token) then\n" \
-  "      local remaining_ms, grant = parse_share(values[token], now_us)\n" \
-  "      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end\n" \
-  "    end\n" \
-  "  end\n" \
-  "  return shares\n" \
-  "end\n" \
-  ""
+  -- A full server refuses SET only as a script's first write. PEXPIRE counts as one, even if meta is missing.
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms then redis.pcall('PEXPIRE', meta_key, digits(math.max(remaining_ms, retention_ms))) end
+  if is_error(redis.pcall('SET', meta_key, revoked, unpack(expiry))) then return revoked end
+end
 
-#define REDLEASE_LUA_TOTALS \
-  "-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.\n" \
-  "--\n" \
-  "-- The totals are stored as \"semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=\":\n" \
-  "--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits\n" \
-  "--   limit, at_limit          the lowest limit among them, and how many of them have it\n" \
-  "--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it\n" \
-  "--   fence                    the last fence, which therefore grows even if meta is lost\n" \
-  "--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken\n" \
-  "\n" \
-  "local MAX_LIMIT = 1000000\n" \
-  "local SLOTS_IN_BLOCK = 128\n" \
-  "local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more\n" \
-  "\n" \
-  "-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix\n" \
-  "-- behind a token of our own form counts, so no other library's token can pass for a share.\n" \
-  "local function share_of(token)\n" \
-  "  if string.find(token, '.', 1, true) == 17 then\n" \
-  "    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)\n" \
-  "    if permits then\n" \
-  "      permits, limit = tonumber(permits), tonumber(limit)\n" \
-  "      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end\n" \
-  "    end\n" \
-  "    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end\n" \
-  "  end\n" \
-  "  return 'exclusive', 1, 1\n" \
-  "end\n" \
-  "\n" \
-  "local function empty_totals()\n" \
-  "  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}\n" \
-  "end\n" \
-  "\n" \
-  "local function parse_totals(text)\n" \
-  "  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,\n" \
-  "    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')\n" \
-  "  return {\n" \
-  "    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),\n" \
-  "    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,\n" \
-  "  }\n" \
-  "end\n" \
-  "\n" \
-  "local function format_totals(totals)\n" \
-  "  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',\n" \
-  "    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,\n" \
-  "    totals.full_blocks)\n" \
-  "end\n" \
-  "\n" \
-  "-- Adds a holder, whose share expires at expiry_ms, to the totals.\n" \
-  "local function count_holder(totals, token, expiry_ms)\n" \
-  "  local kind, permits, limit = share_of(token)\n" \
-  "  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end\n" \
-  "  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end\n" \
-  "  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end\n" \
-  "  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits\n" \
-  "end\n" \
-  "\n" \
-  "-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the\n" \
-  "-- field \"slots:N\", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.\n" \
-  "\n" \
-  "local function first_zero(text)\n" \
-  "  return (string.find(text, '0', 1, true) or #text + 1) - 1\n" \
-  "end\n" \
-  "\n" \
-  "local function with_digit(text, index, digit)\n" \
-  "  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)\n" \
-  "end\n" \
-  "\n" \
-  "-- Takes the lowest free slot, and returns it.\n" \
-  "local function take_slot(totals)\n" \
-  "  local number = first_zero(totals.full_blocks)\n" \
-  "  local field = string.format('slots:%d', number)\n" \
-  "  local block = redis.call('HGET', key, field) or ''\n" \
-  "  local index = first_zero(block)\n" \
-  "  block = with_digit(block, index, '1')\n" \
-  "  redis.call('HSET', key, field, block)\n" \
-  "  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end\n" \
-  "  return number * SLOTS_IN_BLOCK + index\n" \
-  "end\n" \
-  "\n" \
-  "local function free_slot(totals, slot)\n" \
-  "  local number = math.floor(slot / SLOTS_IN_BLOCK)\n" \
-  "  local field = string.format('slots:%d', number)\n" \
-  "  local block = redis.call('HGET', key, field)\n" \
-  "  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))\n" \
-  "  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end\n" \
-  "end\n" \
-  "\n" \
-  "-- Deletes a share and frees its slot. The caller counts it out of the totals.\n" \
-  "local function delete_share(totals, token, grant)\n" \
-  "  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.\n" \
-  "  redis.call('HDEL', key, token, grant)\n" \
-  "  local slot = tonumber(string.match(grant, '/(%d+)$'))\n" \
-  "  if slot then free_slot(totals, slot) end\n" \
-  "end\n" \
-  "\n" \
-  "-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.\n" \
-  "-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see\n" \
-  "-- docs/limits.md. Until the sweep an expired share still counts, which is safe.\n" \
-  "local function ms_until_sweep(totals, now_us)\n" \
-  "  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)\n" \
-  "end\n" \
-  "\n" \
-  "-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.\n" \
-  "-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.\n" \
-  "local function sweep(totals, now_us)\n" \
-  "  local fields = redis.call('HGETALL', key)\n" \
-  "  local now_ms = math.floor(now_us / 1000)\n" \
-  "  local longest_ms = 0\n" \
-  "  totals.holders, totals.permits = 0, 0\n" \
-  "  for index = 1, #fields, 2 do\n" \
-  "    local token = fields[index]\n" \
-  "    if is_share_token(token) then\n" \
-  "      local remaining_ms, grant = parse_share(fields[index + 1], now_us)\n" \
-  "      if remaining_ms < 0 then\n" \
-  "        delete_share(totals, token, grant)\n" \
-  "      else\n" \
-  "        count_holder(totals, token, now_ms + remaining_ms)\n" \
-  "        longest_ms = math.max(longest_ms, remaining_ms)\n" \
-  "      end\n" \
-  "    end\n" \
-  "  end\n" \
-  "  -- A key without shares must outlast this script, which may grant new ones.\n" \
-  "  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end\n" \
-  "  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))\n" \
-  "end\n" \
-  "\n" \
-  "-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has\n" \
-  "-- expired, and sweeps if that is due. Returns whether the own share had time left.\n" \
-  "local function open_totals(lease, token, now_us)\n" \
-  "  if lease.type ~= 'shares' then\n" \
-  "    lease.totals = empty_totals()\n" \
-  "    return false\n" \
-  "  end\n" \
-  "  local totals = parse_totals(lease.totals_text)\n" \
-  "  lease.totals = totals\n" \
-  "\n" \
-  "  local was_held = false\n" \
-  "  if lease.own_share then\n" \
-  "    local remaining_ms, grant = parse_share(lease.own_share, now_us)\n" \
-  "    local _, permits, limit = share_of(token)\n" \
-  "    was_held = remaining_ms >= 0\n" \
-  "    delete_share(totals, token, grant)\n" \
-  "    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits\n" \
-  "    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end\n" \
-  "    -- Only a sweep can find the next lowest limit.\n" \
-  "    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end\n" \
-  "    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))\n" \
-  "  end\n" \
-  "\n" \
-  "  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then\n" \
-  "    if was_held then\n" \
-  "      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise\n" \
-  "    else\n" \
-  "      sweep(totals, now_us)\n" \
-  "    end\n" \
-  "  end\n" \
-  "  return was_held\n" \
-  "end\n" \
-  ""
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+)lua"
 
-#define REDLEASE_LUA_VACATE \
-  "-- Passing a name on after a holder of any kind has left it.\n" \
-  "\n" \
-  "-- Admits the waiters that fit now, and deletes the key if nobody holds the name then. `token` is that of the holder\n" \
-  "-- that has left, if it was only one. Returns 'released', or 'released_unannounced' if a waiter was not notified.\n" \
-  "local function pass_on(lease, token, retention_ms, now_us)\n" \
-  "  -- After an exclusive lease, meta is shortened only if it describes that lease. After shares it describes one of them.\n" \
-  "  local expected_in_meta = lease.owner\n" \
-  "  local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)\n" \
-  "  if lease.totals.holders == 0 then\n" \
-  "    if lease.type == 'string' then redis.call('DEL', key) end\n" \
-  "    -- The share has been released already, so a refusal to delete the empty hash must not become an error.\n" \
-  "    if lease.type == 'shares' then redis.pcall('DEL', key) end\n" \
-  "    expire_meta(expected_in_meta, 0, retention_ms)\n" \
-  "  elseif lease.totals.at_limit == 0 then\n" \
-  "    -- The lowest limit ends with the next sweep, which a waiter's request must start.\n" \
-  "    wake_first_waiters()\n" \
-  "  end\n" \
-  "  return admission.notify_failed and 'released_unannounced' or 'released'\n" \
-  "end\n" \
-  ""
+#define REDLEASE_LUA_EXTEND R"lua(-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
+end
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
+end
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
+end
+)lua"
+
+#define REDLEASE_LUA_EXTEND_SHARE R"lua(-- Changing when a share expires.
+
+-- Lets a token's share expire in remaining_ms.
+local function rewrite_share(token, grant, remaining_ms, now_us)
+  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))
+  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))
+end
+
+-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.
+local function extend_share(lease, token, ttl_ms, now_us)
+  if not lease.own_share then return nil end
+  local remaining_ms, grant = parse_share(lease.own_share, now_us)
+  if remaining_ms < 0 then return nil end
+  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)
+  return grant
+end
+)lua"
+
+#define REDLEASE_LUA_FOREIGN R"lua(-- Telling a lock from an application's data, before a break deletes it.
+
+-- Returns whether a value has a size that the lock of any library could have.
+local function has_size_of_lock(value)
+  return #value > 0 and #value <= MAX_TOKEN_SIZE
+end
+
+-- Returns whether a value is one of our tokens. Those have 16 hexadecimal digits, a dot, and 32 more. A token of
+-- another form is ours if meta names it, which it does after that token was adopted.
+local function is_our_token(value)
+  local process_id, random_part = string.match(value, '^(%x+)%.(%x+)$')
+  if process_id and #process_id == 16 and #random_part == 32 then return true end
+  return parse_meta(redis.pcall('GET', meta_key), value).granted_us ~= nil
+end
+)lua"
+
+#define REDLEASE_LUA_GRANT_SHARE R"lua(-- Deciding whether a request fits beside a name's shares, and granting a share.
+
+-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
+local function fits(totals, token)
+  if totals.holders == 0 then return true end
+  local kind, permits, limit = share_of(token)
+  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)
+end
+
+-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.
+-- Otherwise it returns nil and the reason of issue_fence.
+local function grant_share(lease, request, retention_ms, now_us)
+  local totals = lease.totals
+  local key_ttl_ms = request.ttl_ms
+  local min_meta_ttl_ms = 0
+  if totals.holders > 0 then
+    key_ttl_ms = covering_ttl_ms(request.ttl_ms)
+    -- The other holders count on the time that meta has, which may come from a longer retention than this one.
+    min_meta_ttl_ms = redis.call('PTTL', meta_key)
+  end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence, min_meta_ttl_ms)
+  if not fence then return nil, reason end
+
+  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
+  redis.call('PEXPIRE', key, digits(key_ttl_ms))
+  if lease.type == 'string' then
+    redis.call('DEL', key)
+    lease.type = 'none'
+  end
+
+  local kind, permits = share_of(request.token)
+  local grant, slot = digits(fence), nil
+  if kind == 'semaphore' and permits == 1 then
+    slot = take_slot(totals)
+    grant = string.format('%s/%d', grant, slot)
+  end
+  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name
+  redis.call('HSET', key, request.token, share, grant, details)
+
+  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.
+  totals.fence = fence
+  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  bless_key()
+  lease.type = 'shares'
+  return fence, slot
+end
+
+-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or
+-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.
+local function shared_by(totals, first_token, now_us)
+  local MAX_LISTED_SHARES = 15
+  local shares = {}
+  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
+  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares,
+    totals.fence}
+end
+)lua"
+
+#define REDLEASE_LUA_HAND_OVER R"lua(-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  bless_key()
+  return fence
+end
+
+-- Returns whether the grant with this fence was made in the last 100 ms. Grants in quick succession put the fence a
+-- little ahead of the clock. If a fence_floor has put it far ahead, it does not tell its age.
+--
+-- A holder that had to claim its grant got it a round trip later than the fence says. If that counted, each claim could
+-- make the next one necessary. So `is_brief` tells that the holder counts less than 100 ms from its claim. That allows
+-- only for one such round trip, since its release may have been long on the way.
+local function is_recent_grant(fence, now_us, is_brief)
+  return math.abs(clock_fence(now_us) - fence) < FENCES_PER_SECOND / (is_brief and 5 or 10)
+end
+
+-- Returns the last fence for a hand-over, or nil if meta has a later format. Any other content is going to be replaced.
+local function read_last_fence()
+  local meta = parse_meta(redis.pcall('GET', meta_key))
+  if not meta.is_newer then return meta.fence end
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- The waiter may be frozen, and nobody could then work until its ttl is over. So the lease is only reserved for a
+-- moment, and the waiter claims its ttl with a request. That round trip would slow down a lease which changes hands
+-- quickly, so with `is_quick` the waiter gets its ttl at once.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, is_quick, grant, set_ttl, retention_ms, now_us)
+  local CLAIM_MS = 1500
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then
+    waiter.ttl_ms = reservation_ms
+  elseif not is_quick then
+    waiter.ttl_ms = math.min(waiter.ttl_ms, CLAIM_MS)
+  end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, 'ask')  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local message = 'claim'
+  if is_quick then
+    local fence_and_slot = digits(fence)
+    if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+    local granted = fence_and_slot .. ' ' .. digits(now_us)
+    -- Only somebody who knows the token can compute the proof, for this grant or for any other. The token comes last,
+    -- because a SHA-1 can be extended to that of a longer text by somebody who does not know how the text begins.
+    message = granted .. ' ' .. redis.sha1hex(granted .. ' ' .. key .. ' ' .. waiter.token)
+  end
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` is that of grant_exclusive, `is_brief` of is_recent_grant.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, is_brief)
+  local last_fence = read_last_fence()
+  if not last_fence then return nil end
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  local is_quick = is_recent_grant(last_fence, now_us, is_brief)
+  local outcome = hand_over(first, is_quick, grant, set_ttl, retention_ms, now_us)
+  -- Nobody announces that a reservation has expired, so the next waiter must find out when that will be.
+  if outcome == 'notified' and not is_quick then wake_first_waiters(1) end
+  return outcome
+end
+)lua"
+
+#define REDLEASE_LUA_JOIN R"lua(-- Joining the queue, and staying in it.
+
+-- Gives a waiter a place in the queue, or keeps it alive there. The waiter has a token, entry, lifetime_ms, channel_id
+-- and arrival_us, which is 0 until a reply has told it. It repeats its arrival in each request, so it gets its place
+-- back if the entry was lost. Returns that arrival, and how many waiters are ahead.
+local function join_queue(waiter, retention_ms, now_us)
+  local entry, other_form = waiter.entry, without_channel(waiter.entry)
+  if waiter.channel_id == '-' then entry, other_form = other_form, entry end
+  local ttl_ms = queue_ttl_ms(waiter.lifetime_ms, retention_ms)
+  local knows_arrival = waiter.arrival_us ~= 0
+
+  -- A server whose memory is full refuses ZADD only as a script's first write, and a waiter must not lose its place.
+  if knows_arrival then redis.pcall('PEXPIRE', queue_key, ttl_ms) end
+
+  -- If the reply to its first request was lost, the waiter is in the queue already, in either form.
+  local other_score = other_form ~= entry and redis.pcall('ZSCORE', queue_key, other_form)
+  local arrival_us = waiter.arrival_us
+  if not knows_arrival then arrival_us = tonumber(other_score) or now_us end
+  local added = redis.call('ZADD', queue_key, 'NX', digits(arrival_us), entry)
+  if other_score then redis.call('ZREM', queue_key, other_form) end
+  if added == 0 and not knows_arrival then arrival_us = tonumber(redis.pcall('ZSCORE', queue_key, entry)) or now_us end
+
+  -- A queue without an expiry would stay for ever. So the entry is taken back, and redis.call reports the refusal.
+  if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms)) then
+    redis.pcall('ZREM', queue_key, entry)
+    redis.call('PEXPIRE', queue_key, ttl_ms)
+  end
+
+  if knows_arrival and needs_heartbeat(arrival_us, waiter.lifetime_ms, now_us) then
+    local written = redis.pcall('HSET', seen_key, waiter.token, digits(now_us / 1000 + waiter.lifetime_ms))
+    if not is_error(written) then redis.pcall('PEXPIRE', seen_key, ttl_ms) end
+  end
+  return arrival_us, tonumber(redis.pcall('ZRANK', queue_key, entry)) or 0
+end
+
+-- Returns whether a grant could be announced on a channel: 'reachable', 'unsubscribed', 'unknown' or 'publish_refused'.
+-- Some servers refuse PUBLISH only in scripts, so the action 'join_and_probe' tries it on a channel that nobody uses.
+local function subscription_state(channel_id, action)
+  if channel_id == '-' then return 'reachable' end  -- this waiter polls, and expects no message
+  local subscribers = count_subscribers(channel_id)
+  if subscribers == 0 then return 'unsubscribed' end
+  if action == 'join_and_probe' then
+    local _, is_sharded = channel_name(channel_id)
+    if not publish(is_sharded and 'probe:' or 'probe', '') then return 'publish_refused' end
+  end
+  if not subscribers then return 'unknown' end
+  return 'reachable'
+end
+)lua"
+
+#define REDLEASE_LUA_LEASE R"lua(-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+)lua"
+
+#define REDLEASE_LUA_LOCK_DELAY R"lua(-- Closing a name whose last grant the server has lost, as in a restart without data or a failover.
+--
+-- The holder of that grant works on until a renewal tells it of the loss. Only a waiter can know that there is such a
+-- holder, because it has seen a fence that the server no longer has. The lock delay looks like any other holder, so it
+-- also keeps out callers that have not been waiting, and those of older versions.
+
+local LOCK_DELAY_MS = 5000
+local LOCK_DELAY_HOLDER = 'redlease-lock-delay'
+
+-- Keeps the name busy for the lock delay if the server has forgotten `seen_fence`. `lease` is a result of read_lease,
+-- with its totals unless it has an owner. The reply tells the waiter a new fence, so it does this once for each loss.
+local function apply_lock_delay(lease, seen_fence, waiter_token, retention_ms, now_us)
+  local meta = parse_meta(redis.pcall('GET', meta_key), lease.owner)
+  local last_fence = lease.totals and lease.totals.fence or meta.fence
+  if last_fence >= seen_fence or meta.is_newer then return end
+
+  if lease.owner then
+    -- An older snapshot has brought back an earlier lease. It is not replaced, because it could also be a newcomer's,
+    -- with a fence from a clock that is behind. The key of another library or of a lease without a fence is left alone.
+    local remaining_ms = meta.granted_us and redis.call('PTTL', key)
+    if remaining_ms and remaining_ms >= 0 then extend_key(LOCK_DELAY_MS) end
+    return
+  end
+
+  local token = string.rep('0', 16) .. '.' .. string.sub(redis.sha1hex(waiter_token .. digits(now_us)), 1, 32)
+  -- The other shares may still be held, so they stay. Nothing fits beside one more, whose limit is 1.
+  if lease.totals.holders > 0 then token = token .. '+1/1' end
+  local request = {token = token, ttl_ms = LOCK_DELAY_MS, fence_floor = seen_fence, holder_name = LOCK_DELAY_HOLDER}
+  grant_request(lease, request, retention_ms, now_us)
+  -- An exclusive lease that counts as released has no leader.
+  if lease.owner then revoke_token(token, retention_ms) end
+end
+)lua"
+
+#define REDLEASE_LUA_META R"lua(-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+-- If min_meta_ttl_ms is given, meta lasts for at least that long.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  if min_meta_ttl_ms then meta_ttl_ms = math.max(meta_ttl_ms, min_meta_ttl_ms) end
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence, min_meta_ttl_ms)
+  if not last_fence then
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us, min_meta_ttl_ms)
+  return fence
+end
+)lua"
+
+#define REDLEASE_LUA_NOTIFY R"lua(-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+--
+-- The users of a server share these channels, so another tenant may hear a message, and publish an answer. No message
+-- may therefore contain a token. A grant carries a proof instead (see hand_over.lua), and a waiter that gets any other
+-- message only asks again.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
+end
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
+end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
+local function count_subscribers(channel_id)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
+end
+)lua"
+
+#define REDLEASE_LUA_QUEUE R"lua(-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
+end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
+end
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
+end
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
+end
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
+end
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
+local function first_waiter(is_waiting)
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then break end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
+  end
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
+end
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  local MAX_LIFETIME_MS = 15000  -- no Client gives its waiters a longer lifetime
+  return digits(math.max(retention_ms, lifetime_ms, MAX_LIFETIME_MS))
+end
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
+local function without_channel(entry)
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
+end
+
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
+end
+
+-- Tells the first waiters to ask, because their turn comes sooner than they know. By default it tells three, since the
+-- first may leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters(count)
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, 'ask')
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= (count or 3) then break end
+  end
+  return true
+end
+)lua"
+
+#define REDLEASE_LUA_SHARES R"lua(-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+)lua"
+
+#define REDLEASE_LUA_TOTALS R"lua(-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
+  return was_held
+end
+)lua"
+
+#define REDLEASE_LUA_VACATE R"lua(-- Passing a name on after a holder of any kind has left it.
+
+-- Admits the waiters that fit now, and deletes the key if nobody holds the name then. `token` is that of the holder
+-- that has left, if it was only one. Returns 'released', or 'released_unannounced' if a waiter was not notified.
+local function pass_on(lease, token, retention_ms, now_us)
+  -- After an exclusive lease, meta is shortened only if it describes that lease. After shares it describes one of them.
+  local expected_in_meta = lease.owner
+  local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)
+  if lease.totals.holders == 0 then
+    if lease.type == 'string' then redis.call('DEL', key) end
+    -- The share has been released already, so a refusal to delete the empty hash must not become an error.
+    if lease.type == 'shares' then redis.pcall('DEL', key) end
+    expire_meta(expected_in_meta, 0, retention_ms)
+  elseif lease.totals.at_limit == 0 then
+    -- The lowest limit ends with the next sweep, which a waiter's request must start.
+    wake_first_waiters()
+  end
+  return admission.notify_failed and 'released_unannounced' or 'released'
+end
+)lua"
 
 inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fence (fencing token).
 --
