@@ -57,7 +57,7 @@ int main(int argc, char** argv) try {
     pool.push_back(std::async(std::launch::async, [&] { work(redis, folder, next, made); }));
   }
   for (std::future<void>& thread : pool) thread.get();  // throws what the thread has thrown
-  std::println("rendered {} of {}", made, pictures);
+  std::println("rendered {} of {}", made.load(), pictures);
   return EXIT_SUCCESS;
 } catch (const std::exception& error) {  // A file could not be written, or an acquire has failed.
   std::println(stderr, "{}", error.what());
