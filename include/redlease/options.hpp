@@ -185,8 +185,8 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// move the deadline. A failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 with
   /// the URLs `quorum:` and `memory:`.
   ///
-  /// It also covers Client::write and Client::update, which fail with Errc::unconfirmed if too few replicas have the
-  /// write. It does not cover if_held(), fenced_set() and fenced_get().
+  /// It also covers the records of run_once(), and Client::write and Client::update, which fail with Errc::unconfirmed
+  /// if too few replicas have the write. It does not cover if_held(), fenced_set() and fenced_get().
   unsigned acks{0};
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.
