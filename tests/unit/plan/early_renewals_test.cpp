@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -27,7 +28,7 @@ struct EarlyRenewalOrder : ::testing::Test {
     early.add(slot, *plan_in[slot]);
   }
 
-  // Lets the renewals that are due succeed at once, and returns their slots.
+  // Lets the renewals that are due succeed or fail at once, and returns their slots.
   Slots renew(Deadline now, std::size_t capacity = 1'000) {
     Slots sent;
     const auto has_capacity = [&] { return sent.size() < capacity; };
@@ -36,7 +37,12 @@ struct EarlyRenewalOrder : ::testing::Test {
       RenewalPlan& plan = *plan_in[slot];
       const std::uint64_t number = plan.sent_early();
       plan.early_ended();
-      EXPECT_TRUE(plan.on_renewed_early(number, now, now, /*on_regular_connection=*/true));
+      if (std::ranges::contains(failing, slot)) {
+        plan.on_early_failure(now, now);
+        early.on_failure(slot);
+      } else {
+        EXPECT_TRUE(plan.on_renewed_early(number, now, now, /*on_regular_connection=*/true));
+      }
       early.schedule(slot);
     };
     early.send_due(now, has_capacity, send);
@@ -45,6 +51,7 @@ struct EarlyRenewalOrder : ::testing::Test {
 
   std::deque<RenewalPlan> plans;
   std::vector<RenewalPlan*> plan_in;  // by slot
+  Slots failing;
   EarlyRenewals early;
 };
 
@@ -58,6 +65,35 @@ TEST_F(EarlyRenewalOrder, LongestUnrenewedLeaseGoesFirst) {
   EXPECT_EQ(renew(start + 1s), Slots({0, 1, 2}));
   EXPECT_FALSE(early.has_due(start + 1s));
   EXPECT_EQ(early.alarm(), start + 1500ms);
+}
+
+TEST_F(EarlyRenewalOrder, OneFailingLeaseDoesNotWaitBehindTheOthers) {
+  for (std::uint32_t slot = 0; slot < 100; ++slot) add(slot);
+  Deadline now = start + 500ms;
+  const auto renewals_in_a_second = [&](std::uint32_t slot) {
+    std::ptrdiff_t count = 0;
+    for (int i = 0; i < 4; ++i) count += std::ranges::count(renew(now += 250ms), slot);
+    return count;
+  };
+  failing = {0, 1};
+  renew(now);
+  EXPECT_EQ(renewals_in_a_second(0), 4);
+  EXPECT_EQ(renewals_in_a_second(1), 0);
+
+  failing.clear();
+  EXPECT_EQ(renewals_in_a_second(0), 1);
+}
+
+TEST_F(EarlyRenewalOrder, FailingLeaseThatIsGoneMakesRoomForAnother) {
+  for (std::uint32_t slot = 0; slot < 100; ++slot) add(slot);
+  failing = {0, 1, 2};
+  EXPECT_EQ(renew(start + 500ms, 1), Slots({0}));
+  early.remove(0);
+  EXPECT_EQ(renew(start + 500ms, 1), Slots({1}));
+  plan_in[1]->end();
+  early.schedule(1);
+  renew(start + 500ms);
+  EXPECT_TRUE(std::ranges::contains(renew(start + 750ms), 2U));
 }
 
 TEST_F(EarlyRenewalOrder, RemovedOrEndedLeaseLeavesAnyPlaceInTheRotation) {

@@ -238,7 +238,10 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
     }
   } else if (request.is_early) {
     // The lease is in no danger yet, so the observers are not told. A short stall would otherwise raise alerts.
-    if (is_first_result) entry.plan.on_early_failure(request.sent_at, now);
+    if (is_first_result) {
+      entry.plan.on_early_failure(request.sent_at, now);
+      early_.on_failure(entry.slot);
+    }
     connect_turns_.on_failure(loop_.cached_now(), loop_.random_below(ConnectTurns::period));
   } else {
     const bool is_new_failure = entry.plan.on_failed(number, now);

@@ -18,7 +18,8 @@
 namespace redlease::inline v0::detail {
 
 // A lease with a renew_interval has a timer. All others share one budget. They take turns in the rotation, a list that
-// begins with the lease whose last renewal is the oldest.
+// begins with the lease whose last renewal is the oldest. One lease whose renewal has failed, the probe, has a timer
+// too.
 //
 // The caller names each lease by its slot, a small number that it may use again after remove().
 class EarlyRenewals {
@@ -38,6 +39,10 @@ class EarlyRenewals {
 
   // Records that a lease of the rotation is at this server, which is only compared with others.
   void note_server(const void* server) { servers_.insert(server); }
+  // Records that a lease's early renewal has failed. Call this before schedule(). To find a new primary and connect to
+  // it takes several renewals in quick succession, so one such lease at a time does not wait behind all the healthy
+  // ones.
+  void on_failure(std::uint32_t slot) noexcept;
   // Records that a server has lost a lease, so that the others are soon tried too.
   void on_loss() noexcept { budget_.on_loss(servers_.size()); }
 
@@ -51,6 +56,7 @@ class EarlyRenewals {
     std::uint32_t next{none};
   };
 
+  bool has_timer(std::uint32_t slot) const noexcept { return slot == probe_ || members_[slot].plan->has_interval(); }
   void join_rotation(std::uint32_t slot) noexcept;
   void leave_rotation(std::uint32_t slot) noexcept;
   // Returns when the first lease of the rotation is due, or max() if the rotation is empty.
@@ -63,6 +69,7 @@ class EarlyRenewals {
   RenewalTimers timers_;
   std::uint32_t first_{none};
   std::uint32_t last_{none};
+  std::uint32_t probe_{none};
   EarlyRenewalBudget budget_;
   // When the rotation has to be looked at next. This time remains if its lease is released. Otherwise a program that
   // takes one lease after another would wake the Renewer for each.

@@ -18,6 +18,7 @@ void EarlyRenewals::add(std::uint32_t slot, const RenewalPlan& plan) {
 void EarlyRenewals::remove(std::uint32_t slot) noexcept {
   if (slot >= members_.size() || members_[slot].plan == nullptr) return;
   leave_rotation(slot);
+  if (slot == probe_) probe_ = none;
   members_[slot].plan = nullptr;
   --count_;
 }
@@ -26,8 +27,11 @@ void EarlyRenewals::schedule(std::uint32_t slot) {
   const RenewalPlan& plan = *members_[slot].plan;
   const Deadline at = plan.early_renewal_at();
   leave_rotation(slot);
-  if (at == Deadline::max()) return;
-  if (plan.has_interval()) {
+  if (at == Deadline::max()) {
+    if (slot == probe_) probe_ = none;
+    return;
+  }
+  if (has_timer(slot)) {
     timers_.push({.at = at, .slot = slot});
     return;
   }
@@ -55,8 +59,14 @@ void EarlyRenewals::send_due(Deadline now, FunctionRef<bool()> has_capacity, Fun
     timers_.pop();
     if (plan == nullptr) continue;
     until = now + plan->lead();
+    if (timer.slot == probe_) probe_ = none;
     send(timer.slot);
   }
+}
+
+void EarlyRenewals::on_failure(std::uint32_t slot) noexcept {
+  const bool is_planned = members_[slot].plan->early_renewal_at() != Deadline::max();
+  if (probe_ == none && is_planned && !has_timer(slot)) probe_ = slot;
 }
 
 bool EarlyRenewals::has_due(Deadline now) const noexcept {
@@ -85,7 +95,7 @@ Deadline EarlyRenewals::next_in_rotation_at() const noexcept {
 // second is stale once the first has fired.
 const RenewalPlan* EarlyRenewals::plan_of(const RenewalTimer& timer) const noexcept {
   const RenewalPlan* const plan = members_[timer.slot].plan;
-  return plan != nullptr && plan->has_interval() && plan->early_renewal_at() == timer.at ? plan : nullptr;
+  return plan != nullptr && has_timer(timer.slot) && plan->early_renewal_at() == timer.at ? plan : nullptr;
 }
 
 }  // namespace redlease::inline v0::detail
