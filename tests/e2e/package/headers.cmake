@@ -24,6 +24,9 @@ foreach(header IN LISTS headers)
   check(${COMPILER} "-std=c++17;-Wfatal-errors" "#include <${header}>" "redlease needs C..23")
 endforeach()
 
+# package.source links and runs programs with src.hpp, which takes too long for each change.
+check(${COMPILER} "-std=c++23;-DREDLEASE_NO_TLS;-D_GLIBCXX_DEBUG;-fno-rtti" "#include <redlease/src.hpp>" "")
+
 # All headers must compile with -fno-exceptions. This check uses clang++, because only it refuses a throw in an unused template.
 find_program(clang clang++-22 REQUIRED)
 list(TRANSFORM headers REPLACE ".+" "#include <\\0>")
