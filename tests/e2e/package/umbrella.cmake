@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 # Checks that <redlease/redlease.hpp> stays cheap to compile. It may use only the standard headers listed here, and after
 # preprocessing it may have at most `limit` percent of their size.
 set(allowed atomic chrono compare concepts cstddef cstdint functional iosfwd memory optional span stop_token string string_view
-  system_error type_traits utility variant vector version format initializer_list array charconv)
+  system_error type_traits utility variant vector version format initializer_list array charconv expected)
 set(limit 105)
 
 set(todo redlease/redlease.hpp)
