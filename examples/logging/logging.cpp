@@ -36,7 +36,7 @@ int main() try {
     return EXIT_SUCCESS;
   }
   const redlease::LeaseGuard& lease = *result;  // throws if the acquire has failed
-  spdlog::info("sending invoices with fence {}", redlease::to_integer(lease.fencing_token()));
+  spdlog::info("sending invoices with fence {}", lease.fencing_token());
 } catch (const std::exception& error) {  // The URL is invalid, or the acquire has failed.
   spdlog::error(error.what());
   return EXIT_FAILURE;

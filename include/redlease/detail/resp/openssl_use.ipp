@@ -79,12 +79,8 @@ void enter_openssl() noexcept {
 struct OpensslLifetime {
   // This reads no configuration and loads no algorithms, so the program can still choose those.
   OpensslLifetime() noexcept {
-#ifdef OPENSSL_INIT_NO_ATEXIT
     // Registering OpenSSL's handler now would do as well, but would overrule a program that wants none.
     ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
-#else
-    ::OPENSSL_init_crypto(0, nullptr);
-#endif
   }
   // If OpenSSL was used before this library was loaded, it has its exit handler all the same, which runs after this
   // destructor. Our threads must have left OpenSSL by then.
