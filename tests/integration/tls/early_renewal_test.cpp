@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <chrono>
 #include <deque>
 #include <memory>
@@ -142,11 +143,26 @@ TEST_F(EarlyRenewalAtHungTlsServer, HolderIsToldWhenTheServerGoesOn) {
 }
 
 TEST_F(EarlyRenewalAtHungTlsServer, RegularRenewalDoesNotWaitForTheEarlyHandshake) {
-  const LeaseGuard guard = client.acquire("job", {.wait = 30s});
-  std::this_thread::sleep_for(3'500ms);  // Shortly after an acquire, a Client would connect for its calls instead.
+  // The first regular renewal comes after 10 s, which is within the handshake's first 5 s.
+  const auto metrics = std::make_shared<Metrics>();
+  const Client observed(primary.proxy.url(), {.observer = metrics, .tls = {.ca_file = certificate.cert_file}});
+  const LeaseGuard guard = observed.acquire("job", {.wait = 30s, .op_timeout = 10s, .renew_interval = 500ms});
+  std::this_thread::sleep_for(5'500ms);
   hang_next_handshake();
   await_renewal(guard);
-  EXPECT_TRUE(guard.held());
+  EXPECT_EQ(metrics->snapshot().renew_failed, 0U);
+}
+
+TEST_F(EarlyRenewalAtHungTlsServer, CallsOnOtherConnectionsGoOn) {
+  const LeaseGuard guard = client.acquire("job", plain);
+  hang_next_handshake();
+  std::this_thread::sleep_for(5'500ms);
+
+  std::array<std::jthread, 16> readers;
+  for (std::jthread& reader : readers) {
+    reader =
+        std::jthread([this] { EXPECT_TRUE(eventually([&] { return fenced_get(client, "k").has_value(); }, 20s)); });
+  }
 }
 
 TEST(EarlyRenewalAtLoadingTlsServer, RegularRenewalKeepsTheEarlyConnection) {

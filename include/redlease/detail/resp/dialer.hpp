@@ -36,12 +36,8 @@ class Dialer {
   const std::string& dialed() const noexcept { return dialed_; }
   // Whether an attempt is in a handshake beside which no other one should be started: see slow_handshake.hpp.
   bool is_shaking_hands() const noexcept;
-  // Says whether the handshake of the next attempt may linger. Only a TLS handshake ever does.
-  void allow_lingering(bool allowed) noexcept {
-    progress_.may_linger = allowed && endpoint_.kind == ServerConfig::Kind::tls;
-  }
-  // Whether a handshake goes on only because it may linger.
-  bool is_lingering() const noexcept;
+  // Lets the handshake of this attempt linger, in place of any earlier one.
+  void let_linger(const Cancellation& attempt) noexcept { progress_.lingering_attempt = attempt.deadline; }
   // Whoever checks a new connection before using it makes that a step of the handshake, by calling this.
   HandshakeStep handshake_step(const Connection&, const Cancellation& attempt) noexcept;
 

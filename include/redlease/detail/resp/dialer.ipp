@@ -68,12 +68,6 @@ bool Dialer::is_shaking_hands() const noexcept {
   return loop_.cached_now() < until;
 }
 
-bool Dialer::is_lingering() const noexcept {
-  bool lingers = false;
-  progress_.handshakes.for_each([&](const HandshakeStep& each) { lingers = lingers || each.lingers; });
-  return lingers && !is_shaking_hands();
-}
-
 HandshakeStep Dialer::handshake_step(const Connection& connection, const Cancellation& attempt) noexcept {
   const Deadline now = loop_.now();
   return {&progress_, now + handshake_patience(endpoint_, now - connection.address().accepted_at), attempt};

@@ -142,9 +142,9 @@ class Link final : private Connection::Handler {
   bool is_replacement_paused() const noexcept;
   bool at_connection_limit() const noexcept;
   void start_attempt(Deadline) noexcept;
-  void cancel_attempts() noexcept;
   Task<void> connect(TaskGroup& rival, Deadline);
   Task<void> attempt(TaskGroup& rival, Deadline);
+  Task<void> stop_lingering_for_backlog(Deadline attempt_deadline, std::stop_source attempt);
   void install(std::unique_ptr<Connection>);
   void on_outage_ended() noexcept;
   void retire() noexcept;

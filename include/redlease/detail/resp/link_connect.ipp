@@ -1,5 +1,6 @@
 // This file has the functions with which a Link opens and replaces its connections.
 #include <algorithm>
+#include <stop_token>
 #include <utility>
 
 #include "redlease/detail/base/error_table.hpp"
@@ -25,8 +26,6 @@ void Link::reconnect(Deadline deadline) noexcept {
   loop().assert_locked();
   is_connecting_early_ = false;
   if (is_connecting() && dialer_.is_shaking_hands()) return;
-  // A request cannot rely on a handshake that lingers, because another server may have taken over the address.
-  if (dialer_.is_lingering()) cancel_attempts();
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
 }
@@ -55,14 +54,10 @@ void Link::replace(std::uint64_t id) noexcept {
 
 void Link::disconnect() noexcept {
   loop().assert_locked();
-  cancel_attempts();
+  for (TaskGroup& each : attempts_) each.cancel();
   if (current_) retire();
   draining_.clear();
   on_progress();
-}
-
-void Link::cancel_attempts() noexcept {
-  for (TaskGroup& each : attempts_) each.cancel();
 }
 
 // Returns true if opening another connection would force the Link to close an old one on which a caller still waits.
@@ -115,13 +110,21 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   const LeaseClock::duration may_need = std::max(connect_time_, timed_out_after_);
   if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * may_need});
   // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
-  const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
+  Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   attempt_deadline_ = cancellation.deadline;
-  dialer_.allow_lingering(is_connecting_early_);
-  // The time for which a handshake has lingered must not lengthen the timeouts of later attempts.
-  const LeaseClock::duration max_counted = is_connecting_early_ ? cancellation.deadline - begun : max_connect_timeout;
+  const bool may_linger = is_connecting_early_ && endpoint().kind == ServerConfig::Kind::tls;
+  TaskGroup lingering;
+  if (may_linger) {
+    const std::stop_source stop;
+    cancellation.stop = stop.get_token();
+    dialer_.let_linger(cancellation);
+    lingering.spawn(stop_lingering_for_backlog(cancellation.deadline, stop));
+  }
   Opened opened = co_await dialer_.open(cancellation);
   dialer_.report_tls_warning();
+  if (!opened.has_value() && cancellation.stop.stop_requested()) co_return;  // The backlog gets an attempt of its own.
+  // The time for which a handshake has lingered must not lengthen the timeouts of later attempts.
+  const LeaseClock::duration max_counted = may_linger ? cancellation.deadline - begun : LeaseClock::duration::max();
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
@@ -154,6 +157,16 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   if (is_usable()) co_return;
   last_error_ = *error;
   fail_backlog(deadline, last_error_);
+}
+
+// A request cannot rely on a handshake that lingers, because another server may have taken over the address. So while
+// there is a backlog, the attempt ends when any other would have timed out.
+Task<void> Link::stop_lingering_for_backlog(Deadline attempt_deadline, std::stop_source attempt) {
+  co_await loop().sleep_until(attempt_deadline);
+  do {
+    co_await loop().sleep_until(loop().now() + ReconnectBackoff::min_delay);
+  } while (!has_backlog() || dialer_.is_shaking_hands());
+  attempt.request_stop();
 }
 
 void Link::install(std::unique_ptr<Connection> connection) {

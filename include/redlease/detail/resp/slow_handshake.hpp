@@ -15,8 +15,8 @@
 namespace redlease::inline v0::detail {
 
 inline constexpr Millis max_handshake_patience{30'000};
-// A step for early renewals lingers for this long after its patience has run out, unless a request needs a connection.
-// The holder then hears at once when a server that has hung goes on, although it has made only one handshake.
+// A step of an attempt for early renewals lingers for this long after its patience has run out, unless the Link stops
+// it. The holder then hears at once when a server that has hung goes on, although it has made only one handshake.
 inline constexpr Millis handshake_linger{60'000};
 
 // Returns how long to wait for a server that has needed `so_far` for the earlier steps of a handshake. One that shows
@@ -33,7 +33,9 @@ class HandshakeStep;
 struct ConnectProgress {
   std::string_view step;                    // says what the latest attempt is waiting for, to be used in error messages
   IntrusiveList<HandshakeStep> handshakes;  // the steps that are running
-  bool may_linger{false};                   // whether only early renewals have asked for the latest attempt
+  // The deadline of the attempt whose steps may linger. Several Links share a Dialer, and this tells their attempts
+  // apart.
+  Deadline lingering_attempt{Deadline::min()};
 };
 
 // One step of a handshake runs while this object exists: TLS, the login, or the check of which server has answered.
@@ -42,15 +44,17 @@ class HandshakeStep : public ListHook<> {
   // `progress` may be null. Unless the step lingers, it may go on until the later of `until` and the attempt's
   // deadline.
   HandshakeStep(ConnectProgress* progress, Deadline until, const Cancellation& attempt) noexcept
-      : patient_until(until),
-        lingers(progress != nullptr && progress->may_linger),
-        limit{std::max(attempt.deadline, lingers ? until + handshake_linger : until), attempt.stop} {
+      : patient_until(until), limit{std::max(attempt.deadline, until + linger(progress, attempt)), attempt.stop} {
     if (progress != nullptr) progress->handshakes.push_back(*this);
   }
 
   const Deadline patient_until;
-  const bool lingers;
   const Cancellation limit;  // when the step must give up
+
+ private:
+  static Millis linger(const ConnectProgress* progress, const Cancellation& attempt) noexcept {
+    return progress != nullptr && progress->lingering_attempt == attempt.deadline ? handshake_linger : Millis(0);
+  }
 };
 
 }  // namespace redlease::inline v0::detail
