@@ -55,10 +55,12 @@ void EarlyRenewals::send_due(Deadline now, FunctionRef<bool()> has_capacity, Fun
   while (timers_.next() <= until && has_capacity()) {
     const RenewalTimer timer = timers_.top();
     const RenewalPlan* const plan = plan_of(timer);
-    if (plan != nullptr && timer.at - plan->lead() > now) break;
+    // The probe's next renewal may be nearer than its lead, so it would be sent again and again.
+    const LeaseClock::duration lead = plan != nullptr && plan->has_interval() ? plan->lead() : LeaseClock::duration();
+    if (plan != nullptr && timer.at - lead > now) break;
     timers_.pop();
     if (plan == nullptr) continue;
-    until = now + plan->lead();
+    until = now + lead;
     if (timer.slot == probe_) probe_ = none;
     send(timer.slot);
   }
