@@ -146,7 +146,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   }
 
   /// Moves the lease or guard, or else error(), into a std::expected. Keep that in a variable, because the lease is
-  /// released when it is destroyed.
+  /// released when it is destroyed. Unlike for this class, the compiler does not warn if you test a temporary one.
   operator std::expected<Holder, Error>() && noexcept {
     if (auto* const holder = std::get_if<Holder>(&value_)) return std::move(*holder);
     return std::unexpected(std::move(std::get_if<detail::AcquireFailure>(&value_)->reason.error));

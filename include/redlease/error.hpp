@@ -104,6 +104,12 @@ REDLEASE_EXPORT const Error& no_error() noexcept;
 [[noreturn]] REDLEASE_EXPORT void throw_acquire_error(AcquireOutcome, const Error&);
 [[noreturn]] REDLEASE_EXPORT void throw_invalid_argument(const char* what);
 [[noreturn]] REDLEASE_EXPORT void throw_bad_variant_access();
+
+// A Result, or a std::expected with an Error.
+template <class T>
+concept ValueOrError = requires(const T& result) {
+  { result.error() } -> std::same_as<const Error&>;
+};
 }  // namespace detail
 
 /// The value of a Result that says only whether something worked.
@@ -169,13 +175,12 @@ class [[nodiscard]] Result {
 
   /// Returns `next(value)`, which must be a Result or a std::expected with an Error. If there is no value, it returns
   /// the error in that type, and does not call `next`.
-  template <class Next>
-  [[nodiscard]] auto and_then(this auto&& self, Next&& next) {
-    auto&& expected = std::forward_like<decltype(self)>(self.expected_);
-    using Expected = decltype(expected);
-    using Returned = std::remove_cvref_t<std::invoke_result_t<Next, decltype(*std::declval<Expected>())>>;
-    if (!expected.has_value()) return Returned(std::unexpected(std::forward<Expected>(expected).error()));
-    return Returned(std::invoke(std::forward<Next>(next), *std::forward<Expected>(expected)));
+  template <class Self, class Next,
+            detail::ValueOrError Returned =
+                std::remove_cvref_t<std::invoke_result_t<Next, decltype(std::forward_like<Self>(std::declval<T&>()))>>>
+  [[nodiscard]] Returned and_then(this Self&& self, Next&& next) {
+    if (!self.has_value()) return std::unexpected(std::forward_like<Self>(self.expected_).error());
+    return std::invoke(std::forward<Next>(next), *std::forward_like<Self>(self.expected_));
   }
   /// Returns a Result with `convert(value)`, or with a Unit if `convert` returns nothing. If there is no value, it
   /// returns the error, and does not call `convert`.

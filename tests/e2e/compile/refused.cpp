@@ -42,6 +42,11 @@ void for_the_library_only(const std::vector<LeaseKey>& names, Guard reader) {
   (void)AcquireResult(detail::AcquireFailure{});                 // error: private
 }
 
+void chain_that_would_drop_the_error(const Result<bool>& result) {
+  (void)result.and_then([](bool) { work(); });            // error: no matching
+  (void)result.and_then([](bool same) { return same; });  // error: no matching
+}
+
 void time_without_a_unit(LeaseOptions& options) {
   options.ttl = 30;   // error: no match|no viable
   options.wait = 30;  // error: no match|no viable
