@@ -127,6 +127,8 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
   // of init. So the tool sees each such process end, and the ID of the command's process group cannot be reused until
   // the tool has reaped them all.
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  // An outer `run` must know that the orphans below this process are daemons, and recognises it by its name.
+  ::prctl(PR_SET_NAME, tool_name);
   int failure[2];
   if (::pipe2(failure, O_CLOEXEC | O_NONBLOCK) != 0) throw failed("pipe2");
   // posix_spawn cannot be used, because the child must send its process group's ID to the watchdog before it runs the

@@ -38,7 +38,7 @@ bool ProcessGroups::belongs(pid_t id) const noexcept {
   const std::optional<Process> process = read_process(id);
   if (!process) return false;
   const bool is_child = process->parent > 0 && contains(::getpgid(process->parent));
-  if (is_in_our_session) return is_child || has_in_environment(id, mark_);
+  if (is_in_our_session) return is_child || has_in_environment(*process, mark_);
   // An orphan in another session is a daemon, which may run on.
   return is_child && process->leads_session() && !read_process(process->parent).value_or(Process{}).is_tool();
 }

@@ -32,9 +32,8 @@ pid_t take_id(std::string_view& text) noexcept {
   return id;
 }
 
-}  // namespace
-
-std::optional<Process> read_process(pid_t id) noexcept {
+// Although /proc lists only the main threads, it has a folder for every thread.
+std::optional<Process> read_thread(pid_t id) noexcept {
   const int file = open_in_proc(id, "/stat");
   if (file < 0) return std::nullopt;
   std::array<char, 256> buffer;
@@ -43,7 +42,7 @@ std::optional<Process> read_process(pid_t id) noexcept {
   // The file begins with "pid (name) state parent group session", and the name may itself contain parentheses.
   const std::size_t name_begin = text.find('(') + 1, name_end = text.rfind(')');
   if (name_begin == 0 || name_end == text.npos || name_end + 4 > text.size()) return std::nullopt;
-  Process process{.id = id, .state = text[name_end + 2]};
+  Process process{.id = id, .thread = id, .state = text[name_end + 2]};
   text.copy(process.name.data(), std::min(name_end - name_begin, process.name.size() - 1), name_begin);
   text.remove_prefix(name_end + 4);
   process.parent = take_id(text);
@@ -52,8 +51,25 @@ std::optional<Process> read_process(pid_t id) noexcept {
   return process;
 }
 
-bool has_in_environment(pid_t id, std::string_view text) noexcept {
-  const int file = open_in_proc(id, "/environ");
+}  // namespace
+
+std::optional<Process> read_process(pid_t id) noexcept {
+  std::optional<Process> process = read_thread(id);
+  if (!process || process->state != 'Z') return process;
+  // If only the main thread has exited, /proc shows a zombie without an environment, although other threads still run.
+  ProcessIds threads(*process);
+  while (const pid_t thread = threads.next()) {
+    const std::optional<Process> other = read_thread(thread);
+    if (!other || other->state == 'Z' || other->state == 'X') continue;
+    process->thread = thread;
+    process->state = other->state;
+    break;
+  }
+  return process;
+}
+
+bool has_in_environment(const Process& process, std::string_view text) noexcept {
+  const int file = open_in_proc(process.thread, "/environ");
   if (file < 0) return false;
   std::array<char, 8'192> buffer;
   bool found = false;
@@ -72,6 +88,8 @@ ProcessIds::ProcessIds() noexcept {
   std::string_view self = bytes_read(entries_.data(), ::readlink("/proc/self", entries_.data(), entries_.size()));
   if (take_id(self) == ::getpid()) folder_ = ::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
+
+ProcessIds::ProcessIds(const Process& process) noexcept : folder_(open_in_proc(process.id, "/task")) {}
 
 ProcessIds::~ProcessIds() {
   if (folder_ >= 0) ::close(folder_);
