@@ -81,11 +81,13 @@ add_library(redlease_tool_parts OBJECT
   process/command.cpp
   process/descendants.cpp
   process/events.cpp
+  process/helper_process.cpp
   process/process_groups.cpp
   process/process_table.cpp
   process/supervisor.cpp
   process/terminal.cpp
   process/watchdog.cpp
+  process/witness.cpp
   view/latencies.cpp
   view/lease_json.cpp
   view/lease_table.cpp

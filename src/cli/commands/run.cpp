@@ -1,7 +1,6 @@
 // The command `run`. It acquires a lease, starts the user's command as a child process, and releases the lease when
 // that command has ended. In between, the Supervisor (process/supervisor.hpp) watches both.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,7 +8,6 @@
 #include <csignal>
 #include <map>
 #include <memory>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -107,24 +105,6 @@ struct CancelUnlessBegun {
   bool begun{false};
 };
 
-// At a terminal, Ctrl-C ends the command before the tool learns of it. By then, work that the command had started in
-// another session looks like a daemon, which the tool leaves alone. The user must not believe that such work has
-// stopped, so this message is printed even with --quiet.
-void report_escaped(const Command& command, std::string_view names) {
-  if (::getpid() == 1) return;  // When a container's first process ends, the kernel kills all others.
-  std::vector<std::string> processes;
-  std::set<pid_t> sessions;
-  for (const Process& process : command.escaped()) {
-    processes.push_back(name_and_id(process));
-    sessions.insert(process.session);
-  }
-  if (processes.empty()) return;
-  print_error(fmt::format(
-      "part of the command has left its session and outlived Ctrl-C, and now runs without the lease {}: {}. To stop "
-      "that work, run `pkill -s {}`",
-      names, fmt::join(processes, ", "), fmt::join(sessions, ",")));
-}
-
 int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, ReleaseRetries& retries,
          OnceSteps& once, const Request& request, const RunInput& given) {
   CancelUnlessBegun work{guard, once, retries};
@@ -160,7 +140,6 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   int exit = number(Exit::lost);
   if (!ending.cut_short) exit = once.finish(guard, ending.status, ending.stop_signal);
   const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
-  if (is_interrupted && ending.had_terminal) report_escaped(command, names);
   if (ending.cut_short || ending.stopped_for_lease) {
     print_error(fmt::format("the command ended with exit code {}", ending.status));
     return number(Exit::lost);

@@ -148,6 +148,7 @@ Command::Command(const std::vector<std::string>& argv, std::vector<std::string> 
     throw failed("could not start a process for the command");
   }
   ::setpgid(leader_, leader_);  // the child does this too, since either process may run first
+  witness_.emplace(inherited, leader_);
   // The child puts itself in the terminal's foreground, so the parent only records that. If the parent set the
   // foreground too, it might do so late, and take the terminal from another group to which the command has already
   // passed it, as an interactive shell does.
@@ -168,6 +169,9 @@ void Command::reap() {
   for (;;) {
     siginfo_t info{};
     if (::waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) != 0 || info.si_pid == 0) break;
+    // A session whose leader was killed has not detached itself. When su gets SIGTERM, it kills that leader, but leaves
+    // it to us only two seconds later, and the rest of the session looks like a daemon meanwhile.
+    if (info.si_code == CLD_KILLED) detached_.erase(info.si_pid);
     if (info.si_pid != leader_) continue;  // other children only need to be reaped
     if (info.si_code == CLD_STOPPED) {
       stopped_by_ = info.si_status;
@@ -175,6 +179,8 @@ void Command::reap() {
       if (info.si_code != CLD_EXITED) killed_by_ = info.si_status;
       status_ = killed_by_ == 0 ? info.si_status : 128 + killed_by_;
       if (::read(failure_, &start_error_, sizeof start_error_) < 0) start_error_ = 0;
+      has_seen_interruption_ = witness_ && witness_->has_seen_interruption();
+      witness_.reset();
     }
   }
   siginfo_t left{};
@@ -192,6 +198,30 @@ int Command::stopped_by() { return std::exchange(stopped_by_, 0); }
 void Command::claim_sessions() {
   if (over_) return;
   for (const pid_t group : descendants_.claim_sessions()) watchdog_.watch_over(group);
+}
+
+void Command::note_daemons() {
+  std::set<pid_t> detached = descendants_.detached_sessions();
+  // These checks come last, because the command may have been interrupted during the search.
+  reap();
+  if (witness_ && !witness_->has_seen_interruption()) detached_ = std::move(detached);
+}
+
+bool Command::was_interrupted() const {
+  const int status = status_.value_or(0);
+  const bool is_status_of_signal = status > 128 && status <= 128 + SIGRTMAX;
+  return is_status_of_signal || (status != 0 && has_seen_interruption_);
+}
+
+void Command::end_other_sessions() {
+  over_ = false;
+  // A session that loses its parent between these two steps is found by the second.
+  claim_sessions();
+  descendants_.claim_orphans(detached_);
+  claim_sessions();  // tells the watchdog of the orphans, and finds the sessions that hang on them
+  descendants_.signal_claimed(SIGTERM);
+  descendants_.signal_claimed(SIGCONT);  // a stopped process could not act on SIGTERM
+  reap();
 }
 
 void Command::kill() {

@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "cli/process/descendants.hpp"
 #include "cli/process/terminal.hpp"
 #include "cli/process/watchdog.hpp"
+#include "cli/process/witness.hpp"
 
 namespace redlease::cli {
 
@@ -45,14 +47,19 @@ class Command {
   bool over() const { return over_; }
   /// Once the leader has ended, returns the processes that it has left behind, without their own descendants.
   std::vector<Process> leftovers() const { return descendants_.children(); }
-  /// Once the command is over(), returns its processes that run on in other sessions, without their own descendants.
-  std::vector<Process> escaped() const { return descendants_.escaped_children(); }
   /// Returns the signal that has stopped the leader since the last call, or 0 if none has.
   int stopped_by();
 
   /// From now on, the sessions that still hang on the command, as that of `su -c` does, are part of it: they get its
   /// signals, and it is not over() before they are. Call this before a signal that is meant to end the command.
   void claim_sessions();
+  /// Notes which sessions have detached themselves from the command. Call it regularly while the leader runs.
+  void note_daemons();
+  /// Whether the leader has ended with the exit code of a signal, or has failed after its group was interrupted.
+  bool was_interrupted() const;
+  /// Claims the sessions that an interrupted command has left behind, and sends them SIGTERM. Their parents may have
+  /// died of the interruption, so only those that note_daemons() has seen before it are spared.
+  void end_other_sessions();
   /// Undoes claim_sessions().
   void give_up_sessions() { descendants_.give_up_sessions(); }
   /// Sends SIGKILL to all processes of the command, and to the sessions that hang on it.
@@ -71,7 +78,10 @@ class Command {
   const Watchdog& watchdog_;
   Descendants descendants_;
   pid_t leader_{-1};
-  int failure_{-1};  // a pipe through which the child sends errno if it cannot run the command
+  std::optional<Witness> witness_;  // exists until the leader has ended
+  bool has_seen_interruption_{false};
+  std::set<pid_t> detached_;  // the sessions that did not hang on the command when note_daemons() last looked
+  int failure_{-1};           // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};
   std::optional<int> status_;
   bool group_over_{false}, over_{false};

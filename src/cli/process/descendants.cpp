@@ -94,20 +94,38 @@ std::vector<Process> Descendants::children() const {
   return out;
 }
 
-std::vector<Process> Descendants::escaped_children() const {
-  std::vector<Process> out = find_processes(is_running_child);
-  std::erase_if(out, [&](const Process& process) { return is_in_sessions(process.id) || !counts(process); });
-  return out;
+std::set<pid_t> Descendants::claim_sessions() { return add_attached(sessions_); }
+
+std::set<pid_t> Descendants::detached_sessions() const {
+  // All sessions are listed first, so that one which begins during the search is not taken for a detached one.
+  std::set<pid_t> detached;
+  ProcessIds ids;
+  while (const pid_t id = ids.next()) detached.insert(::getsid(id));
+  std::set<pid_t> attached = sessions_;
+  add_attached(attached);
+  for (const pid_t session : attached) detached.erase(session);
+  return detached;
 }
 
-std::set<pid_t> Descendants::claim_sessions() {
+void Descendants::claim_orphans(const std::set<pid_t>& spared) {
+  for (const Process& orphan : find_processes(is_running_child)) {
+    if (counts(orphan) && !spared.contains(orphan.session)) sessions_.insert(orphan.session);
+  }
+}
+
+// Adds the sessions whose leaders are children of the descendants in `sessions`. Returns the descendants' process
+// groups outside our own session.
+std::set<pid_t> Descendants::add_attached(std::set<pid_t>& sessions) const {
+  const auto may_be_attached = [&sessions](pid_t id) {
+    const pid_t session = ::getsid(id);
+    return session == id || sessions.contains(session);
+  };
   std::set<pid_t> groups;
   // The members of a new session are read only in the next pass, and may have started sessions of their own.
-  for (std::size_t known = 0; known != sessions_.size();) {
-    known = sessions_.size();
+  for (std::size_t known = 0; known != sessions.size();) {
+    known = sessions.size();
     std::multimap<pid_t, Process> by_parent;
-    for (const Process& process : find_processes([this](pid_t id) { return is_in_sessions(id) || ::getsid(id) == id; }))
-      by_parent.emplace(process.parent, process);
+    for (const Process& process : find_processes(may_be_attached)) by_parent.emplace(process.parent, process);
     for (std::vector<Process> parents{{.id = ::getpid()}}; !parents.empty();) {
       const Process parent = parents.back();
       const bool adopts_daemons = parent.id == ::getpid() || parent.is_tool();
@@ -115,8 +133,8 @@ std::set<pid_t> Descendants::claim_sessions() {
       while (const auto child = by_parent.extract(parent.id)) {
         const Process& process = child.mapped();
         if (!counts(process)) continue;
-        if (process.leads_session() && !adopts_daemons) sessions_.insert(process.session);
-        if (!sessions_.contains(process.session)) continue;
+        if (process.leads_session() && !adopts_daemons) sessions.insert(process.session);
+        if (!sessions.contains(process.session)) continue;
         if (process.session != ::getsid(0)) groups.insert(process.group);
         parents.push_back(process);
       }
@@ -128,6 +146,14 @@ std::set<pid_t> Descendants::claim_sessions() {
 void Descendants::give_up_sessions() { sessions_ = {::getsid(0)}; }
 
 void Descendants::signal(int number, pid_t group) const {
+  signal_if(number, [group](const Process& process) { return process.group != group && process.id != group; });
+}
+
+void Descendants::signal_claimed(int number) const {
+  signal_if(number, [](const Process& process) { return process.session != ::getsid(0); });
+}
+
+void Descendants::signal_if(int number, const std::function<bool(const Process&)>& is_wanted) const {
   std::vector<pid_t> done;
   // The tool is a subreaper: when a descendant ends, the kernel makes the tool the parent of its children. If that
   // happens during the search, those children may be missed, so the search is then repeated.
@@ -148,9 +174,7 @@ void Descendants::signal(int number, pid_t group) const {
           continue;
         }
         again(again, process.id, held);
-        const bool is_excluded = process.group == group || process.id == group;
-        const bool is_done = std::ranges::contains(done, process.id);
-        if (is_excluded || is_done) continue;
+        if (!is_wanted(process) || std::ranges::contains(done, process.id)) continue;
         done.push_back(process.id);
         (void)held.signal(number);
       }

@@ -4,6 +4,7 @@
 // them, on the main thread.
 #include <sys/types.h>
 
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,7 +17,7 @@ namespace redlease::cli {
 std::string name_and_id(const Process&);
 
 /// The descendants of this process that were started after this object was created, and are in its session or in one
-/// that claim_sessions() has added.
+/// that it has claimed.
 ///
 /// Members of process groups that existed earlier do not count. They may be the background jobs of a shell that has
 /// replaced itself with the tool (exec), and so have nothing to do with the user's command. A process whose parent has
@@ -31,24 +32,29 @@ class Descendants {
   bool any() const;
   /// Returns the descendants that are direct children of this process.
   std::vector<Process> children() const;
-  /// Returns the running children that would count if they were not in another session. The other functions ignore
-  /// them.
-  std::vector<Process> escaped_children() const;
   /// Adds the sessions whose leaders are children of the descendants, as under `su -c`. Call it before any signal that
   /// may end their parents, because an orphan in another session cannot be told from a daemon. Returns the process
   /// groups of all added sessions.
   std::set<pid_t> claim_sessions();
+  /// Returns all sessions of the machine that claim_sessions() would leave alone now, and so those of all daemons.
+  std::set<pid_t> detached_sessions() const;
+  /// Adds the sessions of the orphans that this process has adopted, except those in `spared`.
+  void claim_orphans(const std::set<pid_t>& spared);
   void give_up_sessions();
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.
   void signal(int, pid_t group) const;
+  /// Signals only the descendants in the added sessions, with the same guarantee.
+  void signal_claimed(int) const;
 
  private:
+  std::set<pid_t> add_attached(std::set<pid_t>& sessions) const;
+  void signal_if(int, const std::function<bool(const Process&)>& is_wanted) const;
   bool counts(const Process&) const;
   bool is_in_sessions(pid_t id) const;
   std::vector<Process> find_in_sessions() const;
 
-  std::set<pid_t> sessions_;            // our own session, and those that claim_sessions() has added
+  std::set<pid_t> sessions_;            // our own session, and those that we have claimed
   const std::vector<Process> earlier_;  // our children and the session's processes when this object was created
 };
 

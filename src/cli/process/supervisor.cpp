@@ -27,6 +27,8 @@ constexpr Millis kill_timeout = 1'000ms;
 constexpr Millis pause_threshold = 100ms;
 // How long processes may outlive the command before we report or stop them.
 constexpr Millis leftover_delay = 2'000ms;
+// How long a search of /proc may take on a machine with many processes.
+constexpr Millis longest_search = 100ms;
 // Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
 // without blocking.
 constexpr std::size_t longest_note = 4'000;
@@ -112,6 +114,7 @@ Ending Supervisor::run() {
     events_.wait(next_wakeup());
     watch_the_lease();  // comes first, since the lease may have been lost while this process was stopped
     handle_signals();
+    look_for_daemons();
     command_.reap();
     if (const int stop = command_.stopped_by()) on_command_stopped(stop);
     if (leader_ended_) {
@@ -146,7 +149,7 @@ Deadline Supervisor::max_hold_stop_time() const { return is_stopping_ ? Deadline
 Deadline Supervisor::next_wakeup() const {
   // After the command's first process has ended, we wait for its other processes to end or to leave the session
   // (setsid). We get no signal when one leaves, so wake up regularly to check.
-  const Deadline look = leader_ended_ ? deadline_in(leftover_backoff_) : Deadline::max();
+  const Deadline look = leader_ended_ ? deadline_in(leftover_backoff_) : look_for_daemons_at_;
   if (killed_at_) return std::min(look, deadline_in(kill_timeout, *killed_at_));
   return std::min({look, kill_leftovers_at_, kill_time(), stop_time(), max_hold_stop_time()});
 }
@@ -328,6 +331,17 @@ void Supervisor::resume() {
   command_.signal_all(SIGCONT);
 }
 
+// If something else interrupts the command, we learn of it too late to tell its work in other sessions from its
+// daemons. So we must know the daemons beforehand, but the kernel does not tell us when we adopt one. Most are started
+// early, so the looks are frequent at first.
+void Supervisor::look_for_daemons() {
+  if (leader_ended_ || LeaseClock::now() < look_for_daemons_at_) return;
+  // A search takes time, so none begins just before the command may have to be killed.
+  if (until(kill_time()) > longest_search) command_.note_daemons();
+  daemon_interval_ = std::min(daemon_interval_ + daemon_interval_ / 4, 1'000ms);
+  look_for_daemons_at_ = deadline_in(daemon_interval_);
+}
+
 void Supervisor::leader_ended() {
   leader_ended_ = true;
   // If this process was stopped until the deadline, a watchdog may have ended the command before we could: ours with
@@ -339,6 +353,10 @@ void Supervisor::leader_ended() {
   }
   // A command that succeeds after SIGHUP has taken it for a reload. What it leaves in other sessions are its daemons.
   if (command_.status() == 0 && !is_stopping_ && !got_other_than_sighup_) command_.give_up_sessions();
+  // If we have ended the command ourselves, its other sessions have been claimed and signalled already.
+  const bool is_ended_by_us =
+      ending_.cut_short || got_other_than_sighup_ || command_.status() == 128 + ending_.stop_signal;
+  if (command_.was_interrupted() && !is_ended_by_us) command_.end_other_sessions();
   ending_.had_terminal = terminal_.belongs_to(command_.group()) && !passed_on_;
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();

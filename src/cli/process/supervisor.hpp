@@ -93,6 +93,7 @@ class Supervisor {
   void forward_stop_signal(int signal);
   void resume();
   void on_command_stopped(int stop);
+  void look_for_daemons();
   void leader_ended();
   void handle_leftovers();
   std::string_view what_runs() const;
@@ -119,6 +120,8 @@ class Supervisor {
   // After such a pause, SIGTERM is put off until this time, so that the overdue renewal has a chance to succeed.
   Deadline term_deferred_until_{};
   std::optional<Deadline> killed_at_;
+  Millis daemon_interval_{10};  // the time between two looks for daemons
+  Deadline look_for_daemons_at_{deadline_in(daemon_interval_)};
   // These members deal with leftovers, which are processes that still run after the command's first process has ended.
   Millis leftover_backoff_{5};                     // the time until we check again whether they have ended
   Deadline handle_leftovers_at_{Deadline::max()};  // when the leftovers are reported or stopped

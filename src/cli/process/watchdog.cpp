@@ -3,9 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +15,7 @@
 #include <system_error>
 #include <type_traits>
 
+#include "cli/process/helper_process.hpp"
 #include "cli/process/process_groups.hpp"
 #include "cli/process/process_table.hpp"
 
@@ -34,17 +32,6 @@ static_assert(std::is_trivially_copyable_v<WatchdogMessage>);
 
 // The following functions run in the watchdog. It is forked from a process with several threads, and a lock that one of
 // them held at that moment is never released in the watchdog. So only async-signal-safe functions may be called.
-
-// Closes all descriptors from `first` upwards, which the watchdog has inherited from the tool. Otherwise the watchdog's
-// copies would keep the tool's connections open after the tool has died, and keep the readers of its pipes waiting.
-void close_from(unsigned first) noexcept {
-#ifdef SYS_close_range
-  if (::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
-#endif
-  rlimit file_limit{};
-  ::getrlimit(RLIMIT_NOFILE, &file_limit);
-  for (unsigned fd = first; fd < std::min<rlim_t>(file_limit.rlim_cur, 65'536); ++fd) ::close(static_cast<int>(fd));
-}
 
 void sleep_signal_safe(Deadline time) noexcept {
   const auto since_boot = time.time_since_epoch();
@@ -107,9 +94,7 @@ void warn(const std::string& text) noexcept {
   const pid_t tool = ::getppid();
   ProcessGroups groups(mark, /*spared=*/::getpgrp());
   ::setpgid(0, 0);  // so that signals to the tool's group, even SIGKILL, do not reach this process
-  sigset_t all;
-  sigfillset(&all);
-  ::sigprocmask(SIG_SETMASK, &all, nullptr);
+  block_all_signals();
   ::dup2(read_end, STDIN_FILENO);
   ::close(STDOUT_FILENO);
   close_from(STDERR_FILENO + 1);
@@ -168,14 +153,7 @@ Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_vi
 }
 
 Watchdog::~Watchdog() {
-  siginfo_t info{};
-  // If somebody killed the watchdog, Command::reap() may have reaped it. Another process may then have the same ID, so
-  // send no signal in that case.
-  if (::waitid(P_PID, static_cast<id_t>(process_), &info, WEXITED | WNOHANG | WNOWAIT) == 0) {
-    ::kill(process_, SIGKILL);
-    while (::waitpid(process_, nullptr, 0) < 0 && errno == EINTR) {
-    }
-  }
+  kill_and_reap(process_);
   ::close(pipe_);  // comes last, or the watchdog would think that we have died
 }
 

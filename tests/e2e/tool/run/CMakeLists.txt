@@ -1,1 +1,7 @@
-redlease_test()
+add_compile_definitions(REDLEASE_WITHOUT_MAIN_THREAD="$<TARGET_FILE:without_main_thread>")
+redlease_test(LEAVE_OUT without_main_thread.cpp)
+
+add_executable(without_main_thread without_main_thread.cpp)
+# This replaces the libraries that the parent folder links to all programs.
+set_target_properties(without_main_thread PROPERTIES LINK_LIBRARIES Threads::Threads)
+add_dependencies(tool_run_test without_main_thread)

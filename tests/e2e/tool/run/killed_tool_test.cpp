@@ -4,7 +4,6 @@
 #include <sys/ptrace.h>
 #include <sys/wait.h>
 
-#include <filesystem>
 #include <memory>
 #include <random>
 
@@ -16,15 +15,6 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
-
-std::vector<pid_t> processes() {
-  std::vector<pid_t> out;
-  for (const auto& entry : std::filesystem::directory_iterator("/proc")) {
-    const std::string name = entry.path().filename();
-    if (name.find_first_not_of("0123456789") == name.npos) out.push_back(std::stoi(name));
-  }
-  return out;
-}
 
 // Waits until the tool has a child that has named itself "lease-watchdog", and returns its process id. Returns 0 if
 // none appears.
@@ -121,7 +111,8 @@ TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || is_gone(process); };
   tool.signal(SIGKILL);
   EXPECT_EQ(tool.wait().exit, -SIGKILL);
-  EXPECT_TRUE(eventually([&] { return reaped(child) && reaped(helper); }, 10s));
+  const auto is_group_empty = [&] { return ::waitpid(-child, nullptr, WNOHANG) < 0 && is_gone(-child); };
+  EXPECT_TRUE(eventually([&] { return reaped(child) && reaped(helper) && is_group_empty(); }, 10s));
   EXPECT_EQ(file_content("told"), "\n") << "once";
   EXPECT_TRUE(eventually([&] { return reaped(watchdog); }, 10s)) << "it has nothing left to do";
   EXPECT_NE(tool.err().find("process " + std::to_string(tool.pid()) + " has died"), std::string::npos) << tool.err();
@@ -149,6 +140,18 @@ INSTANTIATE_TEST_SUITE_P(
                       std::pair{"other_session", "setsid sh $D/work & wait"},
                       std::pair{"orphan", "(timeout 60 sh $D/work &); exec sleep 60"}),
     [](const auto& shape) { return shape.param.first; });
+
+TEST_F(ToolRun, WatchdogEndsWorkWhoseMainThreadHasExited) {
+  // The watchdog finds the first by its session, and the second, an orphan with its own group, by its environment.
+  for (const char* text : {"setsid '" REDLEASE_WITHOUT_MAIN_THREAD "' $D/pid & wait",
+                           "bash -mc '\"$0\" $D/pid &' '" REDLEASE_WITHOUT_MAIN_THREAD "'; exec sleep 60"}) {
+    ::unlink(path_of("pid").c_str());
+    raw_.flushall();
+    REDLEASE_RUNNING(tool, {}, text);
+    tool.signal(SIGKILL);
+    EXPECT_TRUE(eventually([&] { return dead(child); }, 15s)) << text;
+  }
+}
 
 // A supervisor sends SIGTERM, and SIGKILL if that takes too long. By then the work's parent has ended.
 TEST_F(ToolRun, WatchdogEndsTheSessionThatAKilledToolWasWaitingFor) {

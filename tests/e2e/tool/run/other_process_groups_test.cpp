@@ -6,8 +6,10 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include <filesystem>
+
+#include "cli/process/process_table.hpp"
 #include "framework/contains.hpp"
-#include "framework/tool/job_shell.hpp"
 #include "run_fixture.hpp"
 
 namespace redlease {
@@ -120,12 +122,31 @@ TEST_F(ToolRun, ProcessInAnotherSessionEndsWithAStoppedCommand) {
     ::unlink(path_of("pid").c_str());
     REDLEASE_RUNNING(tool, stop.options, sleep_in_own_session);
     stop.cause(tool);
-    const ToolResult result = tool.wait();
-    EXPECT_EQ(result.exit, stop.exit);
+    EXPECT_EQ(tool.wait().exit, stop.exit);
     EXPECT_TRUE(is_gone(child));
-    EXPECT_FALSE(contains(result.err, "pkill")) << result.err;
     EXPECT_FALSE(raw_.exists("nightly"));
   }
+}
+
+TEST_F(ToolRun, SessionWhoseMainThreadHasExitedEndsWithAStoppedCommand) {
+  for (const bool is_lost : {true, false}) {
+    ::unlink(path_of("pid").c_str());
+    REDLEASE_RUNNING(tool, {}, "setsid '" REDLEASE_WITHOUT_MAIN_THREAD "' $D/pid & wait");
+    if (is_lost) {
+      raw_.del("nightly");
+    } else {
+      tool.signal(SIGTERM);
+    }
+    EXPECT_EQ(tool.wait().exit, is_lost ? 79 : -SIGTERM);
+    EXPECT_TRUE(is_gone(child));
+  }
+}
+
+TEST_F(ToolRun, ProcessWithoutItsMainThreadHasTheStateOfItsOtherThreads) {
+  REDLEASE_RUNNING(tool, {}, "exec '" REDLEASE_WITHOUT_MAIN_THREAD "' $D/pid");
+  ::kill(child, SIGSTOP);
+  EXPECT_TRUE(eventually([&] { return cli::read_process(child).value_or(cli::Process{}).is_stopped(); }, 10s));
+  ::kill(child, SIGKILL);
 }
 
 // The work here is an orphan in the other session, and outlives both the command and that session's leader.
@@ -171,15 +192,17 @@ TEST_F(ToolRun, HelperOutlivesACommandThatSucceedsAfterAReload) {
   ::kill(child, SIGKILL);
 }
 
-// The inner tool adopts the daemon, which therefore still descends from the outer command.
+// The inner tool adopts the daemon, which therefore still descends from the outer command. The name under which
+// the inner tool is started must not matter.
 TEST_F(ToolRun, DaemonOfANestedRunOutlivesTheOuterCommand) {
+  const std::string link = path_of("with-lock");
+  std::filesystem::create_symlink(REDLEASE_TOOL, link);
   for (const int signal : {SIGTERM, SIGKILL}) {
     ::unlink(path_of("pid").c_str());
     raw_.flushall();
     const std::string inner =
         "echo $PPID > $D/inner; (setsid sh -c 'echo $$ > $D/pid; exec sleep 60' &); exec sleep 60";
-    Tool tool(run_arguments({}, {REDLEASE_TOOL, "run", "inner", "--op-timeout=3s", "--", "sh", "-c", inner}),
-              with_server({}));
+    Tool tool(run_arguments({}, {link, "run", "inner", "--op-timeout=3s", "--", "sh", "-c", inner}), with_server({}));
     const pid_t daemon = pid_in("pid");
     ASSERT_GT(daemon, 0) << tool.err();
     ASSERT_TRUE(eventually([&] { return parent_of(daemon) == pid_in("inner"); }, 10s));
@@ -205,19 +228,6 @@ TEST_F(ToolRun, OtherSessionEndsWithTheLeftovers) {
   raw_.del("nightly");
   EXPECT_EQ(tool.wait().exit, 79);
   EXPECT_TRUE(is_gone(child));
-}
-
-// The tool learns of Ctrl-C only when the command has died of it, and can then no longer tell its work from a daemon.
-TEST_F(ToolRun, OtherSessionThatOutlivesCtrlCIsNamed) {
-  JobShell shell({{"/usr/bin/env", "D=" + server_.dir(), REDLEASE_TOOL, "--url", server_.unix_url(), "run", "nightly",
-                   "--op-timeout=3s", "--", "sh", "-c", sleep_in_own_session}},
-                 JobShell::Start::foreground);
-  const pid_t child = pid_in("pid");
-  ASSERT_GT(child, 0) << shell.output();
-  shell.type("\x03");
-  const std::string advice = "`pkill -s " + std::to_string(child) + "`";
-  EXPECT_TRUE(eventually([&] { return contains(shell.output(), advice); }, 10s)) << shell.output();
-  ::kill(child, SIGKILL);
 }
 
 // The first process of a container adopts all orphans, and the kernel kills all others when it ends.

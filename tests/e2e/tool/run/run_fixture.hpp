@@ -5,6 +5,7 @@
 #include <signal.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -20,6 +21,15 @@
 
 namespace redlease::testing_support {
 
+inline std::vector<pid_t> processes() {
+  std::vector<pid_t> out;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc")) {
+    const std::string name = entry.path().filename();
+    if (name.find_first_not_of("0123456789") == name.npos) out.push_back(std::stoi(name));
+  }
+  return out;
+}
+
 // Returns true if the process no longer exists, not even as a zombie.
 inline bool is_gone(pid_t pid) { return ::kill(pid, 0) != 0 && errno == ESRCH; }
 
@@ -32,10 +42,10 @@ inline std::string read_proc_file(pid_t process, const std::string& what) {
 }
 
 // Returns true if the process is gone or is a zombie. Zombies count because the process that adopts the killed tool's
-// children may take a while to reap them.
+// children may take a while to reap them. A process also looks like a zombie if only its main thread has exited.
 inline bool dead(pid_t process) {
   const std::string status = read_proc_file(process, "status");
-  return status.empty() || status.find("\nState:\tZ") != status.npos;
+  return status.empty() || (status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"));
 }
 
 inline pid_t parent_of(pid_t process) {
