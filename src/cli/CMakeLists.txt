@@ -61,6 +61,7 @@ add_library(redlease_tool_parts OBJECT
   doctor/scratch.cpp
   doctor/sentinels.cpp
   doctor/topology.cpp
+  input/cli11.cpp
   input/context.cpp
   input/duration.cpp
   input/duration_option.cpp

@@ -12,6 +12,7 @@
 #include "cli/commands/commands.hpp"
 #include "cli/commands/help.hpp"
 #include "cli/doctor/doctor.hpp"
+#include "cli/input/cli11.hpp"
 #include "cli/input/names.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/input/usage_error.hpp"
@@ -51,7 +52,7 @@ bool is_our_option(const CLI::App& app, const std::string& word) {
 }
 
 // Separates the tool's own words from the user's command that `run` is to start. CLI11 must not see that command,
-// because it would split an argument "[a,b]" in two, and would mistake the command's options for the tool's.
+// because it would mistake the command's options for the tool's.
 //
 // An option with an empty value, such as "--prefix=", is rewritten as two words, of which the second is empty.
 // Otherwise CLI11 would take the next word as the value.
@@ -148,8 +149,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   std::for_each(argv + 1, argv + argc, overwrite_passwords);
   context.command = words.command;
   try {
-    // CLI11 expects the words in reverse order.
-    app.parse(std::vector<std::string>(words.ours.rbegin(), words.ours.rend()));
+    parse_verbatim(app, words.ours);
   } catch (const CLI::Success& wanted) {
     // CLI11 reports --help and --version by throwing this exception.
     reject_missing_value(words);

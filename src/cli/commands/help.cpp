@@ -10,6 +10,7 @@
 #include "cli/base/output.hpp"
 #include "cli/base/text.hpp"
 #include "cli/commands/commands.hpp"
+#include "cli/input/cli11.hpp"
 #include "cli/input/usage_error.hpp"
 
 namespace redlease::cli {
@@ -52,7 +53,7 @@ std::string usage_line(const CLI::App& command) {
 std::string command_help(const CLI::App& command) {
   std::string text = fmt::format("{}.\n\n{}", command.get_description(), usage_line(command));
   std::string group;
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : own_options(command)) {
     if (option == command.get_help_ptr()) continue;
     const std::string heading = option->get_positional() ? "Arguments" : option->get_group();
     if (heading != group) text += fmt::format("\n{}:\n", heading);

@@ -52,7 +52,7 @@ std::function<Request()> add_kind_options(CLI::App& app, KeyCount key_count) {
   add_number<std::uint32_t>(app, "--permits", set_permits, "With --limit: take N permits; default 1");
   app.add_flag("--shared", given->shared, "Hold the lease as a reader, shared with other readers");
   if (key_count == KeyCount::one) return [given] { return request_of(*given, {}); };
-  // --also is not bound to a std::vector, because CLI11 would then read a name such as "[a,b]" as a list of two.
+  // --also is not bound to a std::vector, because CLI11 would then take the names "{}" and "%%" for list syntax.
   const CLI::Option* also = app.add_option("--also")
                                 ->description("Acquire this lease too, all or none; repeatable")
                                 ->take_all()

@@ -142,20 +142,23 @@ void add_trace(CLI::App& app, Context& context) {
   auto given = std::make_shared<TraceInput>();
   CLI::App* command = app.add_subcommand("trace", "Draw a timeline of holders and waiters as SVG");
   command->footer("redlease trace --pattern 'order:*' --for 1m --output trace.svg");
-  // CLI11 splits a value such as "[a,b]" in two if its option allows more values than it expects. To keep such keys
-  // whole, this option expects any number of values and allows no extra ones.
+  // CLI11 passes the words after "--" only to an option that expects more values. The names are not bound to a
+  // std::vector, because CLI11 would then take "{}" and "%%" for list syntax.
   constexpr int any_number = CLI::detail::expected_max_vector_size;
-  command->add_option("key", given->keys, "The names of the leases")
-      ->type_name("KEY")
-      ->expected(any_number, any_number)
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
-      ->allow_extra_args(false);
+  const CLI::Option* keys = command->add_option("key")
+                                ->description("The names of the leases")
+                                ->type_name("KEY")
+                                ->expected(any_number, any_number)
+                                ->take_all();
   command->add_option("--pattern", given->pattern, "Also trace the names that match (*, ?, [a-z])")
       ->type_name("PATTERN");
   add_duration(*command, "--for", given->length, "How long to trace; default 30s, at most 24h");
   add_duration(*command, "--interval", given->interval, "How often to poll; default 100ms");
   command->add_option("--output", given->output, "The SVG file to write; default standard output")->type_name("FILE");
-  command->callback([&context, given] { context.action = [&context, given] { return trace(context, *given); }; });
+  command->callback([&context, given, keys] {
+    given->keys = keys->results();
+    context.action = [&context, given] { return trace(context, *given); };
+  });
 }
 
 }  // namespace redlease::cli

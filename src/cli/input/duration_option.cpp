@@ -10,7 +10,7 @@ namespace {
 template <class Into>
 CLI::Option* add(CLI::App& app, const std::string& names, Into& into, const std::string& help, std::string_view word) {
   const auto read = [&into, names, word](const CLI::results_t& given) {
-    const std::string& text = given.back();
+    const std::string& text = given.front();
     if (!word.empty() && text == word) {
       into = forever;
       return true;

@@ -14,7 +14,7 @@ namespace redlease::cli {
 template <class Number, class Store>
 CLI::Option* add_number(CLI::App& app, const std::string& name, Store store, const std::string& help) {
   const auto read = [name, store](const CLI::results_t& given) {
-    const std::string& text = given.back();
+    const std::string& text = given.front();
     if (text.empty()) throw CLI::ValidationError(name, "a number is missing");
     if (text.find_first_not_of("0123456789") != text.npos)
       throw CLI::ValidationError(name, "'" + text + "' is not a whole number");

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "cli/base/shell_word.hpp"
+#include "cli/input/cli11.hpp"
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
 
@@ -73,7 +74,7 @@ std::string break_line(const Context& context, const std::string& key, std::opti
 
 std::vector<std::string> given_words(const CLI::App& command) {
   std::vector<std::string> words{command.get_name()};
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : own_options(command)) {
     const bool is_flag = option->get_items_expected_max() == 0;
     for (const std::string& value : option->results()) {
       const std::string shown = value.contains("://") ? without_possible_password(value) : value;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/base/exit_code.hpp"
+#include "cli/input/cli11.hpp"
 #include "cli/input/suggestions.hpp"
 
 namespace redlease::cli {
@@ -59,7 +60,7 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
   if (error.get_name() == "ArgumentMismatch") {
     const std::string option = message.substr(0, message.find(':'));
     if (message.ends_with(" missing")) return option + " needs a value";
-    if (message.contains("At Most")) return option + " is given more than once";
+    if (message.contains("At Most") || message.contains("At most")) return option + " is given more than once";
   }
   constexpr std::string_view not_converted = "Could not convert: ";
   if (message.starts_with(not_converted)) {
@@ -72,7 +73,7 @@ std::string parse_error_text(const std::string& command, const CLI::ParseError& 
 }
 
 std::string what_is_wrong(const CLI::App& app, const std::string& command, const CLI::ParseError& error) {
-  std::vector<std::string> left = app.remaining(/*recurse=*/true);  // the words that CLI11 did not recognise
+  std::vector<std::string> left = unused_words(app);
   if (auto mistake = text_in_place_of_tls_file(app, left)) return *std::move(mistake);
   const auto is_option = [](const std::string& word) { return word.size() > 1 && word[0] == '-'; };
   const auto option = std::ranges::find_if(left, is_option);

@@ -45,6 +45,7 @@ TEST(ToolHelp, EveryCommandHasHelpWithAnExample) {
     EXPECT_EQ(help.out, run_tool({command, "--help"}).out);
     EXPECT_EQ(help.out, run_tool({command, "-h"}).out);
     expect_plain_help(help.out);
+    EXPECT_FALSE(help.out.contains("[REDLEASE_URL]")) << "the common options have their own help";
     const auto example = help.out.find("\nExample:\n");
     EXPECT_NE(help.out.find("redlease " + command + " ", example), std::string::npos) << help.out;
   }

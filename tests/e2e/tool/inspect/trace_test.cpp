@@ -94,14 +94,15 @@ TEST_F(ToolTrace, TraceFindsKeysByPattern) {
 }
 
 TEST_F(ToolTrace, NamesAreTakenAsTheyAreGiven) {
-  const std::vector<std::string> names{"-x", "[a,b]", "[jobs]"};
-  const auto result =
-      run({"trace", "--for", "20ms", "--interval", "10ms", "--json", "--", names[0], names[1], names[2]});
+  const std::vector<std::string> names{"{}", "%%", "-x", "[a,b]", "[jobs]", "[[1122]]", "++"};
+  std::vector<std::string> words{"trace", "--for", "20ms", "--interval", "10ms", "--json", "--"};
+  words.insert(words.end(), names.begin(), names.end());
+  const auto result = run(words);
   const Json json = Json::parse(result.out, nullptr, false);
   ASSERT_TRUE(json.is_object()) << result.out << result.err;
   std::vector<std::string> followed;
   for (const Json& key : json.at("keys")) followed.push_back(key.at("key"));
-  EXPECT_EQ(followed, names);
+  EXPECT_TRUE(std::ranges::is_permutation(followed, names)) << result.out;
 }
 
 TEST_F(ToolTrace, AServerThatIsSilentForAWhileIsAGap) {

@@ -116,6 +116,19 @@ TEST_F(ToolRun, ArgumentsArriveAsTheyWereGiven) {
   EXPECT_EQ(run(command).out, expected);
 }
 
+TEST_F(ToolRun, WordsThatMeanSomethingToCli11StayText) {
+  for (const std::string word : {"[[1122]]", "[[]]", "[job]", "[a,b]", "[]", "{}", "%%", "++"}) {
+    const std::string text = R"(echo "$REDLEASE_PREFIX $REDLEASE_KEY $REDLEASE_KEY_2")";
+    const std::string expected = word + " " + word + " " + word + "\n";
+    const ToolResult by_option =
+        run_tool({"run", word, "--also", word, "--prefix=" + word, "--", "sh", "-c", text}, with_server({}));
+    EXPECT_EQ(by_option.out, expected) << by_option.err;
+    const ToolResult by_variable = run_tool({"run", word, "--also=" + word, "--", "sh", "-c", text},
+                                            with_server({.env = {{"REDLEASE_PREFIX", word}}}));
+    EXPECT_EQ(by_variable.out, expected) << by_variable.err;
+  }
+}
+
 TEST_F(ToolRun, StdinAndOutputAreTheCommandsOwn) {
   std::string much;
   for (int i = 0; i < 200'000; ++i) much += "line " + std::to_string(i) + "\n";
