@@ -1,5 +1,7 @@
 #include "deployment.hpp"
 
+#include "cluster_node.hpp"
+
 namespace bench {
 namespace {
 
@@ -21,7 +23,7 @@ void keep_busy(const std::stop_token& stop, Connection connection, Millis comman
 
 Deployment::Deployment(Topology topology) : topology_(topology) {
   std::vector<std::string> config{"enable-debug-command yes"};
-  if (topology == Topology::cluster) config.emplace_back("cluster-enabled yes");
+  if (topology == Topology::cluster) config = cluster_node(config);
   const std::size_t count = topology == Topology::single ? 1 : 3;
   while (servers_.size() < count) servers_.emplace_back(config);
   if (topology == Topology::cluster) form_cluster();

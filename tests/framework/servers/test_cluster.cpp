@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "certificates.hpp"
+#include "cluster_node.hpp"
 #include "framework/test_kit.hpp"
 #include "raw_client.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
@@ -36,12 +37,9 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const TestCertifi
   for (std::size_t i = 0; i < primaries * (replicas ? 2 : 1); ++i) {
     // CLUSTER SLOTS lists a replica only after it has received replication data, which may be the primary's first ping.
     // By default that takes 10 s, so we shorten repl-ping-replica-period.
-    std::vector<std::string> config{"cluster-enabled yes",
-                                    replicas ? "cluster-node-timeout 1000" : "cluster-node-timeout 5000",
-                                    "cluster-require-full-coverage no",
-                                    "cluster-replica-validity-factor 0",
-                                    "repl-diskless-sync-delay 0",
-                                    "repl-ping-replica-period 1"};
+    std::vector<std::string> config = cluster_node(
+        {replicas ? "cluster-node-timeout 1000" : "cluster-node-timeout 5000", "cluster-require-full-coverage no",
+         "cluster-replica-validity-factor 0", "repl-diskless-sync-delay 0", "repl-ping-replica-period 1"});
     config.insert(config.end(), lines.begin(), lines.end());
     if (proxied) {
       const FaultProxy& proxy = proxies_.emplace_back("redis://127.0.0.1");

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "framework/fixtures/leases.hpp"
+#include "framework/servers/cluster_node.hpp"
 #include "framework/servers/monitor.hpp"
 
 namespace redlease {
@@ -154,7 +155,7 @@ TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
 }
 
 TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
-  RedisServer node({"cluster-enabled yes"});
+  RedisServer node(cluster_node());
   RawClient admin(node.url());
   Client of_node(node.url());
   const Error down = error_of(of_node.try_acquire<Lease>(key, with_op_timeout(10s)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "fake_product.hpp"
+#include "framework/servers/cluster_node.hpp"
 #include "framework/servers/scripted_server.hpp"
 #include "framework/tool/doctor.hpp"
 
@@ -85,7 +86,7 @@ TEST(DoctorScriptedCluster, TwoPrimariesOnTwoHostsNeedAThird) {
 }
 
 TEST(DoctorScriptedCluster, RepairNamesAnIpv6NodeAsRedisCliReadsIt) {
-  const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1"});
+  const RedisServer node(cluster_node({"cluster-announce-ip 127.0.0.1"}));
   RawClient(node.unix_url()).command({"CLUSTER", "ADDSLOTS", "0"});
   const std::string port = std::to_string(node.port());
   expect_finding(run_doctor("redis+cluster://[::ffff:127.0.0.1]:" + port), "cluster.slots", "fail",

@@ -2,6 +2,7 @@
 // are evicted.
 #include <gtest/gtest.h>
 
+#include "framework/servers/cluster_node.hpp"
 #include "framework/tool/doctor.hpp"
 #include "framework/tool/tool.hpp"
 
@@ -49,7 +50,7 @@ TEST_P(DoctorWithoutConfig, AdviceAtAReplicaNamesThePrimaryEndpoint) {
 }
 
 TEST_P(DoctorWithoutConfig, ClusterAdviceNamesTheProvider) {
-  const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1", GetParam()});
+  const RedisServer node(cluster_node({"cluster-announce-ip 127.0.0.1", GetParam()}));
   RawClient(node.unix_url()).command({"CLUSTER", "ADDSLOTS", "0"});
   const DoctorReport report = run_doctor("redis+cluster://127.0.0.1:" + std::to_string(node.port()));
   expect_finding(report, "cluster.slots", "fail", "report it to your provider");

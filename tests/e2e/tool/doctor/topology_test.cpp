@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "fake_product.hpp"
+#include "framework/servers/cluster_node.hpp"
 #include "framework/servers/scripted_server.hpp"
 #include "framework/tool/doctor.hpp"
 
@@ -77,7 +78,7 @@ TEST_F(DoctorReplication, VotesThatAreNotIndependentAreNamed) {
 }
 
 TEST(DoctorTopology, AClusterNodeAtAPlainUrlIsAFailureAndAPlainServerIsNot) {
-  RedisServer node({"cluster-enabled yes"});
+  RedisServer node(cluster_node());
   const DoctorReport report = run_doctor(node.unix_url());
   expect_finding(report, "topology.mode", "fail", "redis+cluster://");
   expect_nothing_else(report, "topology.mode");

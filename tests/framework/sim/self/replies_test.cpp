@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
+#include "framework/servers/cluster_node.hpp"
 #include "framework/servers/raw_client.hpp"
 #include "framework/test_kit.hpp"
 #include "redlease/detail/base/number.hpp"
@@ -115,8 +116,8 @@ TEST(SimulatedReplies, Loading) {
 
 TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
   const std::string bus_port = std::to_string(free_port());
-  ServerPair source({.config = {"cluster-enabled yes", "cluster-announce-ip 127.0.0.1", "cluster-port " + bus_port}});
-  ServerPair target({.config = {"cluster-enabled yes", "cluster-port " + std::to_string(free_port())}});
+  ServerPair source({.config = cluster_node({"cluster-announce-ip 127.0.0.1", "cluster-port " + bus_port})});
+  ServerPair target({.config = cluster_node({"cluster-port " + std::to_string(free_port())})});
   const Peer from{"127.0.0.1", source.server.port(), source.real("CLUSTER MYID").text};
   const Peer to{"127.0.0.1", target.server.port(), target.real("CLUSTER MYID").text};
   ClusterView view{.shards = {{from}, {to}}, .ranges = {{0, 0}, {16'000, 1}}, .down = true};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "framework/fixtures/leases.hpp"
+#include "framework/servers/cluster_node.hpp"
 #include "framework/servers/test_cluster.hpp"
 
 namespace redlease::testing_support {
@@ -131,7 +132,7 @@ TEST_F(ClusterNodes, AUserWhoMayNotListTheSlotsIsRedirected) {
 }
 
 TEST_F(ClusterNodes, ASeedThatHasLeftTheClusterDelaysNobody) {
-  const RedisServer left({"cluster-enabled yes"});
+  const RedisServer left(cluster_node());
   const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
   Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
   EXPECT_EQ(outcome_of(one.try_acquire<Lease>(key, with_op_timeout(10s))), AcquireOutcome::acquired);

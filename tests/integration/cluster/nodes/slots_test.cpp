@@ -1,5 +1,6 @@
 // Tests how hash slots are computed, and how slot maps and redirections are parsed from the replies of cluster nodes.
 #include "redlease/detail/route/cluster/slots.hpp"
+#include "framework/servers/cluster_node.hpp"
 
 #include <gtest/gtest.h>
 
@@ -34,7 +35,7 @@ TEST(Slots, HashTagIsParsedAsByServer) {
 }
 
 TEST(Slots, SlotsOfNamesWithBracesMatchRealNode) {
-  RedisServer server({"cluster-enabled yes"});
+  RedisServer server(cluster_node());
   RawClient node(server.unix_url());
   std::mt19937 random(17);
   for (int i = 0; i < 10'000; ++i) {
