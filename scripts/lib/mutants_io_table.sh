@@ -744,9 +744,9 @@ mutant 'a server that has worked gets no hint at TLS' resp/dialer.ipp '/has_conn
   server_faults_virtual_test NewConnections.HungServerThatHasWorkedGetsNoHintAtTls
 mutant 'a connection that recovers ends the long attempts to connect' resp/link_connect.ipp '/::on_outage_ended/,/^}/s/timed_out_after_ = {};//' \
   server_faults_virtual_test NewConnections.HangThatHasEndedDoesNotLengthenLaterAttempts
-mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = loop().*/connect_time_ = elapsed;/' \
+mutant 'a successful attempt to connect does not lengthen the next' resp/link_connect.ipp 's/connect_time_ = std::min.*/connect_time_ = elapsed;/' \
   server_faults_virtual_test NewConnections.TimeAtSilentAddressesDoesNotLengthenTheNextAttempt
-mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = loop()/d' \
+mutant 'a slow server is given the time that it needed before' resp/link_connect.ipp '/connect_time_ = std::min/d' \
   server_faults_virtual_test NewConnections.SlowServerCostsNoTimeoutOnceItHasBeenReached
 mutant 'an address that works again gets its place back' resp/link_connect.ipp '/^  forget_failed_address/d' \
   server_faults_virtual_test NewConnections.AddressThatHasClosedGetsItsPlaceBackWhenItWorksAgain
@@ -1110,7 +1110,7 @@ mutant 'storms: Clients wait out a refusal for different times' resp/replacement
   's/ + loop.random_below(min_refusal)//' \
   server_faults_virtual_test RefusingServer.ClientsReplaceTheirConnectionsAtDifferentTimes
 mutant 'storms: a slow handshake may finish' resp/slow_handshake.hpp \
-  's/std::max(attempt.deadline, until)/attempt.deadline/' \
+  's/std::max(attempt.deadline, until + linger(progress, attempt))/attempt.deadline/' \
   tls_test SlowHandshake.FinishesAfterItsCallHasTimedOut
 mutant 'storms: no handshake starts beside a slow one' resp/link_connect.ipp \
   '/dialer_.is_shaking_hands()) return;/d' \

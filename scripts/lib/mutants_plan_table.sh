@@ -136,7 +136,8 @@ budget 'those do not count towards the rate' 's/--follow_ups_;/--follow_ups_, re
   LossAllowsTwoMoreForEachServer
 budget 'the search for losses ends when nothing is due' 's/{ follow_ups_ = 0; }/{}/' SearchForLossesEndsWhenNothingIsDue
 order 'the rotation keeps to the budget' '/budget_.on_sent(now)/d' OnlyLeasesWithoutAnIntervalShareTheBudget
-order 'a lease with an interval does not' 's/if (plan.has_interval())/if (false)/' OnlyLeasesWithoutAnIntervalShareTheBudget
+order 'a lease with an interval does not' 's/if (has_timer(slot))/if (false)/' OnlyLeasesWithoutAnIntervalShareTheBudget
+order 'one failing lease does not wait for the budget' 's/ probe_ = slot;/ {}/' OneFailingLeaseDoesNotWaitBehindTheOthers
 order 'a stale timer renews nothing' 's/ && plan->early_renewal_at() == timer.at//' NextLeaseInASlotIsNotRenewedByTheTimerOfTheLast
 
 mutant 'quorum: a count waits for the replies that may show a loss' include/redlease/detail/plan/quorum_round.ipp \
