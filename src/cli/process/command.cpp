@@ -121,7 +121,7 @@ std::system_error failed(const char* what) { return {errno, std::generic_categor
 
 Command::Command(const std::vector<std::string>& argv, std::vector<std::string> environment, const Inherited& inherited,
                  const Watchdog& watchdog, Terminal& terminal, bool in_foreground)
-    : name_(argv.front()), watchdog_(watchdog) {
+    : name_(argv.front()), inherited_(inherited), watchdog_(watchdog) {
   Preparation prepared(argv, std::move(environment), inherited, watchdog);
   // Make the tool a subreaper: when a process of the command loses its parent, it becomes a child of the tool instead
   // of init. So the tool sees each such process end, and the ID of the command's process group cannot be reused until
@@ -172,6 +172,7 @@ void Command::reap() {
     // A session whose leader was killed has not detached itself. When su gets SIGTERM, it kills that leader, but leaves
     // it to us only two seconds later, and the rest of the session looks like a daemon meanwhile.
     if (info.si_code == CLD_KILLED) detached_.erase(info.si_pid);
+    if (witness_ && info.si_pid == witness_->id() && info.si_code != CLD_STOPPED) witness_.reset();
     if (info.si_pid != leader_) continue;  // other children only need to be reaped
     if (info.si_code == CLD_STOPPED) {
       stopped_by_ = info.si_status;
@@ -179,10 +180,9 @@ void Command::reap() {
       if (info.si_code != CLD_EXITED) killed_by_ = info.si_status;
       status_ = killed_by_ == 0 ? info.si_status : 128 + killed_by_;
       if (::read(failure_, &start_error_, sizeof start_error_) < 0) start_error_ = 0;
-      has_seen_interruption_ = witness_ && witness_->has_seen_interruption();
-      witness_.reset();
     }
   }
+  check_witness();
   siginfo_t left{};
   group_over_ = status_ && ::waitid(P_PGID, static_cast<id_t>(leader_), &left, WEXITED | WNOHANG | WNOWAIT) != 0;
   over_ = group_over_ && !descendants_.any();
@@ -202,26 +202,49 @@ void Command::claim_sessions() {
 
 void Command::note_daemons() {
   std::set<pid_t> detached = descendants_.detached_sessions();
-  // These checks come last, because the command may have been interrupted during the search.
+  // This comes before the list is replaced, because the command may have been interrupted or ended during the search.
   reap();
-  if (witness_ && !witness_->has_seen_interruption()) detached_ = std::move(detached);
+  if (!status_) detached_ = std::move(detached);
 }
 
-bool Command::was_interrupted() const {
-  const int status = status_.value_or(0);
-  const bool is_status_of_signal = status > 128 && status <= 128 + SIGRTMAX;
-  return is_status_of_signal || (status != 0 && has_seen_interruption_);
+// Notes the command's work at the moment of an interruption, so that a daemon which it starts later is spared, such as
+// a service that a trap restarts.
+void Command::check_witness() {
+  const int signal = witness_ ? witness_->interruption() : 0;
+  if (signal != 0 || status_) witness_.reset();
+  if (signal == 0) return;
+  interrupted_by_ = signal;
+  // An interactive program goes on after Ctrl-C. But whoever has sent SIGTERM may wait until the group is empty.
+  if (!status_ && signal != SIGTERM) witness_.emplace(inherited_, leader_);
+  interrupted_.merge(descendants_.sessions_of_work(detached_));
 }
 
-void Command::end_other_sessions() {
+// Returns the signal that seems to have ended the leader or its work, or 0. Shells report that as 128 plus its number.
+// Only the usual ones count, since programs use the other codes for themselves, as git does with 129.
+int Command::ending_signal() const {
+  constexpr int status_of_timeout = 124;
+  if (killed_by_ != 0) return killed_by_;
+  if (status_ == status_of_timeout) return SIGTERM;
+  for (const int signal : {SIGINT, SIGQUIT, SIGKILL, SIGTERM}) {
+    if (status_ == 128 + signal) return signal;
+  }
+  return 0;
+}
+
+std::vector<Process> Command::end_interrupted_work() {
+  const int signal = ending_signal();
+  if (signal != 0 && signal != interrupted_by_) interrupted_.merge(descendants_.sessions_of_work(detached_));
+  // A script that succeeds may have cleaned up with `kill 0`, from which setsid was meant to protect its helper.
+  if (interrupted_.empty() || (status_ == 0 && interrupted_by_ == SIGTERM)) return {};
   over_ = false;
-  // A session that loses its parent between these two steps is found by the second.
-  claim_sessions();
-  descendants_.claim_orphans(detached_);
-  claim_sessions();  // tells the watchdog of the orphans, and finds the sessions that hang on them
+  descendants_.claim(interrupted_);
+  claim_sessions();  // tells the watchdog of them, and finds the sessions that hang on them
+  std::vector<Process> work = leftovers();
+  std::erase_if(work, [](const Process& process) { return process.session == ::getsid(0); });
   descendants_.signal_claimed(SIGTERM);
   descendants_.signal_claimed(SIGCONT);  // a stopped process could not act on SIGTERM
   reap();
+  return work;
 }
 
 void Command::kill() {

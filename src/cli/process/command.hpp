@@ -55,11 +55,9 @@ class Command {
   void claim_sessions();
   /// Notes which sessions have detached themselves from the command. Call it regularly while the leader runs.
   void note_daemons();
-  /// Whether the leader has ended with the exit code of a signal, or has failed after its group was interrupted.
-  bool was_interrupted() const;
-  /// Claims the sessions that an interrupted command has left behind, and sends them SIGTERM. Their parents may have
-  /// died of the interruption, so only those that note_daemons() has seen before it are spared.
-  void end_other_sessions();
+  /// Call this once the leader has ended. If the command was interrupted, it claims the other sessions in which that
+  /// was working, and sends them SIGTERM. Returns the processes there that were left behind.
+  std::vector<Process> end_interrupted_work();
   /// Undoes claim_sessions().
   void give_up_sessions() { descendants_.give_up_sessions(); }
   /// Sends SIGKILL to all processes of the command, and to the sessions that hang on it.
@@ -74,14 +72,19 @@ class Command {
   void signal_all(int) const;
 
  private:
+  void check_witness();
+  int ending_signal() const;
+
   const std::string name_;
+  const Inherited& inherited_;
   const Watchdog& watchdog_;
   Descendants descendants_;
   pid_t leader_{-1};
-  std::optional<Witness> witness_;  // exists until the leader has ended
-  bool has_seen_interruption_{false};
-  std::set<pid_t> detached_;  // the sessions that did not hang on the command when note_daemons() last looked
-  int failure_{-1};           // a pipe through which the child sends errno if it cannot run the command
+  std::optional<Witness> witness_;
+  int interrupted_by_{0};        // the last signal that the witness has seen
+  std::set<pid_t> interrupted_;  // the sessions in which the command was working when it was interrupted
+  std::set<pid_t> detached_;     // the sessions that did not hang on the command when note_daemons() last looked
+  int failure_{-1};              // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};
   std::optional<int> status_;
   bool group_over_{false}, over_{false};

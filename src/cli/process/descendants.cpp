@@ -107,10 +107,15 @@ std::set<pid_t> Descendants::detached_sessions() const {
   return detached;
 }
 
-void Descendants::claim_orphans(const std::set<pid_t>& spared) {
+std::set<pid_t> Descendants::sessions_of_work(const std::set<pid_t>& detached) const {
+  // A session that loses its parent between these two steps is found by the second.
+  std::set<pid_t> sessions = sessions_;
+  add_attached(sessions);
   for (const Process& orphan : find_processes(is_running_child)) {
-    if (counts(orphan) && !spared.contains(orphan.session)) sessions_.insert(orphan.session);
+    if (counts(orphan) && !detached.contains(orphan.session)) sessions.insert(orphan.session);
   }
+  sessions.erase(::getsid(0));
+  return sessions;
 }
 
 // Adds the sessions whose leaders are children of the descendants in `sessions`. Returns the descendants' process

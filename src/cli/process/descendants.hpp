@@ -38,8 +38,10 @@ class Descendants {
   std::set<pid_t> claim_sessions();
   /// Returns all sessions of the machine that claim_sessions() would leave alone now, and so those of all daemons.
   std::set<pid_t> detached_sessions() const;
-  /// Adds the sessions of the orphans that this process has adopted, except those in `spared`.
-  void claim_orphans(const std::set<pid_t>& spared);
+  /// Returns the other sessions that hang on the descendants, and those of the orphans that are not in `detached`. The
+  /// parents of these may just have died of an interruption.
+  std::set<pid_t> sessions_of_work(const std::set<pid_t>& detached) const;
+  void claim(const std::set<pid_t>& sessions) { sessions_.insert_range(sessions); }
   void give_up_sessions();
   /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
   /// signal never reaches an unrelated process, even if a process ID is reused.

@@ -29,6 +29,7 @@ constexpr Millis pause_threshold = 100ms;
 constexpr Millis leftover_delay = 2'000ms;
 // How long a search of /proc may take on a machine with many processes.
 constexpr Millis longest_search = 100ms;
+constexpr int pause_per_search_time = 20;
 // Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
 // without blocking.
 constexpr std::size_t longest_note = 4'000;
@@ -335,11 +336,14 @@ void Supervisor::resume() {
 // daemons. So we must know the daemons beforehand, but the kernel does not tell us when we adopt one. Most are started
 // early, so the looks are frequent at first.
 void Supervisor::look_for_daemons() {
-  if (leader_ended_ || LeaseClock::now() < look_for_daemons_at_) return;
+  const Deadline begun = LeaseClock::now();
+  if (leader_ended_ || begun < look_for_daemons_at_) return;
   // A search takes time, so none begins just before the command may have to be killed.
   if (until(kill_time()) > longest_search) command_.note_daemons();
   daemon_interval_ = std::min(daemon_interval_ + daemon_interval_ / 4, 1'000ms);
-  look_for_daemons_at_ = deadline_in(daemon_interval_);
+  // On a machine with thousands of processes, the searches would otherwise keep a core busy.
+  const Millis took = std::min(std::chrono::floor<Millis>(LeaseClock::now() - begun), longest_search);
+  look_for_daemons_at_ = deadline_in(std::max(daemon_interval_, pause_per_search_time * took));
 }
 
 void Supervisor::leader_ended() {
@@ -356,10 +360,13 @@ void Supervisor::leader_ended() {
   // If we have ended the command ourselves, its other sessions have been claimed and signalled already.
   const bool is_ended_by_us =
       ending_.cut_short || got_other_than_sighup_ || command_.status() == 128 + ending_.stop_signal;
-  if (command_.was_interrupted() && !is_ended_by_us) command_.end_other_sessions();
+  const std::vector<Process> work = is_ended_by_us ? std::vector<Process>() : command_.end_interrupted_work();
   ending_.had_terminal = terminal_.belongs_to(command_.group()) && !passed_on_;
   handle_leftovers_at_ = deadline_in(leftover_delay);
   terminal_.take_back();
+  if (!work.empty())
+    note(fmt::format("the command was interrupted, so its work in other sessions was sent SIGTERM: {}",
+                     process_list(work)));
   // After --max-hold, the grace period is running already. If the other processes had to wait for their SIGTERM, they
   // could be killed without one.
   if (policy_.signal_command_only && is_stopping_) stop_leftovers();

@@ -1,5 +1,8 @@
 // Tests what becomes of a command's other sessions if something other than the tool interrupts that command. Its work
 // must end before the release, and its daemons must run on.
+#include <fmt/format.h>
+
+#include <chrono>
 #include <thread>
 
 #include "framework/contains.hpp"
@@ -103,7 +106,7 @@ TEST_F(InterruptedCommand, DaemonOutlivesCtrlC) {
 }
 
 TEST_F(InterruptedCommand, CommandThatEndsByItselfLeavesItsDaemonRunning) {
-  for (const int status : {0, 1, 255}) {
+  for (const int status : {0, 1, 129, 141, 150, 255}) {
     ::unlink(path_of("pid").c_str());
     REDLEASE_RUNNING(tool, {},
                      "setsid -f sh $D/work; until test -s $D/pid; do sleep 0.01; done; exit " + std::to_string(status));
@@ -113,14 +116,49 @@ TEST_F(InterruptedCommand, CommandThatEndsByItselfLeavesItsDaemonRunning) {
   }
 }
 
-TEST_F(InterruptedCommand, HelperOutlivesACommandThatSucceedsAfterCtrlC) {
-  JobShell shell(job({"sh", "-c", "trap 'exit 0' INT; setsid sh $D/work & wait"}), JobShell::Start::foreground);
-  const pid_t helper = pid_in("pid");
-  ASSERT_GT(helper, 0) << shell.output();
+TEST_F(InterruptedCommand, WorkEndsAlsoIfTheCommandSucceedsAfterCtrlC) {
+  JobShell shell(job({"sh", "-c", "trap 'exit 0' INT; echo $$ > $D/first; setsid sh $D/work & wait"}),
+                 JobShell::Start::foreground);
+  const pid_t work = pid_in("pid");
+  ASSERT_GT(work, 0) << shell.output();
+  EXPECT_TRUE(is_witnessed(pid_in("first")));
   shell.type("\x03");
   EXPECT_TRUE(is_released());
-  ASSERT_FALSE(dead(helper));
-  ::kill(helper, SIGKILL);
+  EXPECT_TRUE(is_gone(work));
+}
+
+TEST_F(InterruptedCommand, WorkEndsIfTimeoutEndsItsParent) {
+  REDLEASE_RUNNING(tool, {}, "timeout 60 sh -c 'echo $PPID > $D/timeout; setsid sh $D/work & wait'; exit $?");
+  ::kill(pid_in("timeout"), SIGALRM);  // as when its time is up
+  EXPECT_EQ(tool.wait().exit, 124);
+  EXPECT_TRUE(is_gone(child));
+  EXPECT_TRUE(contains(tool.err(), "its work in other sessions was sent SIGTERM")) << tool.err();
+}
+
+TEST_F(InterruptedCommand, HelperOutlivesAScriptThatCleansUpItsGroupAndSucceeds) {
+  REDLEASE_RUNNING(tool, {}, "setsid sh $D/work & until test -s $D/pid; do sleep 0.01; done; trap : TERM; kill 0");
+  EXPECT_EQ(tool.wait().exit, 0);
+  ASSERT_FALSE(dead(child));
+  ::kill(child, SIGKILL);
+}
+
+TEST_F(InterruptedCommand, ServiceThatATrapStartsRunsOn) {
+  // The tool needs a moment to notice the interruption, and more on a busy machine.
+  expect_on_time(200ms, [&](Millis moment) -> std::string {
+    for (const char* name : {"first", "daemon_pid"}) ::unlink(path_of(name).c_str());
+    const std::string restart =
+        fmt::format("sleep {}; setsid -f sh $D/daemon; until test -s $D/daemon_pid; do sleep 0.01; done",
+                    std::chrono::duration<double>(moment).count());
+    const std::string text = "trap '" + restart + "; exit 130' INT; echo $$ > $D/first; while :; do sleep 0.05; done";
+    JobShell shell(job({"sh", "-c", text}), JobShell::Start::foreground);
+    EXPECT_TRUE(is_witnessed(pid_in("first")));
+    shell.type("\x03");
+    const pid_t daemon = pid_in("daemon_pid");
+    EXPECT_TRUE(is_released());
+    if (daemon == 0 || dead(daemon)) return "the daemon was ended";
+    ::kill(daemon, SIGKILL);
+    return "";
+  });
 }
 
 }  // namespace
