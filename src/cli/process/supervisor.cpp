@@ -29,6 +29,7 @@ constexpr Millis pause_threshold = 100ms;
 constexpr Millis leftover_delay = 2'000ms;
 // How long a search of /proc may take on a machine with many processes.
 constexpr Millis longest_search = 100ms;
+// The pause after a search for daemons is at least this many times as long as that search.
 constexpr int pause_per_search_time = 20;
 // Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
 // without blocking.

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::array interruptions{SIGINT, SIGQUIT, SIGTERM};
 
-// Leaves the signal pending.
+// Blocks until one of those signals arrives. It does not read the signal, so that the tool still finds it pending.
 void wait_for_interruption() noexcept {
   sigset_t signals;
   sigemptyset(&signals);

@@ -55,7 +55,7 @@ void EarlyRenewals::send_due(Deadline now, FunctionRef<bool()> has_capacity, Fun
   while (timers_.next() <= until && has_capacity()) {
     const RenewalTimer timer = timers_.top();
     const RenewalPlan* const plan = plan_of(timer);
-    // The probe's next renewal may be nearer than its lead, so it would be sent again and again.
+    // The probe gets no lead. Its pause after a failure can be shorter than that, and this loop would then repeat it.
     const LeaseClock::duration lead = plan != nullptr && plan->has_interval() ? plan->lead() : LeaseClock::duration();
     if (plan != nullptr && timer.at - lead > now) break;
     timers_.pop();
