@@ -149,7 +149,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   /// released when it is destroyed. Unlike for this class, the compiler does not warn if you test a temporary one.
   operator std::expected<Holder, Error>() && noexcept {
     if (auto* const holder = std::get_if<Holder>(&value_)) return std::move(*holder);
-    return std::unexpected(std::move(std::get_if<detail::AcquireFailure>(&value_)->reason.error));
+    return detail::Unexpected(std::move(std::get_if<detail::AcquireFailure>(&value_)->reason.error));
   }
 
   /// Calls the handler for this outcome, and returns what it returns. The handler gets the holder, a Busy, an Unknown

@@ -105,6 +105,10 @@ REDLEASE_EXPORT const Error& no_error() noexcept;
 [[noreturn]] REDLEASE_EXPORT void throw_invalid_argument(const char* what);
 [[noreturn]] REDLEASE_EXPORT void throw_bad_variant_access();
 
+// Some configurations of libc++, such as zig's, still have the function std::unexpected, which makes that name
+// ambiguous.
+using Unexpected = std::expected<void, Error>::unexpected_type;
+
 // A Result, or a std::expected with an Error.
 template <class T>
 concept ValueOrError = requires(const T& result) {
@@ -134,7 +138,7 @@ class [[nodiscard]] Result {
   /// Makes a result from a `std::expected<T, Error>` or a `std::unexpected<Error>`.
   template <class U>
     requires std::same_as<std::remove_cvref_t<U>, std::expected<T, Error>> ||
-             std::same_as<std::remove_cvref_t<U>, std::unexpected<Error>>
+             std::same_as<std::remove_cvref_t<U>, detail::Unexpected>
   Result(U&& expected) : expected_(std::forward<U>(expected)) {}
 
   /// Copies the value or the error.
@@ -179,7 +183,7 @@ class [[nodiscard]] Result {
             detail::ValueOrError Returned =
                 std::remove_cvref_t<std::invoke_result_t<Next, decltype(std::forward_like<Self>(std::declval<T&>()))>>>
   [[nodiscard]] Returned and_then(this Self&& self, Next&& next) {
-    if (!self.has_value()) return std::unexpected(std::forward_like<Self>(self.expected_).error());
+    if (!self.has_value()) return detail::Unexpected(std::forward_like<Self>(self.expected_).error());
     return std::invoke(std::forward<Next>(next), *std::forward_like<Self>(self.expected_));
   }
   /// Returns a Result with `convert(value)`, or with a Unit if `convert` returns nothing. If there is no value, it

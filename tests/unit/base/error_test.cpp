@@ -112,7 +112,7 @@ TEST(Result, ConvertsFromAndToExpected) {
   }
 
   // The error must not turn into the value, however the conversion is written.
-  const Result<bool> failed = std::unexpected(denied);
+  const Result<bool> failed = std::expected<bool, Error>::unexpected_type(denied);
   const Expected copied = failed;
   Expected assigned;
   assigned = failed;
