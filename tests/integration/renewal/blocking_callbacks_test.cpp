@@ -8,6 +8,7 @@
 
 #include "framework/fixtures/each_backend.hpp"
 #include "framework/sim/kernel/kernel.hpp"
+#include "redlease/detail/os/config.hpp"
 
 namespace redlease::each_backend {
 namespace {
@@ -122,7 +123,8 @@ TEST_F(ManyCallbacks, LaterLossDoesNotWaitForBlockedCallbacks) {
   hold(1, note_time, nothing);
   sleep_until_loss();
   sleep_for(50ms);
-  EXPECT_LT(stopped_at, guards.back().deadline() + 500us);
+  constexpr auto rounding = REDLEASE_LINUX_CALLS ? 0ms : 1ms;  // poll() counts whole milliseconds
+  EXPECT_LT(stopped_at, guards.back().deadline() + rounding + 500us);
 }
 
 }  // namespace
