@@ -134,9 +134,9 @@ script 'a write is refused after its deadline' if_held 's/elseif now_ms > deadli
   data_test WriteDeadline.WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain
 script 'a record outlasts the deadline' if_held 's/, 0) + MARGIN_MS)/, 1))/' \
   data_test AtMostOnce.RecordLastsAMinuteLongerThanOneTtlWithinLimits
-script 'a refusal is recorded' if_held 's/^if is_first_attempt then/if is_first_attempt and not word then/' \
+script 'a refusal is recorded' if_held 's/= store(record_ttl_ms, word or \(.started.\).*/= not word and store(record_ttl_ms, \1)/' \
   data_test AtMostOnce.RefusedWriteNeverRunsEvenIfItsTokenReturns
-script 'a script that dies halfway leaves a record' if_held 's/^if is_first_attempt then/if is_first_attempt and word then/' \
+script 'a script that dies halfway leaves a record' if_held 's/= store(record_ttl_ms, word or .started./= word and store(record_ttl_ms, word/' \
   data_test AtMostOnce.ScriptThatDiesHalfwayDoesNotLookDone
 script 'large replies are not kept' if_held 's/if must_be_fetched then/if true then/' \
   data_test AtMostOnce.LargeRepliesAreNotKept
