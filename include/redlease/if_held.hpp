@@ -127,7 +127,7 @@ struct std::formatter<redlease::GuardedCommand, Char>
 #ifdef FMT_VERSION
 FMT_BEGIN_NAMESPACE
 template <class, class>
-struct is_range;
+struct is_range;  // NOLINT(readability-identifier-naming): the name is fmt's
 template <class Char>
 struct is_range<redlease::GuardedCommand, Char> : std::false_type {};
 
