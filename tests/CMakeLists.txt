@@ -3,7 +3,8 @@ cmake_minimum_required(VERSION 4.4)
 if(CMAKE_UNITY_BUILD)
   add_compile_options(-Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
 endif()
-# Under ThreadSanitizer, the library is optimized so that it keeps up with the tests. Optimizing these would double their build time.
+# Under ThreadSanitizer, only the library is optimized, so that it meets the tests' timeouts. The tests themselves build much faster
+# without optimization.
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
   add_compile_options(-O0)
 endif()

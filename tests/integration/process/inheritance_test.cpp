@@ -35,7 +35,7 @@ TEST(ClosedStandardStreams, NoDescriptorTakesTheirPlace) {
     const LeaseGuard guard(client, "job", {.ttl = 3s});
     const Deadline first = guard.deadline();
     require(eventually([&] { return guard.deadline() > first; }, 20s), "not renewed");
-    // Whatever is opened has such a number for a moment, such as the file through which libc names a new thread.
+    // libc opens a file to name each new thread, and that file takes a standard descriptor for a moment.
     for (int fd = 0; fd <= STDERR_FILENO; ++fd) {
       require(eventually([&] { return ::fcntl(fd, F_GETFD) == -1; }, 20s), "a standard descriptor stays in use");
     }

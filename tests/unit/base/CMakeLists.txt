@@ -1,3 +1,3 @@
 redlease_test()
-# fmt 9 must be included before redlease, which another file of a group would prevent.
+# This test must include fmt 9 before redlease. In a unity build, an earlier file would include redlease first.
 set_source_files_properties(format_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
