@@ -17,8 +17,8 @@ jobs:
       options: --init
     timeout-minutes: 30
     steps:
-      - name: Install Git and the authorities
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git unzip
+      - name: Install the compiler, Git and the authorities
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates g++ git unzip
       - uses: actions/checkout@v4
       - uses: lukka/get-cmake@latest
       - name: Build and test the library and the tool
