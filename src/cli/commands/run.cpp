@@ -118,7 +118,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   const std::string names = names_of(guard);
   // The owner token would be a poor mark of the command's processes, because users pass it on to others.
   const std::string run_id = OwnerToken::generate().str();
-  Watchdog watchdog(context.inherited, guard.deadline(), names, run_id);
+  Watchdog watchdog(context.inherited, policy.kill_time(guard), names, run_id);
   std::map<std::string, std::string> variables = lease_variables(request, guard);
   variables["REDLEASE_RUN_ID"] = run_id;
   Terminal terminal;

@@ -132,10 +132,6 @@ Ending Supervisor::run() {
   return ending_;
 }
 
-// Returns when the command is killed: at the lease's deadline, which each renewal moves, or one grace period after the
-// end of --max-hold.
-Deadline Supervisor::kill_time() const { return std::min(guard_.deadline(), deadline_in(policy_.grace, policy_.cap)); }
-
 // Returns when all processes get SIGTERM because the lease is about to expire. After this process was paused, that may
 // be put off to give an overdue renewal time to succeed.
 Deadline Supervisor::stop_time() const {

@@ -2,6 +2,7 @@
 // Makes sure that the command of `redlease run` does not outlive its lease. The Supervisor sends the command SIGTERM
 // shortly before the lease ends, and SIGKILL when it has ended. It also forwards signals and handles job control. It
 // runs on the main thread, and the library's threads reach it through LastRenewal.
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -46,6 +47,10 @@ struct StopPolicy {
   Millis renewal{};  ///< how long one renewal may take
   Deadline cap{Deadline::max()};  ///< when --max-hold runs out, and SIGTERM is sent
   bool signal_command_only{};     ///< while the lease is safe, the command is left to stop its own descendants
+
+  /// Returns when the command is killed: at the lease's deadline, which each renewal moves, or one grace period after
+  /// the end of --max-hold.
+  Deadline kill_time(const Guard& guard) const { return std::min(guard.deadline(), deadline_in(grace, cap)); }
 };
 
 /// How a supervised command has ended.
@@ -77,7 +82,7 @@ class Supervisor {
   Ending run();
 
  private:
-  Deadline kill_time() const;
+  Deadline kill_time() const { return policy_.kill_time(guard_); }
   Deadline stop_time() const;
   Deadline max_hold_stop_time() const;
   Deadline next_wakeup() const;

@@ -4,6 +4,7 @@
 #include <sys/ptrace.h>
 #include <sys/wait.h>
 
+#include <list>
 #include <memory>
 #include <random>
 
@@ -271,6 +272,17 @@ TEST_F(ToolRun, JobThatTheWatchdogHasKilledCountsAsInterrupted) {
     const std::string shown = run_tool({"show", "nightly"}, with_server({})).out;
     EXPECT_TRUE(contains(shown, "last run  interrupted")) << shown;
   }
+}
+
+// The tool may be stopped before it has sent its watchdog any message. Only some of these commands are that quick.
+TEST_F(ToolRun, MaxHoldEndsACommandThatStopsTheToolAtOnce) {
+  std::list<Tool> tools;
+  for (int i = 0; i < 24; ++i) {
+    tools.emplace_back(Words{"run", "job" + std::to_string(i), "--ttl", "10m", "--max-hold", "1s", "--grace", "0", "--",
+                             "sh", "-c", "kill -STOP $PPID; exec sleep 60"},
+                       with_server({}));
+  }
+  for (Tool& tool : tools) ASSERT_EQ(tool.wait().exit, 79) << tool.err();
 }
 
 TEST_F(ToolRun, ToolThatTheWatchdogHasContinuedBlamesThePauseEvenWithoutGrace) {
