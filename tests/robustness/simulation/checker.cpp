@@ -192,6 +192,10 @@ bool Checker::has_recorded_result(const Call& call, const std::string& token) co
   return keys_.at(call.key).ledger.recorded_at(token, Ledger::Stage::result, Duration::min()) > 0;
 }
 
+bool Checker::has_missed_two_turns(const Call& call, const std::string& token) const {
+  return !scenario_.is(Topology::quorum) && keys_.at(call.key).ledger.grants_to(token) > 2;  // a quorum has no turns
+}
+
 // Checks the holders before and after each write. A holder's deadline moves only after a server has written something,
 // so the check before the write sees the result of every earlier grant and renewal. The check after the write catches a
 // command that has ended a lease which is still held.

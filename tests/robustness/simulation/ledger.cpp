@@ -1,6 +1,7 @@
 #include "ledger.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "formats.hpp"
 #include "redlease/detail/base/helper_names.hpp"
@@ -62,6 +63,11 @@ Duration Ledger::promised_from(std::string_view token, Millis ttl, std::size_t s
     if (counted.size() == servers) return start;
   }
   return Duration::min();
+}
+
+std::size_t Ledger::grants_to(const std::string& token) const {
+  if (!fences_.contains(token)) return 0;
+  return (fences_.at(token) | std::views::keys | std::ranges::to<std::set>()).size();
 }
 
 std::size_t Ledger::stored_at(FencingToken fence, const std::string& token) const {

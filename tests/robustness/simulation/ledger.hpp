@@ -27,6 +27,8 @@ class Ledger {
   /// Returns how many servers have ever stored this fence or a higher one for this token. Returns 0 if no server has
   /// stored exactly this fence.
   std::size_t stored_at(FencingToken, const std::string& token) const;
+  /// Returns how many different fences the servers have stored for this token.
+  std::size_t grants_to(const std::string& token) const;
   /// Returns whether a lease depends on this server, because fewer than `others` other servers keep it for as long.
   bool depends_on(const Node&, std::size_t others) const;
 
