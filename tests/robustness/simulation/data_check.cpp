@@ -92,10 +92,13 @@ void DataCheck::on_run(const Node& node, std::string_view log) {
   // A server that loses a write loses its record too, so a repeat may run, but is then the only run in the log. Only an
   // aborted migration can take the record away and leave the log.
   const bool is_excused = may_be_rolled_back(write);
-  if (!write.replies.empty() && !is_excused) report_write(write, "runs twice");
   if (before.contains(write.entry) && !(is_excused && servers_.has_migrated(write.name)))
     report_write(write, "is in the log twice");
   if (write.state == WriteState::not_done && !is_excused) report_write(write, "runs after it has counted as not done");
+  // A former primary runs what was sent to it before the failover, but discards that when it becomes a replica. Such a
+  // run does not count, so a client must not rely on it either.
+  if (!is_excused && &node != &servers_.primary(servers_.shard_with(node))) return;
+  if (!write.replies.empty() && !is_excused) report_write(write, "runs twice");
   check_basis(write, before);
   write.replies.push_back(std::ssize(log));
 }
