@@ -885,7 +885,7 @@ mutant 'a slow request for the slots goes on' route/cluster/slot_refresher.ipp '
 mutant 'exit waits for the releases of static destructors' background/exit_delay.ipp '/delays.needs_handler = true/d' \
   process_virtual_test ExitTime.ReleaseThatAStaticDestructorQueuesIsAwaitedToo
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
-  server_faults_virtual_test Topology/DistantServers.RealOverloadIsStillShed/quorum
+  server_faults_virtual_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
 mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
   server_faults_virtual_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum
 mutant 'a request that cannot wait for the next step is sent' resp/admission.hpp 's/ || left < 2 \* distance_//' \
