@@ -193,7 +193,7 @@ bool Checker::has_recorded_result(const Call& call, const std::string& token) co
 }
 
 bool Checker::has_missed_two_turns(const Call& call, const std::string& token) const {
-  return !scenario_.is(Topology::quorum) && keys_.at(call.key).ledger.grants_to(token) > 2;  // a quorum has no turns
+  return !scenario_.is(Topology::quorum) && keys_.at(call.key).ledger.grants_to(token) > 2;  // a quorum has no queue
 }
 
 // Checks the holders before and after each write. A holder's deadline moves only after a server has written something,

@@ -101,7 +101,7 @@ class Checker {
   /// Checks that enough servers have recorded this stage of a job's run, and will keep the record for `retention`.
   void check_record(const Call&, const std::string& token, Ledger::Stage, Millis retention);
   bool has_recorded_result(const Call&, const std::string& token) const;
-  /// Returns whether the lease was handed over to this token twice in vain before the grant that it holds.
+  /// Returns whether the holder of this token has missed at least two reservations before it got the lease.
   bool has_missed_two_turns(const Call&, const std::string& token) const;
   /// Checks that no leases, queue entries or subscriptions are left on the servers. Call it when all clients have been
   /// idle for a while.

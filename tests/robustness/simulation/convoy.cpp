@@ -16,7 +16,7 @@ bool take_turn(const Worker& worker, const std::stop_token& exit) {
   try {
     const LeaseGuard guard(worker.client, call.key, options, exit);
     const Checker::Holder holder(worker.world.checker, call, options, guard);
-    // A waiter that has missed two reservations polls for the rest of its wait, as docs/waiting.md says.
+    // A waiter that has missed two reservations polls for the rest of its wait, with pauses of up to 250 ms.
     const Duration poll = worker.world.checker.has_missed_two_turns(call, guard.token().str()) ? 250ms : 0ms;
     if (convoy.released_at > 0s)
       convoy.slowest_hand_over = std::max(convoy.slowest_hand_over, now() - convoy.released_at - poll);

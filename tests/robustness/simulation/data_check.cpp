@@ -95,8 +95,8 @@ void DataCheck::on_run(const Node& node, std::string_view log) {
   if (before.contains(write.entry) && !(is_excused && servers_.has_migrated(write.name)))
     report_write(write, "is in the log twice");
   if (write.state == WriteState::not_done && !is_excused) report_write(write, "runs after it has counted as not done");
-  // A former primary runs what was sent to it before the failover, but discards that when it becomes a replica. Such a
-  // run does not count, so a client must not rely on it either.
+  // A former primary runs what was sent to it before the failover, but discards that when it becomes a replica. So
+  // the run is not recorded. If a client takes it for a success, end_write() reports that the write has not run.
   if (!is_excused && &node != &servers_.primary(servers_.shard_with(node))) return;
   if (!write.replies.empty() && !is_excused) report_write(write, "runs twice");
   check_basis(write, before);

@@ -274,7 +274,8 @@ TEST_F(ToolRun, JobThatTheWatchdogHasKilledCountsAsInterrupted) {
   }
 }
 
-// The tool may be stopped before it has sent its watchdog any message. Only some of these commands are that quick.
+// The tool may be stopped before it has sent its watchdog any message. That is a race which a single command seldom
+// wins, so the test starts many.
 TEST_F(ToolRun, MaxHoldEndsACommandThatStopsTheToolAtOnce) {
   std::list<Tool> tools;
   for (int i = 0; i < 24; ++i) {
