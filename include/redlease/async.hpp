@@ -59,19 +59,19 @@ class REDLEASE_EXPORT AsyncClient {
   /// Throws std::invalid_argument as Client::try_acquire does, and std::system_error if no thread can be started. Then
   /// nothing has started, and the handler is not called.
   template <class Key = LeaseKey, std::invocable<detail::ResultFor<Key>> Handler>
-  void try_acquire(const Key& key, const AsyncOptions& options, const std::stop_token& stop, Handler handler) const {
+  void try_acquire(const Key& key, const LeaseOptions& options, const std::stop_token& stop, Handler handler) const {
     scope_.acquire(scope_.prepare(key, options), {}, stop, callback<detail::ResultFor<Key>>(std::move(handler)));
   }
   /// Starts an acquire that has no stop token, returns at once, and calls `handler(AsyncResult)` on the loop.
   template <class Key = LeaseKey, std::invocable<detail::ResultFor<Key>> Handler>
-  void try_acquire(const Key& key, const AsyncOptions& options, Handler handler) const {
+  void try_acquire(const Key& key, const LeaseOptions& options, Handler handler) const {
     try_acquire(key, options, std::stop_token(), std::move(handler));
   }
   /// Returns an acquire for a coroutine to `co_await`. It starts when it is awaited, and resumes the coroutine on the
   /// loop with the AsyncResult. Destroying the suspended coroutine cancels the acquire. Do not destroy it while another
   /// thread runs a function that was given to `post`.
   template <class Key = LeaseKey>
-  auto try_acquire(const Key& key, const AsyncOptions& options = {}, const std::stop_token& stop = {}) const {
+  auto try_acquire(const Key& key, const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
     auto start = [self = *this, request = scope_.prepare(key, options), token = stop](auto receiver,
                                                                                       auto cancel) mutable {
       self.scope_.acquire(std::move(request), std::move(cancel), token, {self.scheduler_, std::move(receiver)});

@@ -20,7 +20,6 @@
 namespace redlease::inline v0 {
 
 class Observer;
-struct AsyncOptions;
 struct Endpoint;
 
 namespace detail {
@@ -42,10 +41,6 @@ struct ObserverList : std::vector<std::shared_ptr<Observer>> {
 struct REDLEASE_EXPORT LeaseOptions {
   /// Returns op_timeout if it is set, and otherwise its default.
   Millis op_timeout_or_default() const noexcept;
-
-  /// Converts the options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument
-  /// if on_lost is set, since an asynchronous guard has only its stop_token().
-  operator AsyncOptions() const;
 
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
   /// (ClientOptions::drift).
@@ -107,6 +102,7 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// it busy. Guard::release() always waits.
   ///
   /// False is invalid for a Lease. run_once and run_as_leader call release(), whose reply tells them of a late loss.
+  /// The guard of an asynchronous call never waits, whatever this option says.
   bool await_release{true};
   /// Whether it is healthy to hold this lease, or to wait for it, for any time, as for a leader and its standbys. This
   /// changes only what the observers are told: the waits count as a standby's (Event::standby), and Metrics leaves the

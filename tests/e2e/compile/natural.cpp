@@ -66,8 +66,6 @@ void job_without_an_exit_code(const Client& client, const std::stop_token& stop)
 }
 
 void asynchronous_options(const AsyncClient& leases, const LeaseOptions& shared, const std::string& id) {
-  const AsyncOptions converted = shared;
-  const AsyncOptions labelled{.label = "order " + id};
-  for (const AsyncOptions& options : {converted, labelled}) leases.try_acquire("job", options, [](AsyncResult) {});
+  leases.try_acquire("job", {.label = "order " + id, .on_lost = [](LossCause) {}}, [](AsyncResult) {});
   leases.try_acquire("job", shared, [](AsyncResult) {});
 }

@@ -65,13 +65,13 @@ auto into(std::optional<T>& result) {
 struct AsyncCaller {
   explicit AsyncCaller(const Client& client) : leases(std::in_place, client, loop.post()) {}
 
-  AsyncResult acquire(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
+  AsyncResult acquire(const LeaseKey& key, const LeaseOptions& options, const std::stop_token& stop = {}) {
     std::optional<AsyncResult> result;
     leases->try_acquire(key, options, stop, into(result));
     return loop.await(result);
   }
   /// Acquires a guard. Like LeaseGuard's constructor, it throws AcquireError if that fails.
-  AsyncGuard hold(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
+  AsyncGuard hold(const LeaseKey& key, const LeaseOptions& options, const std::stop_token& stop = {}) {
     return *acquire(key, options, stop);
   }
   ReleaseOutcome release(Guard guard) {

@@ -22,7 +22,7 @@ struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, s
 
   // Acquires `key` through the API under test, and throws AcquireError if that fails. An asynchronous guard still
   // releases in the background after it has been moved into the returned LeaseGuard.
-  LeaseGuard hold(const AsyncOptions& options = no_wait, const std::stop_token& stop = {}) {
+  LeaseGuard hold(const LeaseOptions& options = no_wait, const std::stop_token& stop = {}) {
     if (is_async()) return AsyncCaller(*client).hold(key, options, stop);
     const LeaseOptions same{.ttl = options.ttl,
                             .wait = options.wait,
@@ -39,7 +39,7 @@ struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, s
     return is_async() ? AsyncCaller(*client).release(std::move(guard)) : guard.release();
   }
   // Returns the error of an acquire that is expected to fail.
-  AcquireError failure(const AsyncOptions& options, const std::stop_token& stop = {}) {
+  AcquireError failure(const LeaseOptions& options, const std::stop_token& stop = {}) {
     try {
       (void)hold(options, stop);
     } catch (const AcquireError& error) {

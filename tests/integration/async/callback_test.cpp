@@ -16,7 +16,7 @@ using AsyncCallback = AsyncTest;
 using AsyncOwnership = AsyncTest;
 
 // These options let a test check that a lease which the program never received is freed at once, despite min_hold.
-constexpr AsyncOptions with_min_hold{.ttl = 1h, .op_timeout = 15min, .min_hold = 1h};
+const LeaseOptions with_min_hold{.ttl = 1h, .op_timeout = 15min, .min_hold = 1h};
 
 std::string matched(AsyncResult result) {
   return std::move(result).match([](AsyncGuard) { return "acquired"; }, [](const Busy&) { return "busy"; },

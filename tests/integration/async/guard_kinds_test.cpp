@@ -16,7 +16,7 @@ static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<Async<SharedLeaseGuard>>);
 
 struct AsyncKinds : EachBackend {
   template <class Kind>
-  BasicAcquireResult<Async<Kind>> acquire(const Target<Kind>& target, const AsyncOptions& options = {}) {
+  BasicAcquireResult<Async<Kind>> acquire(const Target<Kind>& target, const LeaseOptions& options = {}) {
     std::optional<BasicAcquireResult<Async<Kind>>> result;
     leases.try_acquire(target, options, into(result));
     return loop.await(result);
@@ -63,7 +63,7 @@ TEST_P(AsyncKinds, OneReleaseReportsAllNames) {
 
 TEST_P(AsyncKinds, NamesThatTheProgramNeverGetsAreFreedDespiteMinHold) {
   const LeaseGuard holder{other, "c"};
-  const AsyncOptions options{.ttl = 3s, .wait = forever, .min_hold = 1h};
+  const LeaseOptions options{.ttl = 3s, .wait = forever, .min_hold = 1h};
   std::optional<BasicAcquireResult<Async<MultiLeaseGuard>>> result;
   for (const bool starts_again : {false, true}) {
     std::stop_source stop;

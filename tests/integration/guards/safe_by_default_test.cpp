@@ -147,7 +147,7 @@ TEST_F(NaturalCall, GuardKeepsTheTtlOfTheLeaseThatItTakesOver) {
 
 TEST_F(NaturalCall, AsynchronousLabelOutlivesItsText) {
   std::string text = "the order of a customer with a long name";
-  const AsyncOptions options{.label = text};
+  const LeaseOptions options{.label = text};
   text.assign(text.size(), '?');
   testing_support::AsyncCaller caller(client);
   const AsyncGuard guard = caller.hold("job", options);
@@ -155,16 +155,16 @@ TEST_F(NaturalCall, AsynchronousLabelOutlivesItsText) {
   EXPECT_THROW((void)caller.acquire("other", {.label = std::string(257, 'x')}), std::invalid_argument);
 }
 
-TEST_F(NaturalCall, LeaseOptionsServeAnAsynchronousCallUnlessTheyHaveOnLost) {
-  LeaseOptions options{.ttl = 3s, .renew = false, .label = "nightly"};
+TEST_F(NaturalCall, LeaseOptionsServeAnAsynchronousCall) {
+  std::vector<LossCause> losses;
+  const LeaseOptions options{
+      .ttl = 3s, .renew = false, .label = "nightly", .on_lost = [&](LossCause cause) { losses.push_back(cause); }};
   testing_support::AsyncCaller caller(client);
   const AsyncGuard guard = caller.hold("job", options);
   EXPECT_EQ(info("job").holders.at(0).label, "nightly");
   sleep_for(4s);
   EXPECT_FALSE(guard.held());
-  options.on_lost = [](LossCause) {};
-  EXPECT_TRUE(
-      contains(thrown_by<std::invalid_argument>([&] { (void)caller.acquire("job", options); }).what(), "stop_token()"));
+  EXPECT_EQ(losses, std::vector{LossCause::deadline});
 }
 
 TEST_F(NaturalCall, GuardHoldsAllNamesOfARange) {

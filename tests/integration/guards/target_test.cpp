@@ -17,7 +17,7 @@ FencingToken fence_under(const LeaseGuard& guard) { return guard.fencing_token()
 
 struct Targets : OneServer {
   template <class Kind>
-  BasicAcquireResult<Async<Kind>> acquire_async(const Target<Kind>& target, const AsyncOptions& options = {}) {
+  BasicAcquireResult<Async<Kind>> acquire_async(const Target<Kind>& target, const LeaseOptions& options = {}) {
     std::optional<BasicAcquireResult<Async<Kind>>> result;
     caller.leases->try_acquire(target, options, testing_support::into(result));
     return caller.loop.await(result);

@@ -231,7 +231,7 @@ TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
 
 TEST(ForkAsync, ChildLeavesTheParentsLeaseAndTakesItsOwn) {
   if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
-  const AsyncOptions options{.ttl = long_lease.ttl, .op_timeout = long_lease.op_timeout};
+  const LeaseOptions options{.ttl = long_lease.ttl, .op_timeout = long_lease.op_timeout};
   const RedisServer server;
   std::optional<Client> client(server.url());
   testing_support::AsyncCaller parent(*client);

@@ -21,7 +21,7 @@ class Arrivals {
   explicit Arrivals(Client& client) : leases_(client, loop_.post()) {}
 
   // Starts `per_second` acquires each second for the given time, and returns how many were granted per second.
-  double run(int per_second, Millis time, const AsyncOptions& options = {}) {
+  double run(int per_second, Millis time, const LeaseOptions& options = {}) {
     const int before = outcomes[AcquireOutcome::acquired];
     const Deadline begun = LeaseClock::now();
     for (long started = 0; LeaseClock::now() < begun + time; sleep_for(5ms)) {
@@ -166,7 +166,7 @@ class DistantServers : public ::testing::TestWithParam<sim::Topology> {
     }
   }
   // Starts `count` acquires at once and counts their outcomes. No lease is released until all of them have finished.
-  Burst try_at_once(std::size_t count, const AsyncOptions& options = {}) {
+  Burst try_at_once(std::size_t count, const LeaseOptions& options = {}) {
     std::vector<std::optional<AsyncResult>> pending(count);
     for (auto& each : pending) caller.leases->try_acquire("{b}" + fresh_key(), options, into(each));
     std::vector<AsyncResult> results;
@@ -181,7 +181,7 @@ class DistantServers : public ::testing::TestWithParam<sim::Topology> {
   }
   // Opens the connections, and fills the servers' script caches.
   void warm_up() {
-    const AsyncOptions patient{.op_timeout = 10s};
+    const LeaseOptions patient{.op_timeout = 10s};
     for (int i = 0; i < 3; ++i) ASSERT_EQ(caller.release(caller.hold("{b}warm", patient)), ReleaseOutcome::released);
   }
 

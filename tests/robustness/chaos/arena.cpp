@@ -158,7 +158,7 @@ class Player {
 
   void take_an_async_turn() {
     testing_support::AsyncCaller caller(client_);
-    const AsyncOptions options{
+    const LeaseOptions options{
         .ttl = config_.ttl, .wait = dice_.up_to(3 * config_.ttl), .op_timeout = config_.op_timeout};
     const std::int64_t known = arena_[Arena::highest_fence];
     std::optional<AsyncResult> result;

@@ -12,7 +12,7 @@ Crowd::~Crowd() {
   loop_.post()([] {});
 }
 
-void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tally) {
+void Crowd::add(const std::string& key, const LeaseOptions& options, Tally& tally) {
   ++tally.calls;
   ++total_.calls;
   leases_.try_acquire(key, options, [this, &tally, options, call = experiment_.begin(key)](AsyncResult result) {

@@ -15,7 +15,7 @@ class Crowd {
   ~Crowd();
 
   /// Starts one acquire. The tally counts the call now, and its outcome when it completes.
-  void add(const std::string& key, const AsyncOptions&, Tally&);
+  void add(const std::string& key, const LeaseOptions&, Tally&);
   /// Starts acquires of new names at a steady rate for this long, whether or not the earlier ones have completed (an
   /// open-loop load). Returns the tally of these calls.
   const Tally& arrive(double per_second, Duration);

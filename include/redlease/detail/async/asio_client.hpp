@@ -111,7 +111,7 @@ class AsioClient {
   /// A terminal or partial cancellation cancels the wait or the work, but not the release. If it comes between the
   /// grant and the work, the work does not begin, and the lease is released in the background whatever min_hold says.
   template <class Key = LeaseKey, class Work, class Token>
-  auto async_run(const Key& key, const AsyncOptions& options, Work&& work, Token&& token) const {
+  auto async_run(const Key& key, const LeaseOptions& options, Work&& work, Token&& token) const {
     return initiate<Token, typename asio_detail::RunFor<detail::GuardFor<Key>, std::decay_t<Work>>::Signature>(
         token, initiation_.scope.prepare(key, options), std::decay_t<Work>(std::forward<Work>(work)));
   }
@@ -121,7 +121,7 @@ class AsioClient {
   /// A terminal or partial cancellation ends the wait. The outcome is then `unavailable` with Errc::cancelled, or
   /// `unknown` if the server has not replied. If the acquire had already finished, its result is delivered as usual.
   template <class Key = LeaseKey, class Token>
-  auto async_try_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
+  auto async_try_acquire(const Key& key, const LeaseOptions& options, Token&& token) const {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 

@@ -85,7 +85,7 @@ class REDLEASE_EXPORT AsyncScope {
   AsyncScope& operator=(const AsyncScope&) = default;
 
   template <class Key>
-  TypedRequest<GuardFor<Key>> prepare(const Key& key, const AsyncOptions& options) const {
+  TypedRequest<GuardFor<Key>> prepare(const Key& key, const LeaseOptions& options) const {
     return {validated(key, options)};
   }
   // Starts an acquire. It is cancelled by a stop request on `source`, which belongs to this operation alone, or on the
@@ -104,7 +104,7 @@ class REDLEASE_EXPORT AsyncScope {
   void call(PreparedCall, std::stop_source, const std::stop_token&, Continuation<Result<Replies>>) const;
 
  private:
-  AsyncRequest validated(Target<Guard>, const AsyncOptions&) const;
+  AsyncRequest validated(Target<Guard>, const LeaseOptions&) const;
   void start_acquire(AsyncRequest, std::stop_source, const std::stop_token&, Continuation<GuardResult>) const;
 
   struct State;

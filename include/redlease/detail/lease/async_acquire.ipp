@@ -2,6 +2,7 @@
 // to the program's event loop. If that loop never takes the guard, the lease is released.
 #include <fmt/format.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -27,12 +28,26 @@ Unavailable detail::release_unseen(Guard guard, Errc code, std::string_view why)
 
 namespace {
 
+// Makes the options' on_lost do nothing until the returned flag is set. A guard that the program has not received is
+// released by the Dispatcher, which must not wait for the program's code, and the program's loop may be gone by then.
+// Returns null if there is no on_lost.
+std::shared_ptr<std::atomic<bool>> disarm_on_lost(LeaseOptions& options) {
+  if (!options.on_lost) return nullptr;
+  auto is_armed = std::make_shared<std::atomic<bool>>(false);
+  options.on_lost = [is_armed, on_lost = std::move(options.on_lost)](LossCause cause) {
+    if (*is_armed) on_lost(cause);
+  };
+  return is_armed;
+}
+
 // A result that was posted to the program's loop. Only the posted function owns it, so the lease is released if the
 // loop drops that function. Thread-safe.
 class PostedResult {
  public:
-  PostedResult(GuardResult result, std::stop_source delivery_ended)
-      : result_(std::move(result)), delivery_ended_(std::move(delivery_ended)) {}
+  PostedResult(GuardResult result, std::stop_source delivery_ended, std::shared_ptr<std::atomic<bool>> on_lost_armed)
+      : result_(std::move(result)),
+        delivery_ended_(std::move(delivery_ended)),
+        on_lost_armed_(std::move(on_lost_armed)) {}
   ~PostedResult() {
     revoke(Errc::cancelled, {});
     delivery_ended_.request_stop();
@@ -71,6 +86,8 @@ class PostedResult {
       result_ = release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
       return;
     }
+    // A loss just before on_lost is armed would never be reported, so the guard is checked once more afterwards.
+    if (on_lost_armed_) *on_lost_armed_ = result_->held();
     if (!result_->held()) {
       result_ = release_unseen(*std::move(result_), Errc::timed_out, "it had ended when the event loop took it");
       return;
@@ -83,6 +100,7 @@ class PostedResult {
   std::mutex mutex_;
   GuardResult result_;
   std::stop_source delivery_ended_;
+  const std::shared_ptr<std::atomic<bool>> on_lost_armed_;
   bool delivered_{false};
 };
 
@@ -93,6 +111,7 @@ class AcquireOperation final : public Dispatcher::Operation {
                    const std::stop_token& cancelled, const std::stop_token& aborted,
                    Continuation<GuardResult> continuation)
       : core_(core),
+        on_lost_armed_(disarm_on_lost(request.options)),
         request_(std::move(request)),
         stop_(std::move(stop)),
         builder_(std::in_place, core, view_of(request_.target), request_.options, wait_limit(request_.options),
@@ -137,7 +156,7 @@ class AcquireOperation final : public Dispatcher::Operation {
   void post_result(GuardResult result) noexcept {
     const bool granted = static_cast<bool>(result);
     if (granted) pause_progress_timer(*result);  // until the program's loop takes the guard
-    auto posted = std::make_shared<PostedResult>(std::move(result), delivery_ended_);
+    auto posted = std::make_shared<PostedResult>(std::move(result), delivery_ended_, on_lost_armed_);
     if (granted) grant_ = posted;
     completion_.post([owned = std::move(posted)](Receiver<GuardResult>& receiver) { owned->deliver(receiver); });
     // ManualClock::advance waits for the builder to be destroyed, and promises that the result has been posted by then.
@@ -153,6 +172,7 @@ class AcquireOperation final : public Dispatcher::Operation {
   }
 
   const std::shared_ptr<Core> core_;
+  const std::shared_ptr<std::atomic<bool>> on_lost_armed_;
   const AsyncRequest request_;
   std::stop_source stop_;
   // This is stopped when the result has been delivered or dropped, or the AsyncClient or AsioClient is destroyed.
@@ -176,53 +196,17 @@ class PostScheduler final : public Scheduler {
 
 }  // namespace
 
-LeaseOptions::operator AsyncOptions() const {
-  if (on_lost) {
-    throw std::invalid_argument(
-        "redlease: LeaseOptions::on_lost cannot be passed to an asynchronous call. Use the stop_token() of its guard");
-  }
-  return {.ttl = ttl,
-          .wait = wait,
-          .op_timeout = op_timeout,
-          .renew = renew.value_or(true),
-          .renew_interval = renew_interval,
-          .max_hold = max_hold,
-          .progress_timeout = progress_timeout,
-          .min_hold = min_hold,
-          .stop_before = stop_before,
-          .fence_floor = fence_floor,
-          .fenced = fenced,
-          .long_lived = long_lived,
-          .label = label};
-}
-
 AsyncClient::AsyncClient(const Client& client, Post post)
     : scheduler_(std::make_shared<PostScheduler>(std::move(post))), scope_(client) {}
 
 AsyncScope::AsyncScope(const Client& client) : state_(std::make_shared<State>(Core::of(client))) {}
 
-AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& options) const {
-  AsyncRequest request{std::move(target),
-                       {.ttl = options.ttl,
-                        .wait = options.wait,
-                        .op_timeout = options.op_timeout,
-                        .renew = options.renew,
-                        .renew_interval = options.renew_interval,
-                        .max_hold = options.max_hold,
-                        .progress_timeout = options.progress_timeout,
-                        .min_hold = options.min_hold,
-                        .stop_before = options.stop_before,
-                        .fence_floor = options.fence_floor,
-                        .fenced = options.fenced,
-                        .long_lived = options.long_lived,
-                        .label = std::string(std::string_view(options.label))}};
-  if (const auto what = validate(request.options))
-    throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));
-  check_request(*state_->core, view_of(request.target), request.options);
+AsyncRequest AsyncScope::validated(Target<Guard> target, const LeaseOptions& options) const {
+  check_request(*state_->core, view_of(target), options);
   // check_request() leaves the first name to its Wait, which is not constructed until the operation starts. But an
   // invalid name must throw from this call, so check it here.
-  (void)state_->core->full_name(request.target.keys().front().str());
-  return request;
+  (void)state_->core->full_name(target.keys().front().str());
+  return {std::move(target), options};
 }
 
 void AsyncScope::start_acquire(AsyncRequest request, std::stop_source stop, const std::stop_token& cancelled,

@@ -12,7 +12,7 @@ namespace {
 struct AsioRun : AsioTest {
   using Work = std::function<asio::awaitable<void>()>;
 
-  void start(const Work& work, const AsyncOptions& options = long_wait) {
+  void start(const Work& work, const LeaseOptions& options = long_wait) {
     leases.async_run(key, options, work, cancellable(into(completion)));
   }
   // Runs the io_context until it is out of work, and rethrows any exception that async_run passed to its handler.
