@@ -103,7 +103,6 @@ REDLEASE_EXPORT const Error& no_error() noexcept;
 [[noreturn]] REDLEASE_EXPORT void throw_system_error(const Error&);
 [[noreturn]] REDLEASE_EXPORT void throw_acquire_error(AcquireOutcome, const Error&);
 [[noreturn]] REDLEASE_EXPORT void throw_invalid_argument(const char* what);
-[[noreturn]] REDLEASE_EXPORT void throw_bad_variant_access();
 
 // Some configurations of libc++, such as zig's, still have the function std::unexpected, which makes that name
 // ambiguous.
@@ -171,11 +170,8 @@ class [[nodiscard]] Result {
     return std::forward_like<decltype(self)>(self.expected_).value_or(std::forward<U>(fallback));
   }
 
-  /// The error. Throws std::bad_variant_access if there is a value instead.
-  const Error& error() const {
-    if (has_value()) detail::throw_bad_variant_access();
-    return expected_.error();
-  }
+  /// The error. If there is a value instead, the error has no code, so `result.error().code == Errc::busy` is safe.
+  const Error& error() const noexcept { return has_value() ? detail::no_error() : expected_.error(); }
 
   /// Returns `next(value)`, which must be a Result or a std::expected with an Error. If there is no value, it returns
   /// the error in that type, and does not call `next`.
@@ -197,6 +193,11 @@ class [[nodiscard]] Result {
     } else {
       return Result<Value>(std::move(converted));
     }
+  }
+  /// Returns a std::expected with the value, or with `convert(error)` as its error, such as a status of your service.
+  template <class Convert>
+  [[nodiscard]] auto transform_error(this auto&& self, Convert&& convert) {
+    return std::forward_like<decltype(self)>(self.expected_).transform_error(std::forward<Convert>(convert));
   }
   /// Returns this result if it has a value, else `recover(error)`, which must convert to a Result<T>.
   template <class Recover>

@@ -66,11 +66,21 @@ TEST(Error, WriteThatHasRunOrLacksItsLeaseIsFinal) {
   EXPECT_FALSE((Error{Errc::lost, ""}.is_final()));
 }
 
+TEST(Result, ErrorIsTransformedIntoAStatus) {
+  const auto status_of = [](const Error& error) { return error.code == Errc::busy ? 409 : 503; };
+  const Result<std::string> busy = Error{Errc::busy, "held"};
+  EXPECT_EQ(busy.transform_error(status_of).error(), 409);
+  EXPECT_EQ(*Result<std::unique_ptr<int>>(std::make_unique<int>(7)).transform_error(status_of).value(), 7);
+  const Result<std::string> reworded =
+      busy.transform_error([](const Error& error) { return Error{error.code, "later"}; });
+  EXPECT_EQ(reworded.error().detail, "later");
+}
+
 TEST(Result, ResultReturnsValueOrThrowsError) {
   Result<int> good = 7;
   EXPECT_TRUE(good.has_value());
   EXPECT_EQ(good.value(), 7);
-  EXPECT_THROW((void)good.error(), std::bad_variant_access);
+  EXPECT_FALSE(good.error().code);
 
   const Result<bool> bad = Error{Errc::not_a_lease, "key \"k\" holds a list"};
   EXPECT_FALSE(bad.has_value());

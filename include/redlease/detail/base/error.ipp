@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <variant>
 
 #include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/base/immortal.hpp"
@@ -113,8 +112,6 @@ void detail::throw_system_error(const Error& error) {
 void detail::throw_acquire_error(AcquireOutcome outcome, const Error& error) { throw AcquireError(outcome, error); }
 
 void detail::throw_invalid_argument(const char* what) { throw std::invalid_argument(what); }
-
-void detail::throw_bad_variant_access() { throw std::bad_variant_access(); }
 
 std::string_view to_string(Errc code) noexcept {
   const ErrorRow* const row = row_of(static_cast<int>(code));
