@@ -1,6 +1,6 @@
 #pragma once
-// Lets streams, fmt and std::format print the library's enums, fences, names, errors and reports of a lease. It
-// includes neither fmt nor <ostream>.
+// Lets streams, fmt and std::format print the library's enums, fences, names, errors, replies and reports of a
+// lease. It includes neither fmt nor <ostream>.
 #include <concepts>
 #include <cstdint>
 #include <format>
@@ -14,6 +14,7 @@
 namespace redlease::inline v0 {
 
 struct Busy;
+class CommandReply;
 struct Error;
 struct LeaseInfo;
 class LeaseKey;
@@ -31,11 +32,13 @@ REDLEASE_EXPORT std::string description_of(const Busy&);
 REDLEASE_EXPORT std::string description_of(const Error&);
 REDLEASE_EXPORT std::string description_of(const LeaseInfo&);
 REDLEASE_EXPORT std::string description_of(const LeaseKey&);
+// A reply is the program's data, so nothing in it is escaped.
+REDLEASE_EXPORT std::string description_of(const CommandReply&);
 
 // This names the types, because any text converts to a LeaseKey, and so has a description_of().
 template <class T>
-concept Described =
-    std::same_as<T, Busy> || std::same_as<T, Error> || std::same_as<T, LeaseInfo> || std::same_as<T, LeaseKey>;
+concept Described = std::same_as<T, Busy> || std::same_as<T, Error> || std::same_as<T, LeaseInfo> ||
+                    std::same_as<T, LeaseKey> || std::same_as<T, CommandReply>;
 
 template <class T>
 concept Printable = is_named_enum<T> || is_fence<T> || Described<T>;
@@ -44,9 +47,9 @@ concept Printable = is_named_enum<T> || is_fence<T> || Described<T>;
 
 /// What is printed for a value: the name of an enumerator, the number of a fence, or one line for an Error, a LeaseKey,
 /// a Busy or a LeaseInfo. That line is for people, and may change. Its control characters are escaped, and it never has
-/// an owner token.
+/// an owner token. CommandReply says how a reply is printed.
 ///
-/// fmt finds this function. With fmt 9, include fmt before redlease to print those four classes.
+/// fmt finds this function. With fmt 9, include fmt before redlease to print those five classes.
 template <detail::Printable T>
 constexpr auto format_as(const T& value) noexcept(!detail::Described<T>) {
   if constexpr (detail::is_fence<T>) {
