@@ -70,10 +70,9 @@ inline constexpr bool detail::is_named_enum<Errc> = true;
 
 /// What went wrong.
 struct REDLEASE_EXPORT Error {
-  /// Whether trying again cannot help until somebody changes the configuration or the data. That is so for `denied`,
-  /// `not_a_lease`, `unsupported`, `server_error` and `tls_failed`, and if needs_new_lease is set. It is also true for
-  /// `command_failed` and `unconfirmed`, after which another try would write again. The library itself uses this to
-  /// decide whether to retry.
+  /// Whether simply trying again is useless or harmful. It is useless for `denied`, `not_a_lease`, `unsupported`,
+  /// `server_error` and `tls_failed`, until somebody changes the configuration or the data, and if needs_new_lease is
+  /// set. It is harmful if may_have_written is set. The library itself uses this to decide whether to retry.
   ///
   /// If a Client has connected before and its own TLS files have changed since, it reports `not_ready` instead of
   /// `tls_failed`, because the rotation of those files may not be complete yet.
@@ -93,6 +92,10 @@ struct REDLEASE_EXPORT Error {
   /// Whether the call can succeed only under a new lease: a read or write has found its lease lost, or fenced_set() or
   /// fenced_get() its fence stale. is_final() is then true, whatever the code.
   bool needs_new_lease{};
+  /// Whether a write may have been done in spite of the error, so that another try could count twice. That is so for
+  /// `command_failed` and `unconfirmed`, and for the `unknown_outcome` of a write, an update, fenced_set(),
+  /// Client::break_lease() or reset_last_run(). is_final() is then true.
+  bool may_have_written{};
 };
 
 namespace detail {

@@ -18,10 +18,10 @@ namespace redlease::inline v0 {
 /// Fails with Errc::lost if the value has seen a newer fence, which is in Error::highest_fence. That error is final,
 /// since the same fence will never be accepted again.
 ///
-/// If a sent request gets no reply, the error is Errc::unknown_outcome, and you may repeat the call or go on. The
-/// unanswered write may still happen, but it never replaces one that this process has begun afterwards with the same
-/// fence, on any thread and with any Client. If two threads write at once, both are accepted, and either value may
-/// stay. The writes of different processes with one fence have no order.
+/// If a sent request gets no reply, the error is Errc::unknown_outcome. It is final too, but you may send the same
+/// value again, or go on. The unanswered write may still happen, but it never replaces one that this process has begun
+/// afterwards with the same fence, on any thread and with any Client. If two threads write at once, both are accepted,
+/// and either value may stay. The writes of different processes with one fence have no order.
 ///
 /// After an unanswered write, neither a refused repeat nor a lost lease shows that the first attempt has failed. If you
 /// redo the work, it may therefore count twice; "Applying an update only once" in docs/protecting-data.md gives the

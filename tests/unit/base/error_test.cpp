@@ -64,6 +64,8 @@ TEST(Error, WriteThatHasRunOrLacksItsLeaseIsFinal) {
   EXPECT_TRUE((Error{Errc::unconfirmed, ""}.is_final()));
   EXPECT_TRUE((Error{.code = Errc::lost, .detail = "", .needs_new_lease = true}.is_final()));
   EXPECT_FALSE((Error{Errc::lost, ""}.is_final()));
+  EXPECT_TRUE((Error{.code = Errc::unknown_outcome, .detail = "", .may_have_written = true}.is_final()));
+  EXPECT_FALSE((Error{Errc::unknown_outcome, ""}.is_final()));
 }
 
 TEST(Result, ErrorIsTransformedIntoAStatus) {

@@ -92,7 +92,7 @@ bool detail::is_final(const std::error_code& code) noexcept { return kind_of(cod
 
 bool detail::is_unreachable(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::unreachable; }
 
-bool Error::is_final() const noexcept { return needs_new_lease || detail::is_final(code); }
+bool Error::is_final() const noexcept { return needs_new_lease || may_have_written || detail::is_final(code); }
 
 const Error& detail::no_error() noexcept { return immortal<Error>(); }
 

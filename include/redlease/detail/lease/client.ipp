@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
@@ -36,7 +37,8 @@ Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name,
                          BreakMode mode) {
   const std::string key = core->full_name(name.str());
   const Cancellation cancellation = core->call_cancellation();
-  return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, cancellation); });
+  return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, cancellation); })
+      .transform_error(as_write_error);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <stdexcept>
 
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/lease/core.hpp"
 
@@ -39,7 +40,8 @@ Result<Unit> fenced_set(const Client& client, std::string_view resource_key, std
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = core->full_name(LeaseKey(resource_key).str());
   const Cancellation cancellation = core->call_cancellation();
-  return core->run([&](Backend& backend) { return backend.fenced_set(key, value, fence, cancellation); });
+  return core->run([&](Backend& backend) { return backend.fenced_set(key, value, fence, cancellation); })
+      .transform_error(as_write_error);
 }
 
 Result<std::optional<std::string>> fenced_get(const Client& client, std::string_view resource_key, FencingToken fence) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/once_record.hpp"
@@ -81,7 +82,7 @@ Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {
   if (const std::optional<JobRecord> record = decode_record(found.value()); record && !record->last_run) return false;
   if (!found.value().held) {
     const Result<RecordReply> left = request_record(*core, {key, found.value().text}, core->call_cancellation());
-    if (!left.has_value()) return named("reset", key, left.error());
+    if (!left.has_value()) return named("reset", key, as_write_error(left.error()));
     if (left.value().text.empty()) return true;
   }
   return named("reset", key, {Errc::busy, fmt::format("{} has a run in progress. Wait for its end", core->server)});
