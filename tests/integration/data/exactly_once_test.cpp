@@ -41,7 +41,7 @@ class OwnCounter {
       return true;
     }
     const Error& error = result.error();
-    EXPECT_TRUE(!error.is_final() || error.code == Errc::lost || error.code == Errc::unconfirmed) << error.detail;
+    EXPECT_TRUE(!error.is_final() || error.code == Errc::lost || error.may_have_written) << error.detail;
     if (error.code == Errc::unknown_outcome || error.code == Errc::unconfirmed) is_in_doubt_ = true;
     return false;
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "redlease/detail/base/backoff.hpp"
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/base/loss.hpp"
 #include "redlease/detail/data/command_check.hpp"
 #include "redlease/detail/data/fake_store.hpp"
@@ -228,13 +229,14 @@ Result<Replies> GuardedCall::finish() {
     error.detail = with_sentence(std::move(error.detail), "The write was not done");
   }
   error = named(call_, key_.str(), std::move(error));
-  if (is_write_) report(error, was_stopped);
-  return error;
+  if (!is_write_) return error;
+  report(error, was_stopped);
+  return as_write_error(std::move(error));
 }
 
 Error GuardedCall::abort(std::string_view why) const {
   const Error error{Errc::cancelled, fmt::format("{} while it waited for {}", why, core_.server)};
-  return named(call_, key_.str(), is_write_ && leases_ ? unknown(error) : error);
+  return named(call_, key_.str(), is_write_ && leases_ ? as_write_error(unknown(error)) : error);
 }
 
 // The observers must not blame the server for what a stop request has caused.
