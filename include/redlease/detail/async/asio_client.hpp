@@ -108,6 +108,9 @@ class AsioClient {
   /// - LeaseLost if it was lost or stop_before was reached, even if the work returned. What the work threw is nested;
   /// - otherwise what the work threw.
   ///
+  /// If the work throws the error of a write that may have been done (Error::may_have_written), or returns it in a
+  /// std::expected, the handler gets that error even after a loss.
+  ///
   /// A terminal or partial cancellation cancels the wait or the work, but not the release. If it comes between the
   /// grant and the work, the work does not begin, and the lease is released in the background whatever min_hold says.
   template <class Key = LeaseKey, class Work, class Token>

@@ -71,6 +71,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
     cancel_work_on(guard_->stop_token());
     cancel_work_on(caller_->stop.get_token());
     auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {
+      // The code of a loss says that a write was certainly not done, so it must not hide an error that says otherwise.
+      self->keeps_error_ = detail::may_have_written(error) || (detail::may_have_written(value) || ...);
       self->error_ = std::move(error);
       self->value_ = std::make_shared<std::tuple<Value...>>(std::move(value)...);
       self->end_work();
@@ -132,8 +134,8 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
 
   // The first loss becomes the error, with the work's exception nested in it.
   void report(const LeaseLost& loss) {
-    if (lost_) return;
-    lost_ = true;
+    if (keeps_error_) return;
+    keeps_error_ = true;
     error_ = detail::with_nested(loss, error_);
   }
 
@@ -160,7 +162,7 @@ class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
   std::exception_ptr error_;
   // The work's result. It is in a shared_ptr because the function that is posted with it must be copyable.
   std::shared_ptr<std::tuple<Value...>> value_;
-  bool lost_{false};
+  bool keeps_error_{false};  // whether a loss no longer changes what the caller gets
 };
 
 template <class Kind, class Work,

@@ -74,6 +74,17 @@ struct PreparedCall {
 REDLEASE_EXPORT Unavailable release_unseen(Guard, Errc, std::string_view why) noexcept;
 // Returns the exception that Guard::ensure_held() would throw, or nothing if the guard is held.
 REDLEASE_EXPORT std::optional<LeaseLost> loss_of(const Guard&);
+// Whether the exception is the error of a write that may have been done. It may be null.
+REDLEASE_EXPORT bool may_have_written(const std::exception_ptr&) noexcept;
+// Whether the value is a std::expected with such an error.
+template <class Value>
+bool may_have_written(const Value& value) noexcept {
+  if constexpr (ValueOrError<Value> && requires { value.has_value(); }) {
+    return !value.has_value() && value.error().may_have_written;
+  } else {
+    return false;
+  }
+}
 // The loss as an exception, with `inner` nested in it unless that is null.
 REDLEASE_EXPORT std::exception_ptr with_nested(const LeaseLost&, const std::exception_ptr& inner);
 

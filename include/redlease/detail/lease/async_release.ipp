@@ -1,5 +1,5 @@
 // Releases that the Dispatcher sends while the caller goes on: those of AsyncClient and AsioClient, and those of guards
-// whose destructors do not wait. The file ends with two helpers of AsioClient::async_run.
+// whose destructors do not wait. The file ends with the helpers of AsioClient::async_run.
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "redlease/detail/background/exit_delay.hpp"
+#include "redlease/detail/base/error_table.hpp"
 #include "redlease/detail/lease/async.hpp"
 #include "redlease/detail/lease/guard_end.hpp"
 
@@ -121,6 +122,20 @@ std::optional<LeaseLost> loss_of(const Guard& guard) {
     return loss;
   }
   return std::nullopt;
+}
+
+// This goes by the code, so that it also recognises a std::system_error which the program has made from the Error.
+bool may_have_written(const std::exception_ptr& exception) noexcept {
+  try {
+    if (exception) std::rethrow_exception(exception);
+  } catch (const AcquireError&) {
+    return false;
+  } catch (const std::system_error& error) {
+    return write_may_be_done(error.code());
+  } catch (...) {
+    return false;
+  }
+  return false;
 }
 
 std::exception_ptr with_nested(const LeaseLost& loss, const std::exception_ptr& inner) {
