@@ -19,19 +19,18 @@ namespace redlease::inline v0 {
 /// at once, whereas the guard's stop_token() stops only when another thread has noticed the loss. That token also stops
 /// on `stop`. The guard's fence is the number of this leader's term.
 ///
-/// That fence orders the leaders, but not the writes of one leader (see FencingToken). After a write has timed out,
-/// end the term with `throw LeaseLost({Errc::lost, "a write timed out"})`, and read with the new fence when `work` is
-/// called again. The write may have been stored, so see "Applying an update only once" in docs/protecting-data.md
-/// before you redo it.
-///
 /// LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits each wait for the lease.
 /// Here its default of zero means no limit. LeaseOptions::long_lived is always set. To have a leader replaced when its
 /// work hangs, set LeaseOptions::progress_timeout, and let the work call Guard::report_progress(), also while it is
 /// idle.
 ///
-/// If `work` throws LeaseLost, that counts as a loss. Any other exception is passed on, after the release. Throws as
-/// LeaseGuard's constructor does if a limited wait ends, or if waiting cannot help, as with a wrong password. An outage
-/// of the server does not end a wait that has no limit.
+/// If `work` throws LeaseLost, or a std::system_error with Errc::lost or Errc::unknown_outcome as `write(...).value()`
+/// does, that counts as a loss. The write may have been done, so see "Applying an update only once" in
+/// docs/protecting-data.md before the next term redoes it. Once the lease is lost or the stop token has stopped, the
+/// same goes for every Errc but `command_failed`. Any other exception is passed on, after the release.
+///
+/// Throws as LeaseGuard's constructor does if a limited wait ends, or if waiting cannot help, as with a wrong password.
+/// An outage of the server does not end a wait that has no limit.
 REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions, const std::stop_token& stop,
                                    const std::function<void(const LeaseGuard&)>& work);
 

@@ -30,13 +30,23 @@ void sleep_until(Deadline deadline, const std::stop_token& stop) {
   std::condition_variable_any().wait_for(lock, stop, time_left(deadline, LeaseClock::now()), [] { return false; });
 }
 
+// Whether an error that the work has thrown only ends its term. A write whose outcome is unknown may still arrive, so
+// the work needs a new fence. And once the term is over, the outage or the stop request that has ended it makes the
+// library's calls fail with any code. But after `command_failed`, somebody has to repair the data.
+bool ends_only_term(const std::error_code& code, bool is_term_over) noexcept {
+  if (code == Errc::lost || code == Errc::unknown_outcome) return true;
+  const bool is_from_library = code.category() == make_error_code(Errc::lost).category();
+  return is_term_over && is_from_library && code != Errc::command_failed;
+}
+
 // Runs the leader's work for one term. Returns true if a loss or a stop request has ended the term, and false if the
 // work has finished by itself.
 bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<void(const LeaseGuard&)>& work) {
   GuardState& state = *GuardState::of(guard);
   std::stop_source term = state.renewer().stop_source(state.entry);
   const std::stop_callback on_stop(stop, [&] { term.request_stop(); });
-  if (term.stop_requested() || !guard.held()) {
+  const auto is_term_over = [&] { return term.stop_requested() || !guard.held(); };
+  if (is_term_over()) {
     (void)guard.cancel();
     return true;
   }
@@ -44,6 +54,9 @@ bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<vo
     work(guard);
   } catch (const LeaseLost&) {
     return true;
+  } catch (const std::system_error& error) {
+    if (ends_only_term(error.code(), is_term_over())) return true;
+    throw;
   }
   if (term.stop_requested()) return true;
   return guard.release() == ReleaseOutcome::not_held;
