@@ -1,6 +1,7 @@
 #pragma once
 // AsyncClient, which acquires leases and works under them for a program with any event loop, without blocking it.
 #include <concepts>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -27,7 +28,7 @@ namespace redlease::inline v0 {
 /// AsyncResult.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending operations, and at once
-/// posts their completions with the outcome `unknown`, or for a read with Errc::cancelled. `post` is never called
+/// posts their completions with the outcome `unknown`, or with Errc::cancelled if nothing can have been written. `post` is never called
 /// after that, so destroy the AsyncClient before the loop. Guards are not affected, unless one has a pending write and
 /// is therefore lost. An AsyncClient keeps its Client alive. If it is the Client's last owner,
 /// its destructor waits as the destructor of a Client does.
@@ -93,6 +94,58 @@ class REDLEASE_EXPORT AsyncClient {
     return detail::Awaitable<ReleaseOutcome, decltype(start)>(std::move(start));
   }
 
+  /// Changes data as Client::update does, but returns at once. `key` is a name or a multi_lease(). It calls `decide` on
+  /// the loop, and then `handler(std::exception_ptr, Result<Replies>)`. Both may be move-only. The exception is what
+  /// Client::update would have thrown once `decide` was called, or else null. With an exception, nothing was written,
+  /// and the result has Errc::cancelled.
+  ///
+  /// After a stop request, `decide` is no longer called. The result then has Errc::cancelled, or is that of the write
+  /// if one was sent. LeaseOptions::on_lost is called only until `decide` returns. Throws as Client::update does before
+  /// it sends anything, and std::system_error if no thread can be started.
+  template <class Key = LeaseKey, detail::Decides<detail::GuardOfUpdate<Key>> Function,
+            std::invocable<std::exception_ptr, Result<Replies>> Handler>
+  void update(const Key& key, Commands reads, Function decide, const LeaseOptions& options, const std::stop_token& stop,
+              Handler handler) const {
+    using Callback = detail::CallbackReceiver<Handler, std::exception_ptr, Result<Replies>>;
+    scope_.update(scope_.prepare(key, std::move(reads), options), std::stop_source(std::nostopstate), stop,
+                  {erased<Key>(std::move(decide)), scheduler_, std::make_shared<Callback>(std::move(handler))});
+  }
+  /// Starts an update that has no stop token, returns at once, and calls `decide` and `handler` on the loop.
+  template <class Key = LeaseKey, detail::Decides<detail::GuardOfUpdate<Key>> Function,
+            std::invocable<std::exception_ptr, Result<Replies>> Handler>
+  void update(const Key& key, Commands reads, Function decide, const LeaseOptions& options, Handler handler) const {
+    update(key, std::move(reads), std::move(decide), options, std::stop_token(), std::move(handler));
+  }
+  /// Returns an update for a coroutine to `co_await`. It resumes the coroutine on the loop with a `Result<Replies>`, or
+  /// with the exception. Destroying the suspended coroutine acts like a stop request.
+  template <class Key = LeaseKey, detail::Decides<detail::GuardOfUpdate<Key>> Function>
+  auto update(const Key& key, Commands reads, Function decide, const LeaseOptions& options = {},
+              const std::stop_token& stop = {}) const {
+    auto start = [self = *this, request = scope_.prepare(key, std::move(reads), options),
+                  function = erased<Key>(std::move(decide)), token = stop](auto receiver, const auto& cancel) mutable {
+      self.scope_.update(std::move(request), cancel, token,
+                         {std::move(function), self.scheduler_, std::move(receiver)});
+    };
+    return detail::Awaitable<Result<Replies>, decltype(start)>(std::move(start));
+  }
+
+  /// Reads without a lease as Client::read does, but returns at once and calls `handler(Result<Replies>)` on the loop.
+  /// Throws as Client::read does, and std::system_error if no thread can be started.
+  template <std::invocable<Result<Replies>> Handler>
+  void read(Commands commands, const std::stop_token& stop, Handler handler) const {
+    start_call(scope_.prepare(std::move(commands)), stop, std::move(handler));
+  }
+  /// Starts a read without a lease that has no stop token, and calls `handler(Result<Replies>)` on the loop.
+  template <std::invocable<Result<Replies>> Handler>
+  void read(Commands commands, Handler handler) const {
+    read(std::move(commands), std::stop_token(), std::move(handler));
+  }
+  /// Returns a read without a lease for a coroutine to `co_await`. It resumes the coroutine with a `Result<Replies>`.
+  template <std::same_as<Commands> Reads = Commands>
+  auto read(std::type_identity_t<Reads> commands, const std::stop_token& stop = {}) const {
+    return awaitable_call(scope_.prepare(std::move(commands)), stop);
+  }
+
   /// Reads as Client::read does, but returns at once and calls `handler(Result<Replies>)` on the loop. `holder` is a
   /// guard or a Lease, and may be moved or destroyed meanwhile. Throws as Client::read does, and std::system_error if
   /// no thread can be started.
@@ -112,8 +165,10 @@ class REDLEASE_EXPORT AsyncClient {
   }
 
   /// Writes as Client::write does, but returns at once and calls `handler(Result<Replies>)` on the loop. It is
-  /// otherwise like read(). Writes that are pending together may run in any order, and a release may overtake them. So
-  /// wait for a write's result before you start what must follow it.
+  /// otherwise like read().
+  ///
+  /// The asynchronous reads and writes of one holder run one at a time, in the order in which they were started. Its
+  /// release waits for them, up to the lease's deadline. A guard's destructor then only queues the release.
   template <detail::GuardOrLease Holder, std::invocable<Result<Replies>> Handler>
   void write(const Holder& holder, Commands commands, const std::stop_token& stop, Handler handler) const {
     start_call(scope_.prepare(detail::CallKind::write, holder, std::move(commands)), stop, std::move(handler));
@@ -131,6 +186,12 @@ class REDLEASE_EXPORT AsyncClient {
   }
 
  private:
+  template <class Key, class Function>
+  static std::function<Commands(const Replies&, Guard&)> erased(Function decide) {
+    return [shared = std::make_shared<Function>(std::move(decide))](const Replies& old, Guard& guard) {
+      return detail::decide_under<detail::GuardOfUpdate<Key>>(*shared, old, guard);
+    };
+  }
   template <class Handler>
   void start_call(detail::PreparedCall call, const std::stop_token& stop, Handler handler) const {
     scope_.call(std::move(call), {}, stop, callback<Result<Replies>>(std::move(handler)));
@@ -146,7 +207,7 @@ class REDLEASE_EXPORT AsyncClient {
 
   template <class Result, class Handler>
   detail::Continuation<Result> callback(Handler handler) const {
-    return {scheduler_, std::make_shared<detail::CallbackReceiver<Result, Handler>>(std::move(handler))};
+    return {scheduler_, std::make_shared<detail::CallbackReceiver<Handler, Result>>(std::move(handler))};
   }
 
   std::shared_ptr<detail::Scheduler> scheduler_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "redlease/acquire_result.hpp"
 #include "redlease/commands.hpp"
@@ -31,6 +32,21 @@ struct Core;
 template <class Function, class Holder>
 concept Decides = std::is_invocable_r_v<Commands, Function&, const Replies&> ||
                   std::is_invocable_r_v<Commands, Function&, const Replies&, const Holder&>;
+
+template <class Function, class Holder>
+Commands call_decide(Function& decide, const Replies& old, const Holder& guard) {
+  if constexpr (std::is_invocable_v<Function&, const Replies&>) {
+    return decide(old);
+  } else {
+    return decide(old, guard);
+  }
+}
+
+// What the first half of an update has read.
+struct ReadResult {
+  Replies replies;
+  std::vector<std::string_view> found_keys;  // the keys that existed, sorted. They are views of the reads' words
+};
 }  // namespace detail
 
 /// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
@@ -155,6 +171,10 @@ class REDLEASE_EXPORT Client {
   /// The result is that of write(), or no replies if there was nothing to write. If the acquire or the read has failed,
   /// `decide` was not called, and the error is one of those that mean "certainly not done", such as Errc::busy.
   ///
+  /// If a key that existed at the read is gone at the write, and the write uses it, nothing is written, and the error is
+  /// Errc::key_expired. Call update() again then. A key that the write first replaces or deletes whole, as SET without
+  /// a condition or KEEPTTL does, need not exist.
+  ///
   /// It waits for the lease as try_acquire() does. It throws as that and write() do, and checks `reads` before it sends
   /// anything.
   template <detail::Decides<LeaseGuard> Function>
@@ -170,6 +190,14 @@ class REDLEASE_EXPORT Client {
     return update_as<MultiLeaseGuard>(detail::view_of(names), reads, decide, options, stop);
   }
 
+  /// Runs commands that only read, in one atomic step at the primary, without a lease. Use it to show data or to look
+  /// into a cache, but not to decide what to write. Your keys do not get ClientOptions::key_prefix. In a cluster, they
+  /// need a common hash tag.
+  ///
+  /// It stores nothing, and takes one round trip and at most ClientOptions::call_timeout. Replies of 64 KiB or more take
+  /// a second round trip, and as long as their bytes keep coming. It fails with Errc::server_error if a command fails,
+  /// and throws as the overload for a guard does.
+  Result<Replies> read(const Commands&, const std::stop_token& = {}) const;
   /// Runs commands that only read, in one atomic step at the leases' server, and only if all leases of the guard are
   /// still held there. Fails with Errc::lost otherwise, and with Errc::server_error if a command fails.
   ///
@@ -191,12 +219,18 @@ class REDLEASE_EXPORT Client {
   /// | any other error        | certainly not done. With Errc::lost, the guard counts as lost from now on      |
   ///
   /// It repeats its request until it has an answer, its deadline passes, or a stop is requested. The deadline is one
-  /// ttl from now, but at least 30 s and at most 10 minutes. If no request can have run, it also gives up when the
-  /// lease is lost or the error is final. A stop while a request is unanswered makes the outcome unknown.
+  /// ttl from now, but at least 30 s and at most 10 minutes, unless ClientOptions::retry_timeout is shorter. If no
+  /// request can have run, it also gives up when the lease is lost or the error is final. A stop while a request is
+  /// unanswered makes the outcome unknown.
   ///
-  /// Throws std::invalid_argument, before anything is sent, for the mistakes for which if_held() does, for a guard of
-  /// another Client, for commands of more than 15 MiB, and with `memory:` if there is no ClientOptions::store. Throws
-  /// std::system_error if the kernel gives no randomness. It may be called whenever the guard's const members may.
+  /// Throws std::invalid_argument, before anything is sent:
+  /// - for a command that lacks words, blocks, cannot run in a script, or uses a key of the lease;
+  /// - for commands of more than 15 MiB, or with keys in different slots of a cluster;
+  /// - for a guard of readers, of a semaphore, of a quorum or of another Client;
+  /// - with `memory:`, if there is no ClientOptions::store.
+  ///
+  /// Throws std::system_error if the kernel gives no randomness. It may be called whenever the guard's const members
+  /// may.
   Result<Replies> write(const Guard&, const Commands&, const std::stop_token& = {}) const;
   /// Writes under a Lease, like the overload for a guard.
   Result<Replies> write(const Lease&, const Commands&, const std::stop_token& = {}) const;
@@ -264,22 +298,18 @@ class REDLEASE_EXPORT Client {
     }
   }
 
-  // The two halves of update(). If the first leaves replies in `old`, it returns a guard.
+  // The two halves of update(). If the first returns a guard, it leaves what it has read in `old`.
   BasicAcquireResult<Guard> acquire_and_read(detail::TargetView, const Commands& reads, const LeaseOptions&,
-                                             const std::stop_token&, Result<Replies>& old) const;
-  static Result<Replies> write_and_release(const Guard&, const Commands&, const std::stop_token&);
+                                             const std::stop_token&, detail::ReadResult& old) const;
+  static Result<Replies> write_and_release(const Guard&, const Commands&, const detail::ReadResult& old,
+                                           const std::stop_token&);
   template <class Holder, class Function>
   Result<Replies> update_as(detail::TargetView target, const Commands& reads, Function& decide,
                             const LeaseOptions& options, const std::stop_token& stop) const {
-    Result<Replies> old = Replies();
+    detail::ReadResult old;
     const auto guard = detail::Access::of_kind<Holder>(acquire_and_read(target, reads, options, stop, old));
-    if (!old.has_value()) return old;
-    const Replies& replies = old.value();
-    if constexpr (std::is_invocable_v<Function&, const Replies&>) {
-      return write_and_release(*guard, decide(replies), stop);
-    } else {
-      return write_and_release(*guard, decide(replies, *guard), stop);
-    }
+    if (!guard) return guard.error();
+    return write_and_release(*guard, detail::call_decide(decide, old.replies, *guard), old, stop);
   }
 
   std::shared_ptr<detail::Core> core_;

@@ -133,8 +133,8 @@ class REDLEASE_EXPORT CommandReply {
     integer,  ///< a whole number
     text,     ///< any bytes, or a status such as "OK"
     array,    ///< a list of replies
-    /// The command has run, but its reply cannot be had, and reading it throws. That is so for a large reply if the
-    /// write had to be repeated, and for an integer that Lua has rounded: see "Guarded writes" in docs/limits.md.
+    /// The command has run, but its reply cannot be had, and reading it throws. That is so if a write's replies
+    /// exceed 15 MiB, and for an integer that Lua has rounded: see "Guarded writes" in docs/limits.md.
     error,
   };
 

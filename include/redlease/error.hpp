@@ -45,6 +45,9 @@ enum class Errc {
   command_failed,
   /// A write is done at the primary, but too few replicas have confirmed it, so a failover can undo it.
   unconfirmed,
+  /// Client::update has written nothing, because a key that its reads had found has expired or was deleted since.
+  /// Another update will see that the key is missing.
+  key_expired,
 };
 
 }  // namespace redlease::inline v0

@@ -182,7 +182,7 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// the URLs `quorum:` and `memory:`.
   ///
   /// It also covers the records of run_once(), and Client::write and Client::update, which fail with Errc::unconfirmed
-  /// if too few replicas have the write. It does not cover if_held(), fenced_set() and fenced_get().
+  /// if too few replicas have the write. It does not cover fenced_set() and fenced_get().
   unsigned acks{0};
   /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
   /// order, and null ones are left out.
@@ -206,15 +206,23 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// may even outlive them, so capture by value.
   std::function<Credentials(const Endpoint&)> credentials{};
 
-  /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and the fenced values; 1 ms to 24
-  /// h.
+  /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping, a read without a lease, and the
+  /// fenced values; 1 ms to 24 h.
   Millis call_timeout{1'000};
+  /// The longest time for which a read or write under a lease is repeated while it gets no answer; 1 ms to 24 h. It
+  /// only shortens the default, which is one ttl, but at least 30 s and at most 10 minutes. The shorter it is, the more
+  /// writes end with Errc::unknown_outcome in an outage.
+  std::optional<Millis> retry_timeout{};
 
   /// For unit tests with the URL `memory:`, which has no server for your data: a fake store that runs the commands of
   /// Client::read, Client::write and Client::update. It gets the words of one command, and returns its reply. If it
   /// throws a std::exception or returns an error, that command has failed. With any other URL, it must be empty.
   ///
-  /// It is called only if the lease is held, on the thread of a blocking call, and for one read or write of the process
+  /// If it throws std::system_error with Errc::unknown_outcome, the reply counts as lost: a write then has an unknown
+  /// outcome, and a read times out. It still gets the call's other commands. So to test a write that has not run, throw
+  /// instead of running each command, and for one that has, throw after running it.
+  ///
+  /// It is called only if the call's leases are held, on the thread of a blocking call, and for one read or write of the process
   /// at a time. It may use the Client. So to test a loss just before a write, let it call Client::break_lease when it
   /// gets the read.
   std::function<CommandReply(const std::vector<std::string>& command)> store{};

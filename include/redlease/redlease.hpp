@@ -9,7 +9,6 @@
 #include "redlease/fenced.hpp"
 #include "redlease/format.hpp"
 #include "redlease/guard.hpp"
-#include "redlease/if_held.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/lease_guard.hpp"

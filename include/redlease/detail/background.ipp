@@ -1,4 +1,5 @@
 // The sources in background/.
+#include "redlease/detail/background/answered_records.ipp"
 #include "redlease/detail/background/dispatcher.ipp"
 #include "redlease/detail/background/exit_delay.ipp"
 #include "redlease/detail/background/notifier.ipp"

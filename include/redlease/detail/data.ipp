@@ -1,11 +1,11 @@
 // The sources in data/.
 #include "redlease/detail/data/async_call.ipp"
+#include "redlease/detail/data/async_update.ipp"
+#include "redlease/detail/data/checked_commands.ipp"
 #include "redlease/detail/data/command_check.ipp"
 #include "redlease/detail/data/command_reply.ipp"
 #include "redlease/detail/data/fake_store.ipp"
 #include "redlease/detail/data/guarded_call.ipp"
-#include "redlease/detail/data/guarded_script.ipp"
 #include "redlease/detail/data/held_leases.ipp"
-#include "redlease/detail/data/if_held.ipp"
 #include "redlease/detail/data/read_write.ipp"
 #include "redlease/detail/data/update.ipp"

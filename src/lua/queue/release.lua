@@ -9,22 +9,9 @@
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
---   write_pending          the write below has not run yet, and the lease is unchanged
 
 local token, retention_ms, entry, min_hold_ms = unpack(ARGV)
 local request_id = ARGV[#ARGV]
-
--- Client::update sends this script right behind a write, whose record is the sixth key, and must not overtake it. The
--- client cannot know whether somebody waits. If nobody does, this ends as ../release.lua does, with its meta_expiry_ms
--- as the fifth argument, because creating the functions below would double the cost.
-if KEYS[6] then
-  if redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
-  if min_hold_ms == 'none' and redis.call('EXISTS', KEYS[3]) == 0 and redis.pcall('GET', KEYS[1]) == token then
-    redis.call('DEL', KEYS[1])
-    if ARGV[5] ~= 'keep' then redis.pcall('PEXPIREAT', KEYS[2], ARGV[5]) end
-    return {'released', request_id}
-  end
-end
 
 -- include lib/lease.lua
 -- include lib/meta.lua

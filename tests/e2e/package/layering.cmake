@@ -18,7 +18,7 @@ set(rank_background 6)
 set(rank_async 7)
 set(rank_lease 8)
 set(rank_data 9)
-set(public_async acquire_result asio async async_guard boost_asio client fenced guard if_held leader lease lease_guard multi_guard once
+set(public_async acquire_result asio async async_guard boost_asio client fenced guard leader lease lease_guard multi_guard once
   redlease share_guard target)
 set(tool_base "")
 set(tool_input base)

@@ -32,7 +32,9 @@ inline constexpr std::array all_scripts = [] {
                     Scripts::time,
                     Scripts::fenced_get,
                     Scripts::fenced_set,
-                    Scripts::if_held,
+                    Scripts::data_acquire,
+                    Scripts::data_read,
+                    Scripts::data_write,
                     Scripts::touch_record,
                     Scripts::shares_acquire_uncontended,
                     Scripts::shares_release_uncontended};

@@ -1,9 +1,10 @@
-// AsioClient offers a Client's acquires, reads, writes and releases as Asio operations. They run on the thread
+// AsioClient offers a Client's acquires, updates, reads, writes and releases as Asio operations. They run on the thread
 // `redlease-async`, and their completion handlers are posted to the program's executor.
 //
 // Programs include <redlease/asio.hpp> or <redlease/boost_asio.hpp> instead of this file. Each of those includes it in
 // a namespace for its kind of Asio, which is why the file has no include guard.
 #include <concepts>
+#include <exception>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -43,6 +44,19 @@ class Initiation {
       scope.call(std::move(call), pending->stop, {}, {pending, pending});
     });
   }
+  template <class Handler, class Kind, class Function>
+  void operator()(Handler handler, detail::PreparedUpdate update, std::type_identity<Kind>, Function decide) const {
+    launch<std::exception_ptr, Result<Replies>>(std::move(handler), executor_, [&](const auto& pending) {
+      // The function may own objects of the execution context, so it must be destroyed together with the handler.
+      const auto owned = std::make_shared<Function>(std::move(decide));
+      pending->keep_with_handler(owned);
+      const auto call = [weak = std::weak_ptr(owned)](const Replies& old, Guard& guard) {
+        const std::shared_ptr<Function> function = weak.lock();
+        return function ? detail::decide_under<Kind>(*function, old, guard) : Commands();
+      };
+      scope.update(std::move(update), pending->stop, {}, {call, pending, pending});
+    });
+  }
   template <class Handler, class Kind, class Work>
   void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
     // If the work runs on the handler's context, the operation does not touch ours. The two may then be destroyed in
@@ -73,7 +87,8 @@ class Initiation {
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire,
-/// async_write or async_release as `unknown`, and an async_read with Errc::cancelled. An async_run holds a copy, and so
+/// async_write or async_release as `unknown`, an async_read with Errc::cancelled, and an async_update with whichever of
+/// these fits. An async_run holds a copy, and so
 /// does the result of a lazy token like use_awaitable. Destroying an execution context cancels its operations, and
 /// destroys their handlers without calling them. A grant that a stopped context has not taken within one ttl is
 /// released. Completions are posted from other threads, so do not turn off the context's locking with a concurrency
@@ -128,6 +143,28 @@ class AsioClient {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 
+  /// Changes data as Client::update does. `key` is a name or a multi_lease(). `decide` is copied or moved, and runs on
+  /// the handler's executor.
+  ///
+  /// The completion handler has the signature `void(std::exception_ptr, Result<Replies>)`, so with use_awaitable the
+  /// call returns the result, or throws what Client::update would have thrown once `decide` was called. With an
+  /// exception, nothing was written, and the result has Errc::cancelled.
+  ///
+  /// After a terminal or partial cancellation, `decide` is no longer called. The result then has Errc::cancelled, or is
+  /// that of the write if one was sent. LeaseOptions::on_lost is called only until `decide` returns.
+  template <class Key = LeaseKey, detail::Decides<detail::GuardOfUpdate<Key>> Function, class Token>
+  auto async_update(const Key& key, Commands reads, Function decide, const LeaseOptions& options, Token&& token) const {
+    return initiate<Token, void(std::exception_ptr, Result<Replies>)>(
+        token, initiation_.scope.prepare(key, std::move(reads), options),
+        std::type_identity<detail::GuardOfUpdate<Key>>(), std::move(decide));
+  }
+
+  /// Reads without a lease as Client::read does, and calls the completion handler `void(Result<Replies>)`. A terminal
+  /// or partial cancellation acts like a stop request.
+  template <class Token>
+  auto async_read(Commands commands, Token&& token) const {
+    return initiate<Token, void(Result<Replies>)>(token, initiation_.scope.prepare(std::move(commands)));
+  }
   /// Reads as Client::read does, and calls the completion handler `void(Result<Replies>)`. `holder` is a guard or a
   /// Lease, and may be moved or destroyed meanwhile. A terminal or partial cancellation acts like a stop request.
   template <detail::GuardOrLease Holder, class Token>
@@ -136,8 +173,10 @@ class AsioClient {
         token, initiation_.scope.prepare(detail::CallKind::read, holder, std::move(commands)));
   }
 
-  /// Writes as Client::write does, and is otherwise like async_read(). Writes that are pending together may run in any
-  /// order, and a release may overtake them. So wait for a write's result before you start what must follow it.
+  /// Writes as Client::write does, and is otherwise like async_read().
+  ///
+  /// The asynchronous reads and writes of one holder run one at a time, in the order in which they were started. Its
+  /// release waits for them, up to the lease's deadline. A guard's destructor then only queues the release.
   template <detail::GuardOrLease Holder, class Token>
   auto async_write(const Holder& holder, Commands commands, Token&& token) const {
     return initiate<Token, void(Result<Replies>)>(

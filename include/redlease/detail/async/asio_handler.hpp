@@ -110,6 +110,12 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     }
   }
 
+  // Keeps an object alive for as long as the handler.
+  void keep_with_handler(std::shared_ptr<void> object) {
+    const std::scoped_lock lock(mutex_);
+    if (io_work_) companion_ = std::move(object);
+  }
+
   void post(std::function<void()> function) override {
     const std::exception_ptr failure = detail::exception_of([&] {
       const std::scoped_lock lock(mutex_);
@@ -155,6 +161,7 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     std::unique_lock lock(mutex_);
     if (!io_work_) return;
     [[maybe_unused]] const std::optional<Handler> handler = std::move(handler_);
+    [[maybe_unused]] const std::shared_ptr<void> companion = std::move(companion_);
     handler_.reset();
     work_.reset();
     io_work_.reset();
@@ -170,6 +177,7 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
   std::optional<Work<net::any_io_executor>> io_work_;
   std::optional<Work<HandlerExecutor>> work_;
   std::optional<Handler> handler_;
+  std::shared_ptr<void> companion_;
   Service* services_[2];
 };
 

@@ -52,8 +52,8 @@ struct Continuation {
   std::shared_ptr<Receiver<Result>> receiver;
 };
 
-template <class Result, class Handler>
-class CallbackReceiver final : public Receiver<Result> {
+template <class Handler, class... Results>
+class CallbackReceiver final : public Receiver<Results...> {
  public:
   explicit CallbackReceiver(Handler handler) : handler_(std::move(handler)) {
     if constexpr (std::is_pointer_v<Handler> || requires { handler.target_type(); }) {
@@ -63,10 +63,10 @@ class CallbackReceiver final : public Receiver<Result> {
 
   // The handler is moved out so that it is destroyed here, on the program's loop. If it stayed in this object, it might
   // be destroyed on a thread of the library, which may drop the last reference to this object.
-  void complete(Result&& result) override {
+  void complete(Results&&... results) override {
     Handler handler = *std::move(handler_);
     handler_.reset();
-    std::move(handler)(Result(std::move(result)));
+    std::move(handler)(Results(std::move(results))...);
   }
 
  private:
@@ -98,10 +98,17 @@ class [[nodiscard]] Awaitable {
     start_.reset();
     start(state_, state_->stop);
   }
-  Result await_resume() { return *std::move(state_->result); }
+  Result await_resume() {
+    if (state_->exception) std::rethrow_exception(state_->exception);
+    return *std::move(state_->result);
+  }
 
  private:
-  struct State final : Receiver<Result> {
+  struct State final : Receiver<Result>, Receiver<std::exception_ptr, Result> {
+    void complete(std::exception_ptr&& thrown, Result&& value) override {
+      exception = std::move(thrown);
+      complete(std::move(value));
+    }
     void complete(Result&& value) override {
       if (!coroutine) return;
       result.emplace(std::move(value));
@@ -110,6 +117,7 @@ class [[nodiscard]] Awaitable {
 
     std::coroutine_handle<> coroutine;
     std::optional<Result> result;
+    std::exception_ptr exception;
     std::stop_source stop;
   };
 

@@ -4,6 +4,7 @@
 #include <concepts>
 #include <cstdint>
 #include <exception>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -13,6 +14,7 @@
 #include "redlease/async_guard.hpp"
 #include "redlease/client.hpp"
 #include "redlease/detail/async/receiver.hpp"
+#include "redlease/multi_guard.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -47,10 +49,13 @@ class TypedReceiver final : public Receiver<GuardResult> {
   const std::shared_ptr<Receiver<Typed>> next_;
 };
 
+class FirstRead;
+
 // The arguments of an acquire, validated and copied.
 struct AsyncRequest {
   Target<Guard> target;
   LeaseOptions options;
+  std::shared_ptr<FirstRead> read{};  // only an update has one
 };
 template <class Kind>
 struct TypedRequest : AsyncRequest {};
@@ -60,14 +65,38 @@ concept GuardOrLease = std::derived_from<Holder, Guard> || std::same_as<Holder, 
 
 enum class CallKind : std::uint8_t { read, write };
 
-// A read or write whose arguments are validated and copied. It can be started only once, so it is move-only.
-struct PreparedCall {
-  struct State;
-  explicit PreparedCall(std::shared_ptr<State> made) noexcept : state(std::move(made)) {}
-  PreparedCall(PreparedCall&&) noexcept = default;
-  PreparedCall& operator=(PreparedCall&&) noexcept = default;
+// An operation whose arguments are validated and copied. It can be started only once, so it is move-only.
+template <class State>
+struct Prepared {
+  explicit Prepared(std::shared_ptr<State> made) noexcept : state(std::move(made)) {}
+  Prepared(Prepared&&) noexcept = default;
+  Prepared& operator=(Prepared&&) noexcept = default;
 
   std::shared_ptr<State> state;
+};
+using PreparedCall = Prepared<struct CallState>;
+using PreparedUpdate = Prepared<struct UpdateState>;
+
+// The guard that the function of an update may take. The two functions exist only for decltype.
+LeaseGuard guard_of_update(const LeaseKey&);
+MultiLeaseGuard guard_of_update(const Target<MultiLeaseGuard>&);
+template <class Key>
+using GuardOfUpdate = decltype(detail::guard_of_update(std::declval<const Key&>()));
+
+// Calls the function of an update, and lends it the plain guard as one of its kind.
+template <class Kind, class Function>
+Commands decide_under(Function& decide, const Replies& old, Guard& guard) {
+  BasicAcquireResult<Kind> lent = Access::of_kind<Kind>(GuardResult(std::move(guard)));
+  Commands writes = call_decide(decide, old, std::as_const(*lent));
+  guard = std::move(*lent);
+  return writes;
+}
+
+// The program's part in an update. The receiver gets what `decide` has thrown, and the result.
+struct UpdateContinuation {
+  std::function<Commands(const Replies&, Guard&)> decide;
+  std::shared_ptr<Scheduler> scheduler;
+  std::shared_ptr<Receiver<std::exception_ptr, Result<Replies>>> receiver;
 };
 
 // Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
@@ -109,10 +138,15 @@ class REDLEASE_EXPORT AsyncScope {
   }
   void release(Guard, Continuation<ReleaseOutcome>) const;
 
+  PreparedCall prepare(Commands reads) const;
   PreparedCall prepare(CallKind, const Guard&, Commands) const;
   PreparedCall prepare(CallKind, const Lease&, Commands) const;
   // Starts a read or write, which is cancelled as an acquire is.
   void call(PreparedCall, std::stop_source, const std::stop_token&, Continuation<Result<Replies>>) const;
+
+  PreparedUpdate prepare(Target<Guard>, Commands reads, const LeaseOptions&) const;
+  // Starts an update, which is cancelled as an acquire is.
+  void update(PreparedUpdate, const std::stop_source&, const std::stop_token&, UpdateContinuation) const;
 
  private:
   AsyncRequest validated(Target<Guard>, const LeaseOptions&) const;

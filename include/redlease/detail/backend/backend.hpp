@@ -4,6 +4,7 @@
 // by whichever thread drives the loop.
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -84,16 +85,19 @@ class Backend {
   virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
   // Reads or replaces the record of a job's last run. It fails with `unknown_outcome` if the record may have changed.
   virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
-  // Makes one attempt to run an application's commands under its leases. With ClientOptions::acks, a write then waits
-  // for as long again for the replicas. Call it only if the backend supports if_held(), and is not in this process.
-  virtual Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&);
+  // Makes one attempt to run an application's commands under its leases. The attempt outlasts its deadline while its
+  // connection makes progress, and with large values even `give_up_at`. With ClientOptions::acks, a write then waits
+  // for the replicas. Call this and the next only if the backend supports guarded calls, and is not in this process.
+  virtual Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&, Deadline give_up_at);
+  // Tries once to delete these records of writes, which are all at one server.
+  virtual Task<void> delete_records(std::span<const std::string> /*keys*/, Deadline /*wait_until*/) { co_return; }
 
   // These return why the backend cannot grant this kind of lease (exclusive, semaphore or reader), or cannot store the
   // record of a job's last run. An empty text means that the backend supports it.
   virtual std::string_view why_unsupported(Share::Kind) const noexcept { return {}; }
   virtual std::string_view why_records_unsupported() const noexcept { return {}; }
-  // Returns why no single server can tell whether a lease is held, as if_held() requires, or else an empty text.
-  virtual std::string_view why_if_held_unsupported() const noexcept { return {}; }
+  // Returns why no single server can run guarded reads and writes, or else an empty text.
+  virtual std::string_view why_guarded_calls_unsupported() const noexcept { return {}; }
   // Returns whether the leases are kept in this process. Only then may loss_in_process() be called, which any thread
   // may do without the loop's lock. It returns why the token does not hold the lease, or nothing if it does.
   virtual bool is_in_process() const noexcept { return false; }

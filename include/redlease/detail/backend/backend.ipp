@@ -66,8 +66,8 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
 // without optimization that copy needs the FramePool, which the shared library does not export.
 Task<Subscribed> Backend::subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
 
-Task<GuardedReply> Backend::run_guarded(const GuardedRequest&, const Cancellation&) {
-  co_return GuardedReply{.error = {Errc::unsupported, std::string(why_if_held_unsupported())}};
+Task<GuardedReply> Backend::run_guarded(const GuardedRequest&, const Cancellation&, Deadline) {
+  co_return GuardedReply{.error = {Errc::unsupported, std::string(why_guarded_calls_unsupported())}};
 }
 
 Task<void> Backend::wait_out_break(const Cancellation& cancellation) {

@@ -3,6 +3,7 @@
 #include "redlease/detail/backend/redis/cluster_router.ipp"
 #include "redlease/detail/backend/redis/commands.ipp"
 #include "redlease/detail/backend/redis/execute.ipp"
+#include "redlease/detail/backend/redis/guarded_scripts.ipp"
 #include "redlease/detail/backend/redis/holders.ipp"
 #include "redlease/detail/backend/redis/redis_backend.ipp"
 #include "redlease/detail/backend/redis/redis_guarded.ipp"

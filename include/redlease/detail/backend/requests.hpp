@@ -10,13 +10,14 @@
 
 #include "redlease/detail/backend/in_doubt_requests.hpp"
 #include "redlease/detail/base/backoff.hpp"
-#include "redlease/detail/base/clock_offset.hpp"
 #include "redlease/detail/base/function_ref.hpp"
 #include "redlease/error.hpp"
 #include "redlease/lease_info.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0::detail {
+
+struct ReadWithAcquire;
 
 struct AcquireRequest {
   std::string_view key, token;
@@ -26,6 +27,8 @@ struct AcquireRequest {
   std::string_view label{};
   Millis op_timeout{1'000};  // the timeout of a waiter's auxiliary requests, such as a test of its subscription
   bool fenced{true};         // false if the caller needs no fencing token, so that the grant may lack one
+  // A read that RedisBackend may run together with the grant of an exclusive lease.
+  ReadWithAcquire* read{nullptr};
 };
 
 struct Granted {
@@ -53,7 +56,6 @@ struct Renewal {
   Error error{};                        // the reason, if the outcome is `unknown` or `unavailable`
   bool partial{false};                  // the lease was renewed, but some servers of a quorum lack it
   bool kept_meta{false};                // the lease was renewed, and the helper key `meta` was extended with it
-  ClockOffset clock_offset{};           // if the lease was renewed, what is known of the server's clock
 
   // Whether an early renewal or a fallback has failed because this backend has no connection to its server.
   bool lacks_connection{false};
@@ -137,9 +139,6 @@ struct ReleaseRequest {
   // from looking them up. A hand-over of any kind has the age too, which counts from the claim if there was one.
   std::optional<FencingToken> fence{};
   Millis held_for{};
-  // The record of a guarded write that is sent together with this release. If the server does not have that record yet,
-  // it leaves the lease alone, and the release fails.
-  std::string_view write_record{};
 };
 
 struct Released {

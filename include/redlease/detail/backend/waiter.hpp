@@ -59,7 +59,6 @@ struct Waiter {
   // that time, a quorum waits longer for distant servers.
   Deadline wait_ends{};
   RoundTrip round_trip;
-  ClockOffset clock_offset;  // what the replies have shown of the server's clock
   std::int64_t arrival{0};   // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
   // connection may be dead. This member keeps the value that InDoubtRequests::connection() had at the latest request.

@@ -51,7 +51,6 @@ struct RenewedLease {
   Deadline acquired;
   Millis min_hold;
   MetaCoverage meta;
-  ClockOffset clock_offset{};
   std::optional<Millis> progress_timeout{};
   bool long_lived{false};
 };
@@ -76,7 +75,6 @@ struct RenewalEntry {
         acquired(lease.acquired),
         min_hold(lease.min_hold),
         deadline(first_plan.deadline()),
-        clock_offset(lease.clock_offset),
         progress(lease.progress_timeout),
         long_lived(lease.long_lived),
         plan(first_plan),
@@ -106,7 +104,6 @@ struct RenewalEntry {
 
   // A copy of plan.deadline() that the guard can read without a lock.
   std::atomic<Deadline> deadline;
-  std::atomic<ClockOffset> clock_offset;
   // Renewer::keep() sets this, and it never changes afterwards.
   Registration registration{};
   ProgressTimer progress;

@@ -228,7 +228,6 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   if (renewal.outcome == RenewOutcome::renewed) {
     if (is_first_result || !request.is_early) on_renewed(request, renewal, now);
     if (renewal.kept_meta) entry.meta.expiry = renewal.counted_from + entry.plan.ttl();
-    if (renewal.clock_offset.is_known()) entry.clock_offset.store(renewal.clock_offset, std::memory_order_relaxed);
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const bool is_new_loss = entry.plan.on_not_ours(number, now);

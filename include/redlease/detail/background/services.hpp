@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "redlease/detail/backend/engine.hpp"
+#include "redlease/detail/background/answered_records.hpp"
 #include "redlease/detail/background/dispatcher.hpp"
 #include "redlease/detail/background/notifier.hpp"
 #include "redlease/detail/background/renewer.hpp"
@@ -21,6 +22,7 @@ struct Services {
            const Renewer::Config& config)
       : notifier(observer, engine.calls->server()),
         withdrawals(*engine.calls, observer ? &notifier : nullptr, config.prefix),
+        answered_records(*engine.calls),
         dispatcher(engine.call_loop, std::move(owner)),
         renewer(*engine.renewals, {*engine.calls, dispatcher, withdrawals}, notifier, config) {}
 
@@ -29,11 +31,14 @@ struct Services {
   ~Services() {
     const Deadline events_until = renewer.close();
     dispatcher.close();
-    notifier.close(std::max(events_until, withdrawals.close()));
+    const Deadline withdrawals_until = withdrawals.close();
+    answered_records.close();
+    notifier.close(std::max(events_until, withdrawals_until));
   }
 
   Notifier notifier;
   Withdrawals withdrawals;
+  AnsweredRecords answered_records;
   Dispatcher dispatcher;
   Renewer renewer;
 };

@@ -53,6 +53,7 @@ constexpr auto error_rows = [] {
        errc::resource_unavailable_try_again},
       {Errc::command_failed, "command_failed", final, "a command has failed after those before it have run"},
       {Errc::unconfirmed, "unconfirmed", final, "the write is done, but too few replicas have confirmed it"},
+      {Errc::key_expired, "key_expired", transient, "a key has expired between the read and the write"},
   });
 }();
 

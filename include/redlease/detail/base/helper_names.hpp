@@ -16,11 +16,11 @@ inline constexpr std::string_view meta_suffix = "lease:meta";
 inline constexpr std::string_view queue_suffix = "lease:queue";
 inline constexpr std::string_view seen_suffix = "lease:seen";
 inline constexpr std::string_view once_suffix = "lease:once";
-// These two end like `seen`, so that every version of redlease takes them for helper keys, and refuses them as names.
-// The first follows the ID of a guarded write, in the key of that write's record.
-inline constexpr std::string_view write_suffix = ".write.lease:seen";
+// This follows the ID of a guarded write, in the key of that write's record.
+inline constexpr std::string_view write_suffix = ".lease:write-record";
 // This key is never written. While a slot migrates, a cluster refuses a script if one of its keys is missing. A script
 // that declares this key is therefore refused as a whole, and not after it has deleted another key that it needs again.
+// It ends like `seen`, so that every version of redlease refuses it as a name.
 inline constexpr std::string_view absent_suffix = "absent.lease:seen";
 
 // The holder of a name that is closed because the server has lost a grant: see src/lua/lib/lock_delay.lua.
@@ -30,7 +30,7 @@ inline constexpr std::string_view lock_delay_holder = "redlease-lock-delay";
 // lease's queue.
 constexpr bool is_helper_name(std::string_view name) noexcept {
   return name.ends_with(meta_suffix) || name.ends_with(queue_suffix) || name.ends_with(seen_suffix) ||
-         name.ends_with(once_suffix);
+         name.ends_with(once_suffix) || name.ends_with(write_suffix);
 }
 
 // Returns a lease's name as the program knows it, which is its key without the Client's key prefix.

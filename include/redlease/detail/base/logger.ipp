@@ -76,7 +76,8 @@ Logger::Level level_of(const Event& event) noexcept {
   if (event.kind == Event::Kind::release_failed && event.loss) return Logger::Level::debug;
   // A program that stops its own call needs no warning, unless that leaves its data in doubt.
   const bool is_cancelled = event.error != nullptr && event.error->code == Errc::cancelled;
-  if (is_cancelled && event.kind != Event::Kind::write_unknown) return Logger::Level::info;
+  const bool needs_look = event.kind == Event::Kind::write_unknown || event.kind == Event::Kind::write_failed;
+  if (is_cancelled && !needs_look) return Logger::Level::info;
   if (event.kind == Event::Kind::busy && event.error != nullptr) return Logger::Level::warning;
   // A wait can ask many times a second, and a standby waits for ever.
   if (event.kind == Event::Kind::busy && event.attempts > 1) return Logger::Level::debug;
@@ -88,14 +89,14 @@ Logger::Level level_of(const Event& event) noexcept {
 }
 
 // Whether this is a warning that an outage, or a key that never expires, causes for every request. The Logger writes
-// the first such warning, and only counts the repeats. An unknown write is never one of them, because somebody may have
-// to look at the data of each. There is about one for each lease, since it ends the lease.
+// the first such warning, and only counts the repeats. A write that is unknown or half done is never one of them,
+// because somebody has to look at the data of each.
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
   using enum Event::Kind;
   constexpr std::array kinds{busy,          unknown,        unavailable,      wait_ended,
                              renew_failed,  release_failed, withdraw_failed,  connect_failed,
-                             write_refused, write_failed,   write_unconfirmed};
+                             write_refused, write_unconfirmed};
   return std::ranges::find(kinds, event.kind) != kinds.end();
 }
 

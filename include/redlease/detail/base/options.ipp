@@ -62,6 +62,8 @@ std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
     return "fence_retention must be between 1 s and 365 days";
   if (o.acks > 100) return "acks must be at most 100";
   if (o.call_timeout < 1ms || o.call_timeout > 24h) return "call_timeout must be between 1 ms and 24 h";
+  if (o.retry_timeout && (*o.retry_timeout < 1ms || *o.retry_timeout > 24h))
+    return "retry_timeout must be between 1 ms and 24 h";
   if (!detail::has_tls && detail::asks_for_tls(o.tls)) return detail::tls_missing;
   if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {
     return "tls.cert_file and tls.key_file must be given together or not at all";

@@ -56,8 +56,8 @@ LeaseKey::LeaseKey(std::string name, int) : name_(std::move(name)) {
   }
   if (is_helper_name(name_)) {
     throw std::invalid_argument(fmt::format(
-        "the name of a lease must not end in lease:meta, lease:queue, lease:seen or lease:once, which are helper "
-        "keys of other leases: {}",
+        "the name of a lease must not end in lease:meta, lease:queue, lease:seen, lease:once or .lease:write-record, "
+        "which are helper keys of other leases: {}",
         in_quotes(name_)));
   }
 }

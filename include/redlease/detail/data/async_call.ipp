@@ -1,88 +1,70 @@
-// The reads and writes of AsyncClient and AsioClient. The Dispatcher runs a GuardedCall, and its result is posted to
-// the program's event loop.
+// The reads and writes of AsyncClient and AsioClient. Those of one guard or Lease take turns.
+#include <list>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <utility>
+#include <vector>
 
+#include "redlease/detail/data/call_operation.hpp"
 #include "redlease/detail/data/guarded_call.hpp"
-#include "redlease/detail/lease/async.hpp"
 
 namespace redlease::inline v0::detail {
 
-struct PreparedCall::State {
+struct CallState {
+  CallState(Core& of, Commands given) : core(of.shared_from_this()), commands(std::move(given)), call(of, commands) {}
   template <class Holder>
-  State(Core& of, Use use, const Holder& holder, Commands given)
-      : core(of.shared_from_this()), commands(std::move(given)), call(of, name_of(use), use, holder, commands) {}
+  CallState(Core& of, CallKind kind, const Holder& holder, Commands given)
+      : core(of.shared_from_this()),
+        commands(std::move(given)),
+        call(of, {.is_write = kind == CallKind::write}, holder, commands) {}
+
+  // Each name's release waits for this call. But it waits only in the queue of the first name, since two threads could
+  // join the others in different orders.
+  void join_queues() {
+    for (const std::shared_ptr<LeaseCalls>& each : names) places.emplace_back(each->queue);
+  }
+  Task<Unit> run(const std::stop_token& stop) {
+    const Cancellation cancellation{Deadline::max(), stop};
+    if (!places.empty()) co_await places.front().await_turn(core->backend().loop(), cancellation);
+    co_return co_await call.run(stop);
+  }
+  Result<Replies> finish() { return call.finish(); }
+  Error abort(std::string_view why) const { return call.abort(why); }
+  void end() noexcept { places.clear(); }
 
   const std::shared_ptr<Core> core;  // a plain pointer, since a handle would keep the Client from shutting down
   const Commands commands;
   GuardedCall call;
+  std::vector<std::shared_ptr<LeaseCalls>> names;
+  std::list<CallQueue::Place> places;
 };
 
-namespace {
-
-class CallOperation final : public Dispatcher::Operation {
- public:
-  CallOperation(std::shared_ptr<PreparedCall::State> state, std::stop_source stop, const std::stop_token& cancelled,
-                const std::stop_token& aborted, Continuation<Result<Replies>> continuation)
-      : state_(std::move(state)),
-        stop_(std::move(stop)),
-        completion_(std::move(continuation)),
-        on_cancel_(cancelled, [this] { stop_.request_stop(); }),
-        on_abort_(aborted, [this] {
-          stop_.request_stop();
-          complete([this] { return state_->call.abort("its AsyncClient or AsioClient was destroyed"); });
-        }) {}
-
-  Task<void> run(Dispatcher&) override {
-    const std::stop_token stop = stop_.get_token();
-    co_await state_->call.run(stop);
-    has_run_ = true;
-  }
-
-  void finish() noexcept override {
-    Result<Replies> result = has_run_ ? state_->call.finish() : state_->call.abort("no thread could be started");
-    complete([&] { return std::move(result); });
-  }
-
- private:
-  // The result is made only if it is the first, because an abort gives up the leases of a write.
-  template <class MakeResult>
-  void complete(const MakeResult& make_result) noexcept {
-    const std::scoped_lock lock(mutex_);
-    if (std::exchange(is_complete_, true)) return;
-    completion_.post([result = std::make_shared<Result<Replies>>(make_result())](Receiver<Result<Replies>>& receiver) {
-      receiver.complete(std::move(*result));
-    });
-  }
-
-  const std::shared_ptr<PreparedCall::State> state_;
-  std::stop_source stop_;
-  bool has_run_{false};
-  std::recursive_mutex mutex_;  // recursive for the same reason as that of Completion
-  bool is_complete_{false};
-  Completion<Result<Replies>> completion_;
-  const StopCallback on_cancel_, on_abort_;  // declared last, because the callbacks use the other members
-};
-
-}  // namespace
+PreparedCall AsyncScope::prepare(Commands reads) const {
+  return PreparedCall(std::make_shared<CallState>(*state_->core, std::move(reads)));
+}
 
 PreparedCall AsyncScope::prepare(CallKind kind, const Guard& guard, Commands commands) const {
-  const Use use = kind == CallKind::read ? Use::read : Use::write;
-  return PreparedCall(std::make_shared<PreparedCall::State>(*state_->core, use, guard, std::move(commands)));
+  auto state = std::make_shared<CallState>(*state_->core, kind, guard, std::move(commands));
+  if (HeldLeases* const leases = state->call.leases()) {
+    for (const GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get())
+      state->names.push_back(name->lease.calls.share());
+    leases->outlive_guard(state->names.front());
+  }
+  return PreparedCall(std::move(state));
 }
 
 PreparedCall AsyncScope::prepare(CallKind kind, const Lease& lease, Commands commands) const {
-  const Use use = kind == CallKind::read ? Use::read : Use::write;
-  return PreparedCall(std::make_shared<PreparedCall::State>(*state_->core, use, lease, std::move(commands)));
+  auto state = std::make_shared<CallState>(*state_->core, kind, lease, std::move(commands));
+  if (state->call.leases() != nullptr) state->names.push_back(LeaseState::of(lease)->calls.share());
+  return PreparedCall(std::move(state));
 }
 
 void AsyncScope::call(PreparedCall call, std::stop_source stop, const std::stop_token& cancelled,
                       Continuation<Result<Replies>> continuation) const {
-  std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<CallOperation>(
-      std::move(call.state), std::move(stop), cancelled, state_->destroyed.get().get_token(), std::move(continuation));
   const std::shared_ptr<Core> core = state_->core->shared_from_this();  // the handler may destroy this scope at once
+  call.state->join_queues();
+  std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<CallOperation<CallState>>(
+      std::move(call.state), std::move(stop), cancelled, state_->destroyed.get().get_token(), std::move(continuation));
   core->services.get().dispatcher.submit(operation);
 }
 

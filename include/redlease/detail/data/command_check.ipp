@@ -64,6 +64,9 @@ std::string why_flawed(CommandFlaw flaw) {
 std::string why_refused(std::span<const std::string> command, const CommandFacts& facts, bool in_cluster,
                         std::vector<std::string_view>& keys) {
   if (facts.use == CommandUse::barred) return why_barred(facts.name);
+  if (facts.use == CommandUse::blocks) {
+    return "cannot be guarded, since a script cannot wait. Use the form that does not block, as LPOP is that of BLPOP";
+  }
   if (command.size() > max_command_words) {
     return fmt::format(
         "has {} words, and a script can pass on at most {}. Split it into several commands of the same call",

@@ -49,7 +49,6 @@ class CommandParser {
       case triples: parse_groups(3); break;
       case fields: parse_key_and_pairs(2); break;
       case counted: parse_counted(1); break;
-      case counted_later: parse_counted(2); break;
       case counted_pairs: parse_counted(1, 2); break;
       case first_and_counted:
         add_key(1);
@@ -78,10 +77,7 @@ class CommandParser {
  private:
   // Returns whether the command has one of these keywords at this position. The command's name has the position 0.
   bool is_at(std::size_t at, std::initializer_list<std::string_view> keywords) const noexcept {
-    return at < words_.size() &&
-           std::ranges::any_of(
-               keywords,
-               [&](std::string_view keyword) { return std::ranges::equal(words_[at], keyword, {}, ascii_upper); });
+    return at < words_.size() && is_one_of(words_[at], keywords);
   }
 
   void add_key(std::size_t at) {

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,8 +20,8 @@ namespace redlease::inline v0::detail {
 enum class CommandUse : std::uint8_t {
   reads,
   writes,    // or sends a message, or changes the state of the server
-  disputed,  // it writes, but some servers bar it from scripts
-  barred,    // no server lets a script run it, or it cannot do its job there
+  blocks,    // it waits for data, which a script cannot. Some servers fail it there, and others return at once
+  barred,    // not all servers let a script run it, or it cannot do its job there
   parent,    // it depends on the subcommand, which has an entry such as "XGROUP|CREATE"
 };
 
@@ -38,7 +39,6 @@ enum class CommandLayout : std::uint8_t {
   triples,            // KEY path value KEY path value
   fields,             // KEY field value field value
   counted,            // 2 KEY KEY ...
-  counted_later,      // word 2 KEY KEY ...
   counted_pairs,      // 2 KEY value KEY value ...
   first_and_counted,  // KEY 2 KEY KEY ...
   slot,               // the first word is no key, but a cluster gives it a slot as if it were one
@@ -64,7 +64,7 @@ constexpr bool arity_allows(int arity, std::size_t words) noexcept {
 struct CommandFacts {
   // Returns whether each server from Redis 7.0 on that has the command lets a script run it with this many words.
   constexpr bool is_surely_accepted(std::size_t words) const noexcept {
-    return use != CommandUse::disputed && arity_allows(common_arity != 0 ? common_arity : arity, words);
+    return arity_allows(common_arity != 0 ? common_arity : arity, words);
   }
 
   std::string_view name;  // as COMMAND INFO knows it, in upper case
@@ -79,7 +79,7 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
   using enum CommandLayout;
   constexpr CommandUse r = CommandUse::reads;
   constexpr CommandUse w = CommandUse::writes;
-  constexpr CommandUse ask = CommandUse::disputed;
+  constexpr CommandUse waits = CommandUse::blocks;
   constexpr CommandUse no = CommandUse::barred;
   constexpr CommandUse sub = CommandUse::parent;
   // clang-format off
@@ -93,10 +93,10 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
       {"BGREWRITEAOF", no}, {"BGSAVE", no}, {"BITCONVERT", no}, {"BITCOUNT", r, -2}, {"BITFIELD", w, -2},
       {"BITFIELD_RO", r, -2}, {"BITOP", w, -4, from_second}, {"BITPOS", r, -3}, {"BITRANGEINTARRAY", r, -4},
       {"BITROAROP", no}, {"BLESS", sub, -2, none}, {"BLESS|CLEAR", w, 4, second}, {"BLESS|GET", r, 3, second},
-      {"BLESS|SCAN", r, -4, none}, {"BLESS|SET", w, 4, second}, {"BLMOVE", ask, 6, two}, {"BLMOVEM", w, -6, two},
-      {"BLMPOP", w, -5, counted_later}, {"BLPOP", ask, -3, but_last}, {"BRPOP", ask, -3, but_last},
-      {"BRPOPLPUSH", ask, 4, two}, {"BZMOVE", w, -5, two}, {"BZMPOP", w, -5, counted_later},
-      {"BZPOPMAX", ask, -3, but_last}, {"BZPOPMIN", ask, -3, but_last},
+      {"BLESS|SCAN", r, -4, none}, {"BLESS|SET", w, 4, second}, {"BLMOVE", waits}, {"BLMOVEM", waits},
+      {"BLMPOP", waits}, {"BLPOP", waits}, {"BRPOP", waits},
+      {"BRPOPLPUSH", waits}, {"BZMOVE", waits}, {"BZMPOP", waits},
+      {"BZPOPMAX", waits}, {"BZPOPMIN", waits},
       {"CLIENT", no}, {"CLUSTER", sub, -2, none}, {"CLUSTERSCAN", r, -2, slot}, {"CLUSTER|ADDSLOTS", w, -3, none},
       {"CLUSTER|ADDSLOTSRANGE", w, -4, none}, {"CLUSTER|BUMPEPOCH", w, 2, none},
       {"CLUSTER|CANCELSLOTMIGRATIONS", w, 2, none}, {"CLUSTER|COUNT-FAILURE-REPORTS", r, 3, none},
@@ -107,7 +107,7 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
       {"CLUSTER|INFO", r, 2, none}, {"CLUSTER|KEYSLOT", r, 3, none}, {"CLUSTER|LINKS", r, 2, none},
       {"CLUSTER|MEET", w, -4, none}, {"CLUSTER|MIGRATESLOTS", w, -4, none}, {"CLUSTER|MIGRATION", w, -4, none},
       {"CLUSTER|MYID", r, 2, none}, {"CLUSTER|MYSHARDID", r, 2, none}, {"CLUSTER|NODES", r, 2, none},
-      {"CLUSTER|REPLICAS", r, 3, none}, {"CLUSTER|REPLICATE", ask, -3, none, 3}, {"CLUSTER|RESET", no},
+      {"CLUSTER|REPLICAS", r, 3, none}, {"CLUSTER|REPLICATE", no}, {"CLUSTER|RESET", no},
       {"CLUSTER|SAVECONFIG", w, 2, none}, {"CLUSTER|SET-CONFIG-EPOCH", w, 3, none}, {"CLUSTER|SETSLOT", w, -4, none},
       {"CLUSTER|SHARDS", r, 2, none}, {"CLUSTER|SLAVES", r, 3, none}, {"CLUSTER|SLOT-STATS", r, -4, none},
       {"CLUSTER|SLOTS", r, 2, none}, {"CLUSTER|SYNCSLOTS", w, -3, none}, {"COMMAND", sub, -1, none},
@@ -131,7 +131,7 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
       {"HIMPORT", sub, -2, none}, {"HIMPORT|DISCARD", w, 3, none}, {"HIMPORT|DISCARDALL", w, 2, none},
       {"HIMPORT|PREPARE", w, -4, none}, {"HIMPORT|SET", w, -5, second}, {"HINCRBY", w, 4}, {"HINCRBYFLOAT", w, 4},
       {"HKEYS", r, 2}, {"HLEN", r, 2}, {"HMGET", r, -3}, {"HMSET", w, -4, fields}, {"HOTKEYS", sub, -2, none},
-      {"HOTKEYS|HELP", r, 2, none}, {"HOTKEYS|RESET", ask, 2, none}, {"HOTKEYS|START", no}, {"HOTKEYS|STOP", no},
+      {"HOTKEYS|HELP", r, 2, none}, {"HOTKEYS|RESET", no}, {"HOTKEYS|START", no}, {"HOTKEYS|STOP", no},
       {"HPERSIST", w, -5}, {"HPEXPIRE", w, -6}, {"HPEXPIREAT", w, -6}, {"HPEXPIRETIME", r, -5}, {"HPTTL", r, -5},
       {"HRANDFIELD", r, -2}, {"HSCAN", r, -3}, {"HSET", w, -4, fields}, {"HSETEX", w, -6}, {"HSETNX", w, 4},
       {"HSTRLEN", r, 3}, {"HTTL", r, -5}, {"HVALS", r, 2},
@@ -216,6 +216,11 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
 
 // Servers ignore the case of the words that name commands and options, whatever the locale.
 constexpr char ascii_upper(char c) noexcept { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
+
+inline bool is_one_of(std::string_view word, std::initializer_list<std::string_view> keywords) noexcept {
+  return std::ranges::any_of(keywords,
+                             [&](std::string_view keyword) { return std::ranges::equal(word, keyword, {}, ascii_upper); });
+}
 
 // Returns the entry of the command's subcommand if there is one, or else that of the command, or else null. The command
 // must have at least one word.

@@ -1,16 +1,11 @@
 #pragma once
-// With the URL `memory:`, these functions do what src/lua/if_held.lua does at a server. They call the program's code,
-// so no loop may be locked.
-#include <optional>
-
-#include "redlease/detail/data/guarded_script.hpp"
+// With the URL `memory:`, this function does what the scripts in src/lua/data do at a server.
+#include "redlease/detail/data/checked_commands.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Returns the outcome `gone` or `taken` if one of the leases is no longer held.
-std::optional<GuardedReply> find_loss_in_process(const HeldLeases&);
-
-// Passes the commands to ClientOptions::store, if all leases are held.
-GuardedReply run_in_store(const HeldLeases&, CommandList);
+// Passes the request's commands to ClientOptions::store, if all its leases are held. That is the program's code, so no
+// loop may be locked.
+GuardedReply run_in_store(Core&, const GuardedRequest&, CommandList);
 
 }  // namespace redlease::inline v0::detail

@@ -1,11 +1,11 @@
 #include "redlease/detail/data/fake_store.hpp"
 
-#include <fmt/format.h>
-
 #include <cstdint>
 #include <exception>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -21,8 +21,12 @@ struct StoreTurns {
   std::recursive_mutex mutex;
 };
 
-CommandReply call_store(const Core& core, const std::vector<std::string>& command) try {
+// Returns nothing if the store pretends that no reply has come.
+std::optional<CommandReply> call_store(const Core& core, const std::vector<std::string>& command) try {
   return core.store(command);
+} catch (const std::system_error& error) {
+  if (error.code() == Errc::unknown_outcome) return {};
+  return CommandReply::from_error(error.what());
 } catch (const std::exception& error) {
   return CommandReply::from_error(error.what());
 } catch (...) {
@@ -31,32 +35,30 @@ CommandReply call_store(const Core& core, const std::vector<std::string>& comman
 
 }  // namespace
 
-std::optional<GuardedReply> find_loss_in_process(const HeldLeases& leases) {
-  std::int64_t position = 0;
-  for (const HeldLeases::Name& name : leases.names()) {
-    ++position;
-    const auto cause = leases.core().backend().loss_in_process(name.context.full_key(), name.token.str());
-    if (!cause) continue;
-    using enum GuardedReply::Outcome;
-    return GuardedReply{.outcome = cause == LossCause::taken ? taken : gone, .number = position};
-  }
-  return std::nullopt;
-}
-
-GuardedReply run_in_store(const HeldLeases& leases, CommandList commands) {
+GuardedReply run_in_store(Core& core, const GuardedRequest& request, CommandList commands) {
+  using enum GuardedReply::Outcome;
   Loop::assert_none_locked();
   const std::scoped_lock lock(process_wide<StoreTurns>().mutex);
-  if (std::optional<GuardedReply> loss = find_loss_in_process(leases)) return *std::move(loss);
-  Replies replies;
-  for (const std::vector<std::string>& command : commands) {
-    const CommandReply& reply = replies.emplace_back(call_store(leases.core(), command));
-    if (reply.kind() != CommandReply::Kind::error) continue;
-    return {.outcome = GuardedReply::Outcome::failed,
-            .text = printable(fmt::format("{} (command {}, {}, has failed, and those before it have run)",
-                                          reply.error(), replies.size(), command.front())),
-            .number = std::ssize(replies)};
+  std::int64_t position = 0;
+  for (const GuardedLease& lease : request.leases) {
+    ++position;
+    if (const std::optional<LossCause> cause = core.backend().loss_in_process(lease.key, lease.token))
+      return {.outcome = cause == LossCause::taken ? taken : gone, .number = position};
   }
-  return {.outcome = GuardedReply::Outcome::done, .replies = std::move(replies)};
+
+  // The commands behind one without a reply still go to the store, so that it can play a whole write that has run.
+  GuardedReply answer{.outcome = done};
+  bool is_unanswered = false;
+  for (const std::vector<std::string>& command : commands) {
+    const std::optional<CommandReply> reply = call_store(core, command);
+    is_unanswered = is_unanswered || !reply;
+    answer.replies.push_back(reply.value_or(CommandReply()));
+    if (answer.replies.back().kind() != CommandReply::Kind::error) continue;
+    answer = {.outcome = failed, .text = printable(answer.replies.back().error()), .number = std::ssize(answer.replies)};
+    break;
+  }
+  if (is_unanswered) return {.error = {Errc::timed_out, "the fake store has given no reply"}, .is_in_doubt = true};
+  return answer;
 }
 
 }  // namespace redlease::inline v0::detail

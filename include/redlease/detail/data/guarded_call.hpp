@@ -4,20 +4,27 @@
 #include <cstdint>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
-#include "redlease/detail/data/guarded_script.hpp"
+#include "redlease/detail/data/checked_commands.hpp"
+#include "redlease/detail/data/held_leases.hpp"
+#include "redlease/detail/data/write_status.hpp"
 
 namespace redlease::inline v0::detail {
 
 // The caller runs run() on the call loop, and then calls finish() without the loop's lock.
 class GuardedCall {
  public:
-  // The commands and the Core must outlive this object, but the guard or Lease need not. Throws as GuardedScript does,
-  // and if the holder belongs to another Client.
+  // The commands and the Core must outlive this object, but the guard or Lease need not. Throws as CheckedCommands
+  // does, and if the holder belongs to another Client.
   template <class Holder>
-  GuardedCall(Core& core, std::string_view call, Use use, const Holder& holder, const Commands& commands)
-      : GuardedCall(core, call, use, holder.key(), HeldLeases::of(holder), commands) {}
+  GuardedCall(Core& core, Use use, const Holder& holder, const Commands& commands)
+      : GuardedCall(core, use, holder.key(), HeldLeases::of(holder), commands) {}
+  // Makes a read without a lease.
+  GuardedCall(Core&, const Commands&);
 
   // Repeats the request until its outcome is known, or that is given up.
   Task<Unit> run(const std::stop_token&);
@@ -29,51 +36,64 @@ class GuardedCall {
   // may call it at any time.
   Error abort(std::string_view why) const;
 
+  // Is null if there is no lease, or it was not held to begin with.
+  HeldLeases* leases() noexcept { return leases_ ? &*leases_ : nullptr; }
+
+  // The remaining members are for update().
+
+  bool is_bulk() const noexcept { return checked_ && checked_->is_bulk(); }
   // Call this before run() if the replies are known to be large.
-  void expect_large_replies() {
-    if (script_) script_->use_bulk_connection();
+  void expect_large_replies() noexcept {
+    if (checked_) checked_->use_bulk_connection();
   }
-  // Returns whether a release can follow this write in one pipeline.
-  bool can_precede_release() const noexcept {
-    return script_ && !script_->is_bulk() && !core_.backend().is_in_process();
+  // Has the script of a write send these releases too, one for each lease. Call it before run().
+  void release_with_write(std::vector<const ReleaseRequest*> releases) noexcept {
+    write_.releases = std::move(releases);
   }
-  // Call this if the guard begins its release before run(). Returns the key of the write's record.
-  std::string_view precede_release() noexcept;
+  // After run(), these tell what is known of the write, the results of its releases if the server has told them, and
+  // the keys that a read has found.
+  const WriteStatus& status() const noexcept { return status_; }
+  std::vector<Released> take_released() noexcept { return std::move(released_); }
+  std::vector<std::string_view> take_found_keys() noexcept { return std::move(found_keys_); }
+  // Returns whether an answer has shown that the leases were still held.
+  bool has_found_leases_held() const noexcept { return has_found_leases_held_; }
 
  private:
   enum class Next : std::uint8_t { end, repeat, back_off };
 
-  GuardedCall(Core&, std::string_view call, Use, const LeaseKey&, Result<HeldLeases>, CommandList);
+  GuardedCall(Core&, Use, const LeaseKey&, Result<HeldLeases>, CommandList);
 
+  Task<void> repeat_until_answered(const std::stop_token&);
   Task<GuardedReply> attempt(const Cancellation&);
   Next on_reply(GuardedReply&);
   Next on_commands_run(Result<Replies>, const Error& unconfirmed);
-  Next on_too_old(const GuardedReply&);
-  Next on_not_done(Error);
+  Next on_large_replies();
+  Next on_too_large_replies(const Error& unconfirmed);
+  Next on_failed_command(const GuardedReply&);
+  Next on_refusal(Error);
+  Next on_too_old();
   Error server_says(Errc, const GuardedReply&) const;
-  Error failure_in(const GuardedReply&) const;
+  Error key_expired(const GuardedReply&) const;
   Error unknown(const Error& last) const;
   void report(Error, bool was_stopped) const noexcept;
 
   Core& core_;
-  const std::string_view call_;
-  const bool is_write_;
-  const LeaseKey key_;
+  const Use use_;
+  std::string name_;  // that of the first lease, or else the first key
   const CommandList commands_;
-  // These two are empty if the holder was not held to begin with.
   std::optional<HeldLeases> leases_;
-  std::optional<GuardedScript> script_;
+  std::optional<CheckedCommands> checked_;  // is empty if the holder was not held to begin with
+  GuardedWrite write_;                      // a read uses only its `give_up_at`
 
   Deadline begun_{};
-  Deadline give_up_at_{};
+  WriteStatus status_;  // a read is never in doubt
+  // While the status says that the commands have run, this is their result.
+  Result<Replies> result_{Replies()};
   Error error_;  // why the latest attempt has not succeeded
-  // What an answer has said of commands that have run. Further attempts can only fetch their replies or confirm them.
-  std::optional<Result<Replies>> ran_;
-  std::optional<Replies> unconfirmed_replies_;  // are kept here, since a repeat does not get large ones again
-  bool may_have_failed_over_{false};            // the wait for the replicas got no answer
-  bool precedes_release_{false};
-  bool is_in_doubt_{false};  // a write has been sent, and no answer has said since what became of it
   std::optional<HeldLeases::Loss> loss_;
+  bool has_found_leases_held_{false};
+  std::vector<Released> released_;
+  std::vector<std::string_view> found_keys_;
 };
 
 }  // namespace redlease::inline v0::detail

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "redlease/detail/lease/guard_state.hpp"
@@ -27,20 +28,23 @@ class HeldLeases {
     LossCause cause;
   };
 
+  HeldLeases(HeldLeases&&) noexcept = default;  // a copy's views would refer to the original
+
   // These fail with Errc::lost if the holder is not held().
   static Result<HeldLeases> of(const Guard&);
   static Result<HeldLeases> of(const Lease&);
 
-  std::span<const Name> names() const noexcept { return names_; }  // sorted, and never empty
+  // Lets the call go on after its guard has ended, which then waits for it. These are the calls of the first name.
+  void outlive_guard(std::shared_ptr<LeaseCalls> calls) noexcept { calls_ = std::move(calls); }
+
+  std::span<const GuardedLease> for_request() const noexcept { return for_request_; }  // sorted, and never empty
   const LeaseContext& first() const noexcept { return names_.front().context; }
   Core& core() const noexcept { return *first().core; }
 
-  // For how long a write may be repeated: one ttl, within limits.
-  Millis write_timeout() const noexcept;
-  // Returns the deadline of a write that is made now, on the server's clock.
-  Millis write_deadline() const noexcept { return clock_offset_.server_now() + write_timeout(); }
+  // For how long a read or write may be repeated: one ttl, within limits.
+  Millis retry_timeout() const noexcept;
 
-  // Returns whether a lease is known to be lost by now, or its guard has ended.
+  // Returns whether a lease is known to be lost by now, or its guard has ended without waiting for the call.
   bool is_lost() const noexcept;
   // Returns whether the deadline has passed that the leases had when they were copied, if no Renewer extends it.
   bool may_have_expired() const noexcept;
@@ -55,21 +59,21 @@ class HeldLeases {
   // Tells the holder that all its leases are lost, and has them withdrawn. The server then refuses a write that is in
   // doubt, if it still arrives. No loop may be locked.
   void give_up() const;
-  // Has the leases removed from the server in the background. No loop may be locked.
-  void withdraw() const;
 
   // Fills in the event's fence and label.
   void describe(Event&) const noexcept;
 
  private:
-  HeldLeases(const LeaseState& first, ClockOffset, Deadline);
+  HeldLeases(const LeaseState& first, Deadline);
   void add(const LeaseState&);
+  void list_for_request();
   void tell_holder(const Name&, LossCause) const noexcept;
 
   std::vector<Name> names_;
-  ClockOffset clock_offset_;
+  std::vector<GuardedLease> for_request_;
   Deadline deadline_;
-  std::shared_ptr<FoundLoss> loss_of_lease_;  // null for a guard
+  std::shared_ptr<LeaseCalls> calls_;  // null for a blocking call of a guard
+  bool is_of_lease_{false};
   std::optional<FencingToken> public_fence_;
   std::string label_;
 };

@@ -10,10 +10,10 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// A write's record lasts for about as long as the write may be repeated. The lower limit outlasts a usual failover, and
+// A write's record may last for about as long as the write may be repeated. The lower limit outlasts a usual failover, and
 // the upper one bounds the server's memory.
-constexpr Millis min_write_timeout = std::chrono::seconds(30);
-constexpr Millis max_write_timeout = std::chrono::minutes(10);
+constexpr Millis min_retry_timeout = std::chrono::seconds(30);
+constexpr Millis max_retry_timeout = std::chrono::minutes(10);
 
 void withdraw_name(const HeldLeases::Name& name) {
   const Millis min_hold = name.context.min_hold;
@@ -22,19 +22,20 @@ void withdraw_name(const HeldLeases::Name& name) {
 
 }  // namespace
 
-HeldLeases::HeldLeases(const LeaseState& first, ClockOffset clock_offset, Deadline deadline)
-    : clock_offset_(clock_offset), deadline_(deadline), public_fence_(first.public_fence()) {}
+HeldLeases::HeldLeases(const LeaseState& first, Deadline deadline)
+    : deadline_(deadline), public_fence_(first.public_fence()) {}
 
 // A callback may be releasing the guard meanwhile, so this reads only what a release leaves alone.
 Result<HeldLeases> HeldLeases::of(const Guard& guard) {
   const GuardState* const first = GuardState::of(guard);
   if (first == nullptr || !guard.held()) return why_not_held(first);
-  HeldLeases leases(first->lease, first->entry.clock_offset.load(), guard.deadline());
+  HeldLeases leases(first->lease, guard.deadline());
   if (first->entry.label != nullptr) leases.label_ = *first->entry.label;
   for (const GuardState* name = first; name != nullptr; name = name->next.get()) {
     leases.add(name->lease);
     leases.names_.back().registration = name->entry.registration;
   }
+  leases.list_for_request();
   return leases;
 }
 
@@ -42,10 +43,12 @@ Result<HeldLeases> HeldLeases::of(const Lease& lease) {
   const LeaseState* const state = LeaseState::of(lease);
   if (state == nullptr) return Error{Errc::lost, "this Lease was moved from"};
   if (!state->held()) return state->not_held_error();
-  HeldLeases leases(*state, state->clock_offset, state->deadline);
+  HeldLeases leases(*state, state->deadline);
   if (state->extras) leases.label_ = state->extras->label;
-  leases.loss_of_lease_ = state->found_loss.share();
+  leases.calls_ = state->calls.share();
+  leases.is_of_lease_ = true;
   leases.add(*state);
+  leases.list_for_request();
   return leases;
 }
 
@@ -54,15 +57,22 @@ void HeldLeases::add(const LeaseState& lease) {
   names_.back().context.core = lease.core().shared_from_this();
 }
 
-Millis HeldLeases::write_timeout() const noexcept {
-  return std::clamp<Millis>(first().ttl, min_write_timeout, max_write_timeout);
+void HeldLeases::list_for_request() {
+  for_request_.reserve(names_.size());
+  for (const Name& name : names_) for_request_.push_back({name.context.full_key(), name.token.str(), name.fence});
+}
+
+Millis HeldLeases::retry_timeout() const noexcept {
+  const Millis by_default = std::clamp<Millis>(first().ttl, min_retry_timeout, max_retry_timeout);
+  return std::min(by_default, core().retry_timeout.value_or(by_default));
 }
 
 bool HeldLeases::is_lost() const noexcept {
-  if (loss_of_lease_) return loss_of_lease_->load().has_value();
+  if (calls_ && calls_->has_failed) return true;
+  if (!names_.front().registration) return false;
   Renewer& renewer = core().services.get().renewer;
-  return std::ranges::any_of(names_,
-                             [&](const Name& name) { return name.registration && !renewer.keeps(*name.registration); });
+  if (std::ranges::all_of(names_, [&](const Name& name) { return renewer.keeps(*name.registration); })) return false;
+  return !calls_ || core().clock.now() >= calls_->held_after_end_until.load();
 }
 
 bool HeldLeases::may_have_expired() const noexcept {
@@ -75,7 +85,8 @@ void HeldLeases::on_renewals_ended() noexcept {
 
 void HeldLeases::tell_holder(const Name& name, LossCause cause) const noexcept {
   if (name.registration) core().services.get().renewer.declare_lost(*name.registration, cause);
-  if (loss_of_lease_) loss_of_lease_->store(cause);
+  if (calls_) calls_->has_failed = true;
+  if (is_of_lease_) calls_->set_loss(cause);
 }
 
 HeldLeases::Loss HeldLeases::loss_in(const GuardedReply& reply) const noexcept {
@@ -100,11 +111,7 @@ void HeldLeases::on_not_held(Loss loss) const {
 // The Renewer withdraws a guard's leases itself, once the work has had a moment to stop.
 void HeldLeases::give_up() const {
   for (const Name& name : names_) tell_holder(name, LossCause::unknown_write);
-  if (loss_of_lease_) withdraw();
-}
-
-void HeldLeases::withdraw() const {
-  for (const Name& name : names_) withdraw_name(name);
+  if (is_of_lease_) withdraw_name(names_.front());
 }
 
 void HeldLeases::describe(Event& event) const noexcept {

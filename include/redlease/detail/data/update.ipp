@@ -1,41 +1,20 @@
-// The two halves of Client::update(). Each puts two requests into one pipeline, but neither relies on their order: a
-// request may have to be repeated after NOSCRIPT or a redirection, while the other succeeds.
+#include "redlease/detail/data/update.hpp"
+
+#include <fmt/format.h>
+
 #include <cstddef>
 #include <memory>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "redlease/client.hpp"
-#include "redlease/detail/base/number.hpp"
-#include "redlease/detail/data/guarded_call.hpp"
 #include "redlease/detail/lease/guard_builder.hpp"
 #include "redlease/detail/lease/guard_end.hpp"
 
 namespace redlease::inline v0 {
-using namespace detail;
+namespace detail {
 namespace {
 
-constexpr std::string_view update_call = "update";
-
-Task<void> run_and_signal(Task<Unit> task, Signal& ended) {
-  co_await task;
-  ended.set();
-}
-
-// Starts the second task as soon as the first waits, and so right behind its request. Waits for both.
-Task<Unit> run_in_one_pipeline(Loop& loop, Task<Unit> first, Task<Unit> second) {
-  Caller* const caller = co_await CurrentCaller();
-  Signal ended(loop);
-  TaskGroup tasks;
-  tasks.spawn(run_and_signal(std::move(first), ended), caller);
-  tasks.spawn(run_and_signal(std::move(second), ended), caller);
-  while (!tasks.empty()) co_await ended.wait();
-  co_return Unit{};
-}
+constexpr Use read_of_update{.is_update = true};
 
 std::vector<std::string> full_keys_of(const Core& core, const TargetView& target) {
   std::vector<std::string> keys;
@@ -44,139 +23,160 @@ std::vector<std::string> full_keys_of(const Core& core, const TargetView& target
   return keys;
 }
 
-// A read that is sent once, behind the acquire of the last names. It knows their tokens, but not yet their fences.
-class EarlyRead {
- public:
-  // Throws std::invalid_argument if the commands cannot be read under these names.
-  EarlyRead(Core& core, const TargetView& target, const Commands& commands)
-      : backend_(core.backend()),
-        keys_(full_keys_of(core, target)),
-        script_(core, update_call, Use::read, {keys_.begin(), keys_.end()}, commands) {}
-
-  bool is_possible() const noexcept { return !backend_.is_in_process() && !script_.is_bulk(); }
-
-  bool has_found_large_replies() const noexcept { return reply_.outcome == GuardedReply::Outcome::large; }
-
-  void prepare(const GuardBuilder& builder) {
-    tokens_.clear();
-    builder.for_each_token([this](const OwnerToken& token) { tokens_.push_back(token.str()); });
-    for (std::size_t i = 0; i < tokens_.size(); ++i) script_.set_lease(i, tokens_[i], FencingToken{0});
-  }
-
-  Task<Unit> run(Millis timeout, const std::stop_token& stop) {
-    const GuardedRequest request = script_.request(GuardedRequest::Kind::early_read);
-    const Cancellation cancellation{backend_.loop().cached_now() + timeout, stop};
-    reply_ = co_await backend_.run_guarded(request, cancellation);
-    co_return Unit{};
-  }
-
-  // Returns the replies if they were read under the very grants that the guard has. An equal token is not enough: a
-  // grant whose reply was lost may have expired, and been made again after another holder.
-  std::optional<Replies> take_replies(const Guard& guard) {
-    if (reply_.outcome != GuardedReply::Outcome::done) return std::nullopt;
-    std::string_view fences = reply_.text;
-    const GuardState* name = GuardState::of(guard);
-    for (const std::string& token : tokens_) {
-      const std::uint64_t fence = to_integer(name->lease.fence);
-      const bool has_fence = number_in<std::uint64_t>(take_word(fences)) == fence || fence == 0;
-      if (!has_fence || token != name->lease.token.str()) return std::nullopt;
-      name = name->next.get();
-    }
-    return std::move(reply_.replies);
-  }
-
- private:
-  Backend& backend_;
-  const std::vector<std::string> keys_;
-  GuardedScript script_;
-  std::vector<std::string> tokens_;
-  GuardedReply reply_;
-};
-
-BasicAcquireResult<Guard> acquire_with(EarlyRead& read, const std::shared_ptr<Core>& core, const TargetView& target,
-                                       const LeaseOptions& options, const std::stop_token& stop) {
-  GuardBuilder builder(core, target, options, wait_limit(options), stop, GuardBuilder::Front::blocking);
-  const LeaseClock::duration no_grace{};
-  for (;;) {
-    const bool reads = read.is_possible() && builder.is_last_round();
-    if (reads) read.prepare(builder);
-    core->run([&](Backend& backend) {
-      if (!reads) return builder.run_round(no_grace);
-      return run_in_one_pipeline(backend.loop(), builder.run_round(no_grace),
-                                 read.run(options.op_timeout_or_default(), stop));
-    });
-    if (std::optional<BasicAcquireResult<Guard>> result = builder.advance()) return *std::move(result);
-  }
+std::vector<GuardedLease> without_tokens(std::span<const std::string> keys) {
+  std::vector<GuardedLease> leases;
+  leases.reserve(keys.size());
+  for (const std::string& key : keys) leases.push_back({.key = key, .token = {}});
+  return leases;
 }
 
-// To the caller of update(), `unknown_outcome` is about the write. An acquire in doubt has written nothing.
-Error not_acquired(Error error, const std::stop_token& stop) {
-  if (error.code == Errc::unknown_outcome) error.code = stop.stop_requested() ? Errc::cancelled : Errc::timed_out;
-  return error;
-}
-
-// Another update() acquires a new lease, so it can succeed after a loss.
-Result<Replies> as_result_of_update(Result<Replies> result) {
-  if (result.has_value()) return result;
-  Error error = result.error();
+// Another update acquires a new lease, so it can succeed after a loss.
+Error as_error_of_update(Error error) {
   error.needs_new_lease = false;
   return error;
 }
 
-// The server refuses a release that comes before the write. It is then sent again once the write has ended.
-Task<Unit> write_then_release(Loop& loop, GuardedCall& write, GuardRelease& release, const std::stop_token& stop) {
-  const std::string_view record = write.precede_release();
-  for (GuardRelease::Pending& each : release.pending) each.releasing.request.write_record = record;
-  co_await run_in_one_pipeline(loop, write.run(stop), release.send());
-  for (GuardRelease::Pending& each : release.pending) each.releasing.request.write_record = {};
-  co_return co_await release.send();
+}  // namespace
+
+UpdateRead::UpdateRead(Core& core, const TargetView& target, const Commands& commands, std::stop_token stop,
+                       ReadResult& result)
+    : core_(core),
+      commands_(commands),
+      stop_(std::move(stop)),
+      result_(result),
+      keys_(full_keys_of(core, target)),
+      tokens_(keys_.size() - 1),
+      leases_(without_tokens(keys_)),
+      checked_(core, read_of_update, leases_, commands),
+      with_acquire_{checked_.request()} {
+  with_acquire_.request.leases = std::span(leases_).first(tokens_.size());
 }
 
-}  // namespace
+// The fence of a name in the same round is not known yet. But such a name is tried only once, so if the script finds
+// its token, that is the grant which the guard gets.
+ReadWithAcquire* UpdateRead::prepare(const GuardBuilder& builder) {
+  with_acquire_.reply = {};
+  if (commands_.empty() || checked_.is_bulk()) return nullptr;
+  std::size_t index = 0;
+  builder.for_each_token([&](const OwnerToken& token, FencingToken fence) {
+    if (index == tokens_.size()) return;
+    tokens_[index] = token.str();
+    leases_[index] = {keys_[index], tokens_[index], fence};
+    ++index;
+  });
+  return &with_acquire_;
+}
+
+// After any other answer than the replies, the read is sent alone. That finds out whether a lease is really lost, or
+// the read has only overtaken its acquire.
+bool UpdateRead::take_replies(const Guard& guard) {
+  if (commands_.empty()) return true;
+  GuardedReply& reply = with_acquire_.reply;
+  if (reply.outcome == GuardedReply::Outcome::done) {
+    result_ = {std::move(reply.replies), checked_.found_keys(reply)};
+    return true;
+  }
+  alone_.emplace(core_, read_of_update, guard, commands_);
+  if (reply.outcome == GuardedReply::Outcome::large) alone_->expect_large_replies();
+  return false;
+}
+
+Task<Unit> UpdateRead::run() { return alone_->run(stop_); }
+
+std::optional<Error> UpdateRead::finish() {
+  Result<Replies> replies = alone_->finish();
+  if (!replies.has_value()) return replies.error();
+  result_ = {std::move(replies).value(), alone_->take_found_keys()};
+  return std::nullopt;
+}
+
+// To the caller of an update, `unknown_outcome` is about the write. An acquire in doubt has written nothing.
+Error UpdateRead::as_result(Error error) const {
+  if (error.code == Errc::unknown_outcome) error.code = stop_.stop_requested() ? Errc::cancelled : Errc::timed_out;
+  return as_error_of_update(std::move(error));
+}
+
+UpdateWrite::UpdateWrite(const Guard& guard, const Commands& commands, std::span<const std::string_view> found_keys)
+    : first_(*GuardState::of(guard)),
+      write_(first_.lease.core(), {.is_write = true, .is_update = true, .found_keys = found_keys}, guard, commands) {}
+
+void UpdateWrite::begin_release() {
+  HeldLeases& leases = *write_.leases();
+  leases.on_renewals_ended();
+  release_.emplace(first_, ReleasedBy::call);
+  if (release_->pending.size() != leases.for_request().size()) return;  // a lease has just been lost
+  std::vector<const ReleaseRequest*> releases;
+  releases.reserve(release_->pending.size());
+  for (const GuardRelease::Pending& each : release_->pending) releases.push_back(&each.releasing.request);
+  write_.release_with_write(std::move(releases));
+}
+
+// What the script has not released is released by requests of its own. But if the write has got no reply, the caller
+// has waited long enough, and that is left to the background.
+Task<Unit> UpdateWrite::run(const std::stop_token& stop) {
+  co_await write_.run(stop);
+  if (!release_) co_return Unit{};
+  std::vector<Released> released = write_.take_released();
+  for (std::size_t i = 0; i < release_->pending.size(); ++i) {
+    Released& result = release_->pending[i].releasing.result;
+    if (i < released.size()) {
+      result = std::move(released[i]);
+    } else if (write_.status().is_in_doubt()) {
+      result.outcome = ReleaseOutcome::unknown;
+      result.error = named("release", release_->pending[i].releasing.request.key,
+                           {Errc::unknown_outcome, fmt::format("it was sent to {} with a write that got no reply",
+                                                               first_.lease.core().server)});
+    }
+  }
+  co_await release_->send();
+  co_return Unit{};
+}
+
+Result<Replies> UpdateWrite::finish() {
+  Result<Replies> result = write_.finish();
+  if (release_) {
+    for (GuardRelease::Pending& each : release_->pending) {
+      // A repeat does not find the lease that the first attempt has released. That is no loss.
+      Released& released = each.releasing.result;
+      if (released.outcome == ReleaseOutcome::not_held && write_.has_found_leases_held())
+        released = {ReleaseOutcome::released};
+      if (result.error().code == Errc::unknown_outcome) each.name->lease.on_unknown_write(each.releasing);
+    }
+    (void)release_->end();
+  }
+  if (result.has_value()) return result;
+  return as_error_of_update(result.error());
+}
+
+}  // namespace detail
+using namespace detail;
 
 BasicAcquireResult<Guard> Client::acquire_and_read(TargetView target, const Commands& reads,
                                                    const LeaseOptions& options, const std::stop_token& stop,
-                                                   Result<Replies>& old) const {
+                                                   ReadResult& old) const {
   const std::shared_ptr<Core> core = core_;
   check_request(*core, target, options);
-  EarlyRead early_read(*core, target, reads);
-  if (reads.empty()) {
-    BasicAcquireResult<Guard> guard = acquire_guard(target, options, stop);
-    if (!guard) old = not_acquired(guard.error(), stop);
-    return guard;
-  }
-
-  BasicAcquireResult<Guard> guard = acquire_with(early_read, core, target, options, stop);
-  if (!guard) {
-    old = not_acquired(guard.error(), stop);
-  } else if (std::optional<Replies> replies = early_read.take_replies(*guard)) {
-    old = *std::move(replies);
-  } else {
-    GuardedCall read(*core, update_call, Use::read, *guard, reads);
-    if (early_read.has_found_large_replies()) read.expect_large_replies();
-    old = as_result_of_update(read.block(stop));
-    if (!old.has_value()) waive_min_hold(*guard);  // no work has run
-  }
-  return guard;
+  UpdateRead read(*core, target, reads, stop, old);
+  BasicAcquireResult<Guard> guard =
+      GuardBuilder(core, target, options, wait_limit(options), stop, GuardBuilder::Front::blocking, Need::work, &read)
+          .block();
+  if (guard) return guard;
+  return Unavailable{read.as_result(guard.error())};
 }
 
-Result<Replies> Client::write_and_release(const Guard& guard, const Commands& writes, const std::stop_token& stop) {
+Result<Replies> Client::write_and_release(const Guard& guard, const Commands& writes, const ReadResult& old,
+                                          const std::stop_token& stop) {
   if (writes.empty()) return Replies();
   GuardState& first = *GuardState::of(guard);
-  Core& core = first.lease.core();
-  GuardedCall write(core, update_call, Use::write, guard, writes);
-  if (!write.can_precede_release()) return as_result_of_update(write.block(stop));
-
-  // The renewals end before the release is sent, since one that came after it would report a loss.
-  const GuardEnd end(first);
-  GuardRelease release(first, ReleasedBy::call);
-  core.run([&](Backend& backend) { return write_then_release(backend.loop(), write, release, stop); });
-  Result<Replies> result = as_result_of_update(write.finish());
-  if (!result.has_value() && result.error().code == Errc::unknown_outcome) {
-    for (GuardRelease::Pending& each : release.pending) each.name->lease.on_unknown_write(each.releasing);
+  UpdateWrite write(guard, writes, old.found_keys);
+  std::optional<GuardEnd> end;
+  if (write.releases()) {
+    end.emplace(first);
+    write.begin_release();
   }
-  (void)release.end();
-  end.call_missed_on_lost();
+  first.lease.core().run([&](Backend&) { return write.run(stop); });
+  Result<Replies> result = write.finish();
+  if (end) end->call_missed_on_lost();
   return result;
 }
 

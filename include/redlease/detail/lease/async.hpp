@@ -1,6 +1,7 @@
 #pragma once
 // What async_acquire.ipp and async_release.ipp share: the state behind an AsyncClient or AsioClient, and the way in
 // which a result is posted to the program's event loop. Both the program's threads and the Dispatcher's use them.
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -23,6 +24,18 @@ struct AsyncScope::State {
   const std::shared_ptr<Core> core;
   PerProcess<std::stop_source> destroyed{[] { return new std::stop_source; }};
 };
+
+// Makes the options' on_lost do nothing until the returned flag is set. A guard that the program has not received is
+// released by the Dispatcher, which must not wait for the program's code, and the program's loop may be gone by then.
+// Returns null if there is no on_lost.
+inline std::shared_ptr<std::atomic<bool>> disarm_on_lost(LeaseOptions& options) {
+  if (!options.on_lost) return nullptr;
+  auto is_armed = std::make_shared<std::atomic<bool>>(false);
+  options.on_lost = [is_armed, on_lost = std::move(options.on_lost)](LossCause cause) {
+    if (*is_armed) on_lost(cause);
+  };
+  return is_armed;
+}
 
 // Makes sure that an operation completes only once, even if its result and the destruction of its client come at the
 // same time. Thread-safe.

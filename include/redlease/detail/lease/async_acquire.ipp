@@ -28,18 +28,6 @@ Unavailable detail::release_unseen(Guard guard, Errc code, std::string_view why)
 
 namespace {
 
-// Makes the options' on_lost do nothing until the returned flag is set. A guard that the program has not received is
-// released by the Dispatcher, which must not wait for the program's code, and the program's loop may be gone by then.
-// Returns null if there is no on_lost.
-std::shared_ptr<std::atomic<bool>> disarm_on_lost(LeaseOptions& options) {
-  if (!options.on_lost) return nullptr;
-  auto is_armed = std::make_shared<std::atomic<bool>>(false);
-  options.on_lost = [is_armed, on_lost = std::move(options.on_lost)](LossCause cause) {
-    if (*is_armed) on_lost(cause);
-  };
-  return is_armed;
-}
-
 // A result that was posted to the program's loop. Only the posted function owns it, so the lease is released if the
 // loop drops that function. Thread-safe.
 class PostedResult {
@@ -115,7 +103,7 @@ class AcquireOperation final : public Dispatcher::Operation {
         request_(std::move(request)),
         stop_(std::move(stop)),
         builder_(std::in_place, core, view_of(request_.target), request_.options, wait_limit(request_.options),
-                 stop_.get_token(), GuardBuilder::Front::async),
+                 stop_.get_token(), GuardBuilder::Front::async, Need::work, request_.read.get()),
         completion_(std::move(continuation)),
         on_cancel_(cancelled, [this] { stop_.request_stop(); }),
         on_abort_(aborted, [this] {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -87,6 +88,7 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   const std::string prefix;
   const double drift;
   const Millis call_timeout;
+  const std::optional<Millis> retry_timeout;
   const decltype(ClientOptions::store) store;
   // An asynchronous acquire owns only a plain pointer. When its guard is delivered, the guard gets its handle from
   // here.

@@ -67,6 +67,7 @@ Core::Core(BackendFactory factory, const ClientOptions& options)
       prefix(options.key_prefix),
       drift(options.drift),
       call_timeout(options.call_timeout),
+      retry_timeout(options.retry_timeout),
       store(options.store),
       holder(&host_and_pid),
       engine([this, add_backends = std::move(factory.add_backends)] {

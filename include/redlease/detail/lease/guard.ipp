@@ -32,6 +32,10 @@ bool are_all_held(const GuardState& first) noexcept { return first.index ? first
 bool end_guard(GuardState& first) noexcept {
   const GuardEnd end(first);
   if (end.is_state_gone()) return false;
+  // The release must follow the pending asynchronous calls, which may take far longer than a destructor should.
+  if (!first.in_forked_child() && first.lease.calls.are_pending()) {
+    for (GuardState* name = &first; name != nullptr; name = name->next.get()) name->queues_release = true;
+  }
   if (!first.queues_release && !first.in_forked_child()) (void)release_all(first, ReleasedBy::destructor);
   end.call_missed_on_lost();
   return !end.is_state_gone();

@@ -13,6 +13,7 @@
 #include <stop_token>
 #include <string>
 
+#include "redlease/detail/lease/first_read.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/wait.hpp"
 
@@ -36,9 +37,10 @@ class GuardBuilder {
  public:
   enum class Front : std::uint8_t { blocking, async };
 
-  // Call check_request() first. The target's names and the options must outlive this object.
+  // Call check_request() first. The target's names, the options and the FirstRead must outlive this object. With a
+  // FirstRead, the acquire fails unless that has succeeded too.
   GuardBuilder(std::shared_ptr<Core>, const TargetView&, const LeaseOptions&, Millis wait, const std::stop_token&,
-               Front, Need = Need::work);
+               Front, Need = Need::work, FirstRead* = nullptr);
   // If the acquire has failed, `guard_` releases the names acquired so far. No work has run, so min_hold does not
   // apply.
   ~GuardBuilder() { waive_min_hold(guard_); }
@@ -51,14 +53,13 @@ class GuardBuilder {
   // Acquires all names, and blocks until the result is known.
   BasicAcquireResult<Guard> block();
 
-  // Returns whether the next round asks for all names that the guard still lacks.
-  bool is_last_round() const noexcept { return index_ + round_.size() == target_.size; }
-  // Calls `visit` with the owner token of each name of the guard, and then with each of the next round.
+  // Calls `visit` with the owner token and the fence of each name of the guard, and then with those of the next round,
+  // whose fences are 0.
   template <class Visit>
   void for_each_token(const Visit& visit) const {
     for (const GuardState* name = GuardState::of(guard_); name != nullptr; name = name->next.get())
-      visit(name->lease.token);
-    for (const Name& name : round_) visit(name.wait.token());
+      visit(name->lease.token, name->lease.fence);
+    for (const Name& name : round_) visit(name.wait.token(), FencingToken{});
   }
 
  private:
@@ -113,15 +114,19 @@ class GuardBuilder {
   bool start_again();
   std::optional<BasicAcquireResult<Guard>> on_failure(AcquireFailure);
   std::optional<BasicAcquireResult<Guard>> on_last_name();
+  std::optional<BasicAcquireResult<Guard>> advance_names();
+  void prepare_first_read();
   std::shared_ptr<LossCallback> make_loss_callback() const;
   std::optional<Unavailable> earlier_loss() const;
 
   const std::shared_ptr<Core> core_;
-  const Sleepers::Call call_;
+  std::optional<Sleepers::Call> call_;
   const TargetView target_;
   const LeaseOptions& options_;
   const Front front_;
   const Need need_;
+  FirstRead* const read_;
+  bool is_reading_{false};  // the guard has all its names, and the last round is that of `read_`
   std::optional<SeveralNames> several_;
   // Wait::seen_fence() of the names that were not granted. A server that loses its data takes the earlier names too, so
   // this must outlast start_again().

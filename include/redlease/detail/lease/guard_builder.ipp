@@ -53,19 +53,21 @@ GuardBuilder::Name::Name(const GuardBuilder& builder, const LeaseKey& key, Milli
 }
 
 GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target, const LeaseOptions& options,
-                           Millis wait, const std::stop_token& stop, Front front, Need need)
+                           Millis wait, const std::stop_token& stop, Front front, Need need, FirstRead* read)
     : core_(std::move(core)),
-      call_(core_->sleepers(), front == Front::blocking),
+      call_(std::in_place, core_->sleepers(), front == Front::blocking),
       target_(target),
       options_(options),
       front_(front),
-      need_(wait > Millis(0) ? need : Need::rival) {
+      need_(wait > Millis(0) ? need : Need::rival),
+      read_(read) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
   // Create the background services now. Otherwise keep_granted_name() would create them under the call loop's lock,
   // which could deadlock: if two threads create the services at once, one of them destroys its copy again, and that
   // destructor takes the call loop's lock.
   (void)core_->services.get();
   round_.emplace_back(*this, key(), wait, several_ ? several_->end_waits.get_token() : stop);
+  if (read_ != nullptr) prepare_first_read();
 }
 
 BasicAcquireResult<Guard> GuardBuilder::block() {
@@ -77,6 +79,7 @@ BasicAcquireResult<Guard> GuardBuilder::block() {
 }
 
 Task<Unit> GuardBuilder::run_round(const LeaseClock::duration& grace) {
+  if (is_reading_) return read_->run();
   Task<Unit> round = round_.size() == 1 ? acquire_name(round_.front(), grace) : run_pipeline(grace);
   if (index_ == 0) return round;
   return with_progress_paused(guard_, std::move(round));
@@ -116,6 +119,26 @@ Task<Unit> GuardBuilder::acquire_name(Name& name, const LeaseClock::duration& gr
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   Loop::assert_none_locked();
+  if (read_ == nullptr) return advance_names();
+  if (is_reading_) {
+    if (std::optional<Error> error = read_->finish()) return Unavailable{*std::move(error)};
+    return std::move(guard_);
+  }
+  std::optional<BasicAcquireResult<Guard>> result = advance_names();
+  if (!result) prepare_first_read();
+  if (!result || !*result || read_->take_replies(**result)) return result;
+  guard_ = **std::move(result);
+  is_reading_ = true;
+  call_.reset();  // the wait is over, and a fake store may advance a ManualClock
+  return std::nullopt;
+}
+
+void GuardBuilder::prepare_first_read() {
+  const bool asks_for_last_name = index_ + round_.size() == target_.size;
+  if (asks_for_last_name) round_.back().wait.read_with_grant(read_->prepare(*this));
+}
+
+std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance_names() {
   const bool was_pipeline = round_.size() > 1;
   const std::size_t index_before = index_;
   std::optional<AcquireFailure> failure = end_round();

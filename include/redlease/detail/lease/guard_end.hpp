@@ -18,6 +18,7 @@ class GuardEnd {
   // Tells the work to stop, so that it knows before anybody else can have the lease. Then waits for an on_lost and for
   // a release that are running on other threads. From then on, the Notifier does not call on_lost.
   explicit GuardEnd(GuardState& first) noexcept {
+    if (first.lease.calls.existing() != nullptr) let_calls_go_on(first);
     if (first.entry.loss_callback && !first.in_forked_child()) wait_for_callbacks(first);
   }
 
@@ -33,6 +34,7 @@ class GuardEnd {
   }
 
  private:
+  static void let_calls_go_on(const GuardState& first) noexcept;
   void wait_for_callbacks(GuardState& first) noexcept;
   void wait_for_on_lost(GuardState& first) const noexcept;
   static void call_on_lost_if_lost(const GuardState& first) noexcept;

@@ -2,6 +2,7 @@
 // program's callback may destroy the guard meanwhile.
 #include "redlease/detail/lease/guard_end.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -11,6 +12,16 @@ void stop_work(const GuardState& first) noexcept {
   if (first.in_forked_child() || !first.entry.has_stop_source) return;
   const std::shared_ptr<LossCallback> loss_callback = first.entry.loss_callback;
   loss_callback->stop();
+}
+
+// Pending calls would otherwise take the end of the renewals for a loss.
+void GuardEnd::let_calls_go_on(const GuardState& first) noexcept {
+  Deadline deadline = Deadline::max();
+  for (const GuardState* name = &first; name != nullptr; name = name->next.get()) {
+    if (!name->held()) return;
+    deadline = std::min(deadline, name->entry.deadline.load());
+  }
+  first.lease.calls.existing()->held_after_end_until = deadline;
 }
 
 // The order of the steps matters. on_lost is cancelled only after the stop callbacks, because one of them may wait for

@@ -80,7 +80,8 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   name->queues_release = !options.await_release;
   name->entry.plan.take_over(name->lease.now());
   name->start_renewals();
-  name->lease.found_loss.on_taken_over(name->renewer(), name->entry.registration);
+  if (LeaseCalls* const calls = name->lease.calls.existing())
+    calls->on_taken_over(name->renewer(), name->entry.registration);
   return GuardState::make_guard(std::move(name));
 }
 

@@ -75,7 +75,6 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold,
              .meta = lease.meta,
-             .clock_offset = lease.clock_offset,
              .progress_timeout = options.progress_timeout,
              .long_lived = lease.long_lived},
             first_plan(lease, options), std::move(loss_callback)) {

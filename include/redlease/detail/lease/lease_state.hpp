@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "redlease/detail/lease/core.hpp"
-#include "redlease/detail/lease/shared_loss.hpp"
+#include "redlease/detail/lease/lease_calls.hpp"
 #include "redlease/lease.hpp"
 
 namespace redlease::inline v0::detail {
@@ -142,12 +142,13 @@ struct LeaseState {
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0 if the lease has no fence, or it is not known yet
   MetaCoverage meta{};
-  ClockOffset clock_offset{};
-  SharedLoss found_loss{};  // how a read or write has found a Lease lost. Those of a guard tell the Renewer instead
+  SharedCalls calls{};
   std::unique_ptr<Extras> extras{};
 
  private:
-  bool is_over(Deadline at) const noexcept { return at >= deadline || found_loss.load(); }
+  bool is_over(Deadline at) const noexcept { return at >= deadline || calls.loss(); }
+  Task<Released> send_release_now(Releasing&) const;
+  Task<Released> send_release_after_calls(Releasing&) const;
   void withdraw_after(const Releasing&);
   void lose(LossCause) noexcept;
   void report_loss(Deadline at) noexcept;

@@ -77,7 +77,7 @@ void LeaseState::report(Event event) const noexcept {
 std::optional<LossCause> LeaseState::loss() const noexcept {
   if (context.in_forked_child()) return std::nullopt;
   if (phase != Phase::held) return cause;
-  if (const std::optional<LossCause> found = found_loss.load()) return found;
+  if (const std::optional<LossCause> found = calls.loss()) return found;
   if (now() < deadline) return std::nullopt;
   return cause.value_or(LossCause::deadline);
 }
@@ -128,7 +128,7 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
   const Deadline old_deadline = deadline;
   RenewalPlan plan({.ttl = ttl, .margin = core().margin(ttl), .op_timeout = context.op_timeout},
                    adopted ? Deadline::max() : old_deadline, 0);
-  if (begun >= plan.deadline() || found_loss.load()) return not_renewed("So nothing was sent");
+  if (begun >= plan.deadline() || calls.loss()) return not_renewed("So nothing was sent");
 
   const std::uint64_t number = plan.sent(begun);
   // Two kinds of renewal must also read the helper key `meta`. The first renewal of an adopted lease learns the fence
@@ -160,7 +160,6 @@ RenewOutcome LeaseState::renew(Millis ttl) noexcept {
     fence = renewal.fence.value_or(FencingToken{0});
   }
   if (renewal.kept_meta) meta.expiry = renewal.counted_from + ttl;
-  if (renewal.clock_offset.is_known()) clock_offset = renewal.clock_offset;
   phase = Phase::held;
   deadline = std::max(old_deadline, deadline_after(renewal.counted_from, ttl - plan.margin()));
   REDLEASE_ASSERT(deadline >= old_deadline);
@@ -222,6 +221,21 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(ReleasedBy by) no
 }
 
 Task<Released> LeaseState::send_release(Releasing& releasing) const {
+  return calls.are_pending() ? send_release_after_calls(releasing) : send_release_now(releasing);
+}
+
+// Once the lease has expired, its pending calls have nothing to lose.
+Task<Released> LeaseState::send_release_after_calls(Releasing& releasing) const {
+  Loop& loop = core().backend().loop();
+  {
+    CallQueue::Place place(calls.existing()->queue);
+    const Cancellation while_held{loop.cached_now() + time_left(deadline, now()), {}};
+    if (!releasing.too_late) co_await place.await_turn(loop, while_held);
+  }
+  co_return co_await send_release_now(releasing);
+}
+
+Task<Released> LeaseState::send_release_now(Releasing& releasing) const {
   Backend& backend = core().backend();
   if (backend.is_silent(releasing.request.key) && releasing.may_defer)
     return defer_release(backend, releasing.request.key);

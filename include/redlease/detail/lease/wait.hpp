@@ -44,6 +44,9 @@ class Wait {
   // The owner token that the next request will use, at a backend with a queue.
   const OwnerToken& token() const noexcept { return token_; }
 
+  // Has the script that grants the lease run this read too, if it can. Call it before run().
+  void read_with_grant(ReadWithAcquire* read) noexcept { read_ = read; }
+
   // Tries until the lease is granted or the wait is over. The last request gets the extra time `grace`, which
   // allows for the time that it may spend queued behind the requests of other asynchronous operations. `grace` changes
   // during the wait, so it is passed by reference.
@@ -110,7 +113,7 @@ class Wait {
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   LeaseClock::duration holder_age_{};
   FencingToken seen_fence_{};
-  ClockOffset clock_offset_;
+  ReadWithAcquire* read_{nullptr};
   Deadline step_begun_{begun_};
   LeaseClock::duration grant_took_{};  // how long the step that got the lease took, for the `acquired` event
   Deadline left_at_{Deadline::min()};  // when leave() began to withdraw the token, by the loop's clock

@@ -109,7 +109,6 @@ LeaseState Wait::take_lease() {
   lease.deadline = deadline_of(granted);
   lease.fence = granted.fence;
   if (lease.fenced && !granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
-  lease.clock_offset = clock_offset_;
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;
@@ -188,7 +187,8 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
                               .holder = context_.core->holder.get(),
                               .label = options_.label,
                               .op_timeout = context_.op_timeout,
-                              .fenced = options_.fenced};
+                              .fenced = options_.fenced,
+                              .read = read_};
   Waiter waiter(backend_.loop(), wanted, token_, in_doubt_requests_);
   waiter.seen_fence = seen_fence_;
   const bool lines_up = may_wait() && need_ != Need::rival;
@@ -247,7 +247,6 @@ Task<bool> Wait::wait_with_token(const LeaseClock::duration& grace) {
     }
   }
   if (const auto* const granted = std::get_if<Granted>(&latest_)) {
-    clock_offset_ = waiter.clock_offset;
     const bool has_expired = now() >= deadline_of(*granted);
     if (has_expired) co_await release_late_grant(waiter, grace);
     co_return has_expired;

@@ -56,6 +56,8 @@ class Request : public ListHook<Request> {
   bool is_pending() const noexcept { return in_flight() || in_backlog(); }
   // Tells the connection that has this request in flight that the request has passed its deadline.
   void on_overdue() const noexcept;
+  // Returns when the connection that has this request in flight has last made progress. That may lie in the future.
+  Deadline progress_at() const noexcept;
 
   // If this function is set, it gets the reply to each command. The Response keeps only the reply to the last one.
   FunctionRef<void(const Reply&)> on_reply;
@@ -99,6 +101,11 @@ class Connection final : public Pollable {
   ConnectionState& state() noexcept { return state_; }
   ReplyReader& reader() noexcept { return reader_; }
   RoundTrip round_trip() const noexcept { return round_trip_; }
+  // Lets replies exceed the usual size limits, and counts bytes as progress, not only whole replies.
+  void allow_large_values() noexcept {
+    reader_.raise_size_limits();
+    has_large_values_ = true;
+  }
   // Sets the handler. Pass true for `subscriber` if the connection will subscribe to channels, so that it expects
   // messages which answer no request.
   void set_handler(Handler& handler, bool subscriber) noexcept {
@@ -190,6 +197,7 @@ class Connection final : public Pollable {
   void on_ready(short events) noexcept override;
   void flush() noexcept override { on_ready(POLLOUT); }
   void write() noexcept;
+  void allow_time_for(std::size_t bytes_sent) noexcept;
   void read() noexcept;
   void parse(std::string_view bytes);
   void on_reply(Reply&);
@@ -229,11 +237,12 @@ class Connection final : public Pollable {
   std::uint64_t next_reply_;          // the number of the command that the next reply answers
   std::uint32_t texts_in_flight_{0};  // the Script::bit() of each script whose text is in a request in flight
   Deadline read_at_{}, replied_at_{};
-  // When the latest reply came, or when a request was last sent on the idle connection, whichever is later.
+  // When the latest reply came, or when a request was last sent on the idle connection, whichever is later. With
+  // large values, it is also when bytes last came, or when those that were sent should have arrived.
   Deadline progress_at_{};
   // The time from which a request on this connection counts as having missed its deadline. is_stalled() uses it.
   Deadline overdue_at_{Deadline::max()};
-  bool subscriber_{false}, retired_{false};
+  bool subscriber_{false}, retired_{false}, has_large_values_{false};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -220,6 +220,7 @@ void Connection::write() noexcept {
     }
     output_sent_ += sent.bytes;
     bytes_sent_ += sent.bytes;
+    if (has_large_values_) allow_time_for(sent.bytes);
   }
   if (output_sent_ >= output_.size() / 2) {
     output_.erase(0, output_sent_);
@@ -227,6 +228,16 @@ void Connection::write() noexcept {
   }
   if (output_.empty() && output_.capacity() > 4 * max_output) std::string().swap(output_);
   watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
+}
+
+// Megabytes can wait unseen in the buffers of the kernel and of proxies. So bytes that were sent count as progress for
+// as long as a slow network needs for them, within a limit that leaves time to replace a dead connection.
+void Connection::allow_time_for(std::size_t bytes_sent) noexcept {
+  constexpr std::chrono::microseconds time_per_byte{30};
+  constexpr Millis max_time_in_buffers{10'000};
+  const Deadline now = loop().cached_now();
+  const auto needed = time_per_byte * static_cast<std::int64_t>(bytes_sent);
+  progress_at_ = std::min<Deadline>(std::max(progress_at_, now) + needed, now + max_time_in_buffers);
 }
 
 void Connection::read() noexcept {
@@ -249,6 +260,7 @@ void Connection::read() noexcept {
       on_broken(received);
       return;
     }
+    if (has_large_values_) progress_at_ = std::max(progress_at_, read_at_);
     parse({buffer.data(), received.bytes});
     const bool may_have_more = abandoned || buffered || received.bytes == buffer.size();
     if (may_have_more && reads < max_reads_per_turn) continue;
@@ -344,7 +356,8 @@ void Connection::on_reply(Reply& reply) {
   Request* const request = entry.request;
   if (reply.is_error()) on_error_reply(entry, reply.text);
   if (!is_open()) return;
-  progress_at_ = replied_at_ = read_at_;
+  replied_at_ = read_at_;
+  progress_at_ = std::max(progress_at_, read_at_);
   if (request != nullptr && request->on_reply) request->on_reply(reply);
   REDLEASE_ASSERT(entry.replies > 0);
   --entry.replies;

@@ -57,7 +57,8 @@ class Confirmation {
 
 // Writes the commands of one request straight into a connection's output buffer.
 struct REDLEASE_EXPORT Encoder {
-  void command(std::initializer_list<std::string_view> words);
+  void command(std::span<const std::string_view> words);
+  void command(std::initializer_list<std::string_view> words) { command(std::span(words.begin(), words.size())); }
   // Appends a command that begins or ends a subscription, such as SUBSCRIBE. It must be the request's only command.
   void change_subscription(std::string_view name, std::string_view channel);
   // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the

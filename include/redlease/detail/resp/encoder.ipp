@@ -19,7 +19,7 @@ bool Confirmation::matches(const Reply& reply) const noexcept {
   return Confirmation(reply.items[0].text, reply.items[1].text).hash_ == hash_;
 }
 
-void Encoder::command(std::initializer_list<std::string_view> words) {
+void Encoder::command(std::span<const std::string_view> words) {
   append_command(output, words);
   if (replies == 0) first_command_end = output.size();
   ++replies;

@@ -181,7 +181,7 @@ void Link::install(std::unique_ptr<Connection> connection) {
   }
   current_ = std::move(connection);
   current_->state().opened_at = loop().cached_now();
-  if (options_.large_replies) current_->reader().raise_size_limits();
+  if (options_.large_replies) current_->allow_large_values();
   current_->set_handler(*this, /*subscriber=*/options_.on_message != nullptr);
   on_progress();
   if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));

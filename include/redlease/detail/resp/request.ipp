@@ -21,6 +21,11 @@ void Request::on_overdue() const noexcept {
   connection_->on_overdue(time_.deadline);
 }
 
+Deadline Request::progress_at() const noexcept {
+  REDLEASE_ASSERT(in_flight());
+  return connection_->progress_at_;
+}
+
 void Request::leave_backlog() noexcept {
   if (!in_backlog()) return;
   --*backlog_size_;

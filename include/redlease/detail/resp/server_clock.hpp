@@ -7,7 +7,6 @@
 #include <optional>
 
 #include "redlease/clock.hpp"
-#include "redlease/detail/base/clock_offset.hpp"
 #include "redlease/detail/resp/decimal.hpp"
 #include "redlease/detail/resp/resp.hpp"
 
@@ -23,8 +22,6 @@ class ServerClock {
   // Records that the server's clock showed `micros` at some moment between the local times `sent` and `received`.
   void on_sample(Deadline sent, Deadline received, std::int64_t micros) noexcept {
     sample_ = {sent, micros, received - sent};
-    offset_ = ClockOffset(micros, sent);
-    reading_due_ = sent + reading_interval;
   }
 
   // Records the time in a reply to TIME. A reply of any other form is ignored.
@@ -56,27 +53,13 @@ class ServerClock {
     return most - std::min(most, error(at));
   }
 
-  ClockOffset offset() const noexcept { return offset_; }
-
-  // Returns whether a request that does not need the time itself should ask for it all the same, to keep offset() up to
-  // date. It then returns false for a while, even if the server refuses to tell its time.
-  bool take_turn_to_read(Deadline now) noexcept {
-    if (now < reading_due_) return false;
-    reading_due_ = now + reading_interval;
-    return true;
-  }
-
  private:
-  static constexpr Millis reading_interval = 100 * max_error;
-
   struct Sample {
     Deadline sent;
     std::int64_t micros;
     LeaseClock::duration round_trip;
   };
   std::optional<Sample> sample_;
-  ClockOffset offset_;
-  Deadline reading_due_{Deadline::min()};
 };
 
 }  // namespace redlease::inline v0::detail

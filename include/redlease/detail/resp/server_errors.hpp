@@ -45,6 +45,9 @@ struct ScriptRefusal {
 // Lua itself does not count, because it proves nothing about what the script has done.
 std::optional<ScriptRefusal> script_refusal_in(const Reply&) noexcept;
 
+// Returns whether a script's command has got this error because the user may not run it.
+bool refused_by_acl(std::string_view error_text) noexcept;
+
 // Returns the error code for a ScriptRefusal::reason. classify() goes by an error's first word, such as NOPERM, which
 // is unreliable inside a script: older servers put the script's name and line before that word, and ACL errors and
 // unknown commands have no first word of their own.

@@ -112,12 +112,6 @@ bool refused_by_cluster(std::string_view text) noexcept {
   return text.contains("ttempted to access a ") || text.contains("while the cluster is down");
 }
 
-// Recognizes an ACL error inside a script. The first wording is that of Redis up to 7.0, the second that of later
-// servers.
-bool refused_by_acl(std::string_view text) noexcept {
-  return text.contains("The user executing the script can't") || text.contains("ACL failure");
-}
-
 // Removes a line number such as ":12" from the start of the text, and returns it, or 0 if there is none.
 std::size_t take_line_number(std::string_view& text) noexcept {
   take_char(text, ':');
@@ -142,6 +136,11 @@ std::optional<ScriptRefusal> split_position(std::string_view text) noexcept {
 }
 
 }  // namespace
+
+// The first wording is that of Redis up to 7.0, the second that of later servers.
+bool refused_by_acl(std::string_view text) noexcept {
+  return text.contains("The user executing the script can't") || text.contains("ACL failure");
+}
 
 std::optional<ScriptRefusal> script_refusal_in(const Reply& reply) noexcept {
   if (!reply.is_error()) return std::nullopt;

@@ -52,7 +52,7 @@ class QuorumBackend final : public Backend {
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
-  std::string_view why_if_held_unsupported() const noexcept override {
+  std::string_view why_guarded_calls_unsupported() const noexcept override {
     return "no single server of a quorum knows who holds a lease. Keep the data on one Redis, and pass the lease's "
            "fence to fenced_get and fenced_set with a Client of that Redis";
   }

@@ -35,11 +35,22 @@ void encode_acquire(Encoder&, ScriptKind, Millis retention, const AcquireRequest
                     const QueueRequest& = {});
 // Takes a free lease without a script, and so without a fence.
 void encode_plain_acquire(Encoder&, const AcquireRequest&);
-// Now and then, appends a script that tells the server's time. Call it in front of a request that does not tell it.
-void encode_clock_reading(Encoder&, std::string_view key, Deadline now);
 void encode_renew(Encoder&, Millis retention, const RenewRequest&);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, ScriptKind, Millis retention, const ReleaseRequest&);
+// The argument meta_expiry_ms of release.lua. A lease without a fence has not written the helper key `meta`. That key
+// may still store the fence of an earlier lease, so its expiry is left alone.
+class MetaExpiryText {
+ public:
+  MetaExpiryText(const ReleaseRequest&, Millis retention) noexcept;
+  operator std::string_view() const noexcept { return fence_ == FencingToken{} ? "keep" : std::string_view(expiry_); }
+
+ private:
+  FencingToken fence_;
+  Decimal expiry_;
+};
+// The last argument of the scripts that hand a lease over: see is_recent_grant in src/lua/lib/hand_over.lua.
+std::string_view word_for_hold(const ReleaseRequest&) noexcept;
 // Without a token, the key is the record of a guarded write.
 void encode_touch(Encoder&, std::string_view key, std::string_view token);
 // If `only` is set, the request breaks only the grant with that fence, and the BreakMode is ignored. The mode decides

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 
+#include "redlease/detail/backend/redis/guarded_scripts.hpp"
 #include "redlease/detail/backend/redis/meta_refresh.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
@@ -55,27 +56,19 @@ void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& reques
 }
 
 // Appends a script that uses the queue. Such a script may empty a key and use it again, so in a cluster it declares
-// the key that never exists: see absent_suffix.
+// the key that never exists: see absent_suffix. Only queue/acquire.lua can be sent with a read.
 void encode_with_queue(Encoder& out, const Script& script, std::string_view key,
-                       std::initializer_list<std::string_view> arguments) {
+                       std::initializer_list<std::string_view> arguments, const ReadWithAcquire* read = nullptr) {
   const HelperNames names(key);
   const std::string absent = out.in_cluster ? helper_name(key, absent_suffix) : std::string();
-  const std::array<std::string_view, 5> keys{key, names.meta(), names.queue(), names.seen(), absent};
-  out.script(script, std::span(keys).first(out.in_cluster ? 5 : 4), arguments);
+  const std::array<std::string_view, 5> all_keys{key, names.meta(), names.queue(), names.seen(), absent};
+  const auto keys = std::span(all_keys).first(out.in_cluster ? 5 : 4);
+  if (read != nullptr) {
+    encode_acquire_with_read(out, keys, arguments, read->request);
+  } else {
+    out.script(script, keys, arguments);
+  }
 }
-
-// The argument meta_expiry_ms of release.lua. A lease without a fence has not written the helper key `meta`. That key
-// may still store the fence of an earlier lease, so its expiry is left alone.
-class MetaExpiryText {
- public:
-  MetaExpiryText(const ReleaseRequest& request, Millis retention) noexcept
-      : fence_(request.fence.value_or(FencingToken{})), expiry_(meta_expiry(fence_, request.held_for, retention)) {}
-  operator std::string_view() const noexcept { return fence_ == FencingToken{} ? "keep" : std::string_view(expiry_); }
-
- private:
-  FencingToken fence_;
-  Decimal expiry_;
-};
 
 void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
   const HelperNames names(request.key);
@@ -83,28 +76,22 @@ void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseReq
              {request.key, names.meta(), names.queue(), request.token, MetaExpiryText(request, retention)});
 }
 
-// The last argument of the scripts that hand a lease over: see is_recent_grant in src/lua/lib/hand_over.lua.
+void encode_queue_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
+  const Decimal min_hold(request.min_hold.value_or(Millis(0)));
+  const std::string_view min_hold_ms = request.min_hold ? std::string_view(min_hold) : "none";
+  encode_with_queue(out, Scripts::queue_release, request.key,
+                    {request.token, Decimal(retention), request.queue_entry, min_hold_ms, word_for_hold(request)});
+}
+
+}  // namespace
+
+MetaExpiryText::MetaExpiryText(const ReleaseRequest& request, Millis retention) noexcept
+    : fence_(request.fence.value_or(FencingToken{})), expiry_(meta_expiry(fence_, request.held_for, retention)) {}
+
 std::string_view word_for_hold(const ReleaseRequest& request) noexcept {
   constexpr Millis max_brief_hold{100};
   return request.kind == ReleaseKind::hand_over && request.held_for < max_brief_hold ? "brief" : "";
 }
-
-void encode_queue_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
-  const Decimal retention_ms(retention), min_hold(request.min_hold.value_or(Millis(0)));
-  const std::string_view min_hold_ms = request.min_hold ? std::string_view(min_hold) : "none";
-  if (request.write_record.empty()) {
-    encode_with_queue(out, Scripts::queue_release, request.key,
-                      {request.token, retention_ms, request.queue_entry, min_hold_ms, word_for_hold(request)});
-    return;
-  }
-  const HelperNames names(request.key);
-  out.script(Scripts::queue_release, 6,
-             {request.key, names.meta(), names.queue(), names.seen(), helper_name(request.key, absent_suffix),
-              request.write_record, request.token, retention_ms, request.queue_entry, min_hold_ms,
-              MetaExpiryText(request, retention), word_for_hold(request)});
-}
-
-}  // namespace
 
 void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const AcquireRequest& request, Deadline deadline,
                     const QueueRequest& queue) {
@@ -114,9 +101,14 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
   const Decimal not_after(out.not_after(deadline).value_or(largest_number));
   if (kind == ScriptKind::uncontended) {
     const HelperNames names(request.key);
-    out.script(Scripts::acquire, 3,
-               {request.key, names.meta(), names.queue(), request.token, ttl, holder_name, fence_floor, not_after,
-                Decimal(meta_ttl(request.ttl, retention))});
+    const Decimal meta_ttl_ms(meta_ttl(request.ttl, retention));
+    const std::array<std::string_view, 3> keys{request.key, names.meta(), names.queue()};
+    const std::array<std::string_view, 6> arguments{request.token, ttl, holder_name, fence_floor, not_after, meta_ttl_ms};
+    if (request.read != nullptr) {
+      encode_acquire_with_read(out, keys, arguments, request.read->request);
+    } else {
+      out.script(Scripts::acquire, keys, arguments);
+    }
     return;
   }
   if (kind == ScriptKind::uncontended_share) {
@@ -129,7 +121,8 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
   encode_with_queue(
       out, kind == ScriptKind::queue ? Scripts::queue_acquire : Scripts::shares_acquire, request.key,
       {request.token, ttl, holder_name, fence_floor, not_after, Decimal(retention), word_for(queue.action), queue.entry,
-       Decimal(queue.arrival), Decimal(queue.lifetime), queue.channel_id, Decimal(queue.seen_fence)});
+       Decimal(queue.arrival), Decimal(queue.lifetime), queue.channel_id, Decimal(queue.seen_fence)},
+      kind == ScriptKind::queue ? request.read : nullptr);
 }
 
 // The key is read back after SET, because a bare "OK" could be a stray reply to any request. If the key contains this
@@ -141,15 +134,12 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
 void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
   const Decimal last_offset(static_cast<std::int64_t>(request.token.size()));
   out.command({"SET", request.key, request.token, "NX", "PX", Decimal(request.ttl)});
-  out.command({"GETRANGE", request.key, "0", last_offset});
+  if (request.read != nullptr) {
+    encode_read_after_set(out, request);
+  } else {
+    out.command({"GETRANGE", request.key, "0", last_offset});
+  }
   out.refused_after = Deadline::max();
-}
-
-// Like keep_meta, the script is not repeated after NOSCRIPT, so it carries its text.
-void encode_clock_reading(Encoder& out, std::string_view key, Deadline now) {
-  if (!out.connection.clock.take_turn_to_read(now)) return;
-  out.connection.missing_scripts |= Scripts::time.bit();
-  out.script(Scripts::time, 1, {key});
 }
 
 void encode_renew(Encoder& out, Millis retention, const RenewRequest& request) {

@@ -40,6 +40,9 @@ struct Command {
   Node* node{nullptr};
   // Whether the command uses the node's separate connection for large values.
   bool is_bulk{false};
+  // Until this time, a command that has been sent outlasts the call's deadline while its connection makes progress. A
+  // repeat could only queue up behind it, or share a slow network with it.
+  Deadline patient_until{Deadline::min()};
   // If set, this is called with the reply to each Redis command of the request. The Response keeps only the last.
   FunctionRef<void(const Reply&)> on_reply{};
 };

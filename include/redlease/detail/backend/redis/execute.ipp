@@ -312,6 +312,12 @@ Task<void> execute(Router& router, const Command& command, const Cancellation& c
       done = co_await await_until_replaced(request, execution, link, router, cancellation, command.late_until);
     } else {
       done = co_await request.wait(cancellation);
+      while (!done && request.in_flight()) {
+        const Deadline silent_for_too_long = deadline_after(request.progress_at(), cancellation.deadline - time.begun);
+        const Cancellation extension{std::min(silent_for_too_long, command.patient_until), cancellation.stop};
+        if (loop.expired(extension)) break;
+        done = co_await request.wait(extension);
+      }
       if (!done && may_be_late && request.in_flight()) {
         request.on_overdue();
         router.on_failure(*node);

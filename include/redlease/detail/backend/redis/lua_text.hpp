@@ -5,7 +5,506 @@
 
 namespace redlease::inline v0::detail::lua {
 
-#define REDLEASE_LUA_ADMIT R"lua(-- Admitting requests and waiters of any kind to a name that is free or has shares.
+#define REDLEASE_LUA_ACQUIRE R"lua(-- Takes a lease that nobody holds or waits for, and issues its fence (fencing token).
+--
+-- Redis runs one script at a time, so nobody can take the lease between the check and the SET. There is thus one holder
+-- for as long as the server keeps its data: docs/guarantees.md covers failovers and eviction. A command that fails ends
+-- the script. The lease's key is written last, so after an error nothing has been granted.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
+local meta_key = KEYS[2]   -- the last grant, "v1 FENCE OWNER_TOKEN TIME HOLDER". meta_ttl_ms is longer than ttl_ms
+local queue_key = KEYS[3]  -- exists while clients wait for the lease
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
+
+local MAX_VALUE_IN_REPLY = 257  -- one byte more than a token can have. The key might hold an application's large value
+local FENCES_PER_SECOND = 2^20  -- so a fence is the seconds in its high bits, and the microseconds in its low ones
+local MAX_FENCE = 2^53 - 2      -- Lua counts exactly only below 2^53, and must still be able to add 1
+
+-- If the lease is not simply free, nothing changes. For waiters, or if the client finds its own token because it has
+-- lost an earlier reply, the client goes on with queue/acquire.lua.
+if redis.call('EXISTS', key, queue_key) > 0 then
+  local stored_token = redis.call('GET', key)
+  if not stored_token then return {'waiters', request_id} end
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.call('GET', meta_key) or ''
+  return {'held', remaining_ms, string.sub(stored_token, 1, MAX_VALUE_IN_REPLY), meta, request_id}
+end
+
+-- not_after_us is the client's timeout, converted to this server's clock. Nobody would use a lease granted after that.
+local time = redis.call('TIME')
+local seconds, micros = tonumber(time[1]), tonumber(time[2])
+local now_us = seconds * 1000000 + micros
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+-- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the clock, and
+-- meta expires only after the clock has passed its fence. So fences grow without meta too, unless the clock goes back.
+local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
+if not last_fence then return {'unknown_meta', request_id} end
+local clock_fence = seconds * FENCES_PER_SECOND + micros
+local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
+if fence > MAX_FENCE then return {'no_fence_left', request_id} end
+if fence > clock_fence then  -- meta must also last for the time that the clock needs to catch up
+  meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
+end
+local meta = string.format('v1 %.0f ', fence) .. owner_token .. string.format(' %.0f ', now_us) .. holder_name
+redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
+
+-- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
+if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+
+-- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
+if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
+  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+end
+return {'granted', fence, now_us, request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_BREAK R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
+--
+-- `target` is 'all', 'force' (all, and a lock of another library too), or the fence of the one grant that is to end.
+-- The replies are:
+--   broken
+--   not_held                there was no such holder
+--   wrong_size, bytes       the value is too long or too short for a lock, so it may be data
+--   foreign, remaining_ms   the value is not one of our tokens
+--   newer_format            a later version has written meta, which only a forced break deletes
+--   late, now_us            the client has given up, so nothing was done
+
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_FOREIGN R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_HAND_OVER R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_GRANT_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_ADMIT R"lua(
+)lua" REDLEASE_LUA_LIB_VACATE R"lua(
+
+local target, retention_ms, not_after_us, request_id = unpack(ARGV)
+local target_fence = tonumber(target)
+retention_ms = tonumber(retention_ms)
+
+-- A break that comes after its caller has given up could remove a holder that the caller has never seen.
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local lease = read_lease('')
+if not target_fence and parse_meta(redis.pcall('GET', meta_key)).is_newer then
+  if target ~= 'force' then return {'newer_format', request_id} end
+  redis.call('DEL', meta_key)
+  if lease.type == 'none' then
+    wake_first_waiters()
+    return {'broken', request_id}
+  end
+end
+if lease.type == 'none' then return {'not_held', request_id} end
+
+if lease.type == 'shares' then
+  local shares = list_shares(now_us)
+  if not target_fence then
+    -- The hash is replaced as a whole, like an exclusive lease. It may have outlived all its shares.
+    pass_on({type = 'string', totals = empty_totals()}, nil, retention_ms, now_us)
+    return {#shares > 0 and 'broken' or 'not_held', request_id}
+  end
+  for _, share in ipairs(shares) do
+    local _, token, _, grant = unpack(share)
+    if tonumber(string.match(grant, '^%d+')) == target_fence then
+      lease = read_lease(token)
+      open_totals(lease, token, now_us)
+      pass_on(lease, token, retention_ms, now_us)
+      return {'broken', request_id}
+    end
+  end
+  return {'not_held', request_id}
+end
+
+-- Another library's hash or sorted set may as well be data. It is left alone, since GET ends the script with an error.
+local owner = redis.call('GET', key)
+if not has_size_of_lock(owner) then return {'wrong_size', #owner, request_id} end
+if target ~= 'force' and not is_our_token(owner) then
+  local remaining_ms = redis.call('PTTL', key)
+  return {'foreign', remaining_ms, request_id}
+end
+if target_fence then
+  local meta = parse_meta(redis.call('GET', meta_key), owner)
+  if not meta.granted_us or meta.fence ~= target_fence then return {'not_held', request_id} end
+end
+lease.totals = empty_totals()
+pass_on(lease, owner, retention_ms, now_us)
+return {'broken', request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_INSPECT R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
+--
+-- The reply is "free", "held" or "shared", and then: now_us, the key's remaining ms, its value, meta, the number of
+-- waiters, the first entries of the queue with their arrivals, and the shares as list_shares returns them.
+-- Dead waiters are neither counted nor listed. The reply is too_many_shares if there are more than max_shares.
+--
+-- If `scope` is "holders" instead of "all", the script reads no entry of the queue, so that its cost does not depend on
+-- the queue's length. It then lists no waiters, and their number includes the dead ones.
+
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
+
+local MAX_LISTED_WAITERS = 100
+local MAX_CHECKED_WAITERS = 512  -- so that a long queue cannot block the server
+
+-- Returns whether a waiter has sent no request for its whole lifetime. In doubt, it counts as alive.
+--
+-- Unlike is_alive, this does not look at the subscription. A live waiter has none while it subscribes again, and a
+-- replica sees none of those at its primary. It uses HMGET, because a user who only inspects may lack HGET.
+local function is_dead(waiter, now_us)
+  local now_ms = now_us / 1000
+  if now_ms <= waiter.arrival_us / 1000 + waiter.lifetime_ms then return false end
+  local heartbeat = redis.pcall('HMGET', seen_key, waiter.token)
+  if is_error(heartbeat) then return false end
+  local alive_until_ms = tonumber(heartbeat[1])
+  return not alive_until_ms or now_ms > alive_until_ms
+end
+
+-- Returns the number of waiters, and the first of their entries, each followed by its arrival. A user who may not read
+-- the queue sees none. The waiters behind the first MAX_CHECKED_WAITERS count as alive.
+local function list_waiters(scope, now_us)
+  local count = tonumber(redis.pcall('ZCARD', queue_key)) or 0
+  if count == 0 or scope == 'holders' then return count, {} end
+  local stored = redis.pcall('ZRANGE', queue_key, 0, MAX_CHECKED_WAITERS + MAX_LISTED_WAITERS - 1, 'WITHSCORES')
+  if is_error(stored) then return count, {} end
+
+  local listed = {}
+  for position = 1, #stored / 2 do
+    local entry, arrival_us = stored[2 * position - 1], stored[2 * position]
+    local waiter = position <= MAX_CHECKED_WAITERS and parse_entry(entry, arrival_us)
+    if waiter and is_dead(waiter, now_us) then
+      count = count - 1
+    elseif #listed < 2 * MAX_LISTED_WAITERS then
+      listed[#listed + 1] = entry
+      listed[#listed + 1] = arrival_us
+    end
+  end
+  return count, listed
+end
+
+local max_shares, scope, request_id = unpack(ARGV)
+
+local lease = read_lease('')
+if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script with the error WRONGTYPE
+local now_us = server_time_us()
+
+local state, shares = 'free', {}
+if lease.owner then state = 'held' end
+if lease.type == 'shares' then
+  if parse_totals(lease.totals_text).holders > tonumber(max_shares) then return {'too_many_shares', request_id} end
+  state, shares = 'shared', list_shares(now_us)
+end
+
+local meta = redis.call('GET', meta_key) or ''
+local remaining_ms = redis.call('PTTL', key)
+if state == 'free' and string.find(meta, '^v[2-9]') then
+  -- A later version has written meta, and this version grants nothing until that expires.
+  state, remaining_ms = 'held', redis.call('PTTL', meta_key)
+end
+local waiters, entries = list_waiters(scope, now_us)
+
+return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_KEEP_META R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
+-- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
+local meta_key = KEYS[1]
+local meta_ttl_ms, request_id = unpack(ARGV)
+
+-- Meta may have more time already, because its fence is ahead of the clock or another share lasts longer.
+local remaining_ms = redis.call('PTTL', meta_key)
+if remaining_ms >= 0 and remaining_ms < tonumber(meta_ttl_ms) then redis.call('PEXPIRE', meta_key, meta_ttl_ms) end
+return {'kept', request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_RECORD R"lua(-- Reads the record of a job's last run, and replaces it if it is the expected one: see backend/record.hpp.
+--
+-- An empty text stands for no record. If `token` is not empty, the record is replaced only while that token holds the
+-- lease. The reply has the record as it is afterwards, whether its run still holds the lease, and the server's time.
+local key, record_key = unpack(KEYS)
+local expected, desired, retention_ms, token, request_id = unpack(ARGV)
+
+local FOREVER_MS = 9223372036854  -- redlease::forever
+local is_permanent = tonumber(retention_ms) == FOREVER_MS
+
+local function store(text)
+  -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
+  redis.pcall('PEXPIRE', record_key, retention_ms)
+  if is_permanent then
+    redis.call('SET', record_key, text)
+  else
+    redis.call('SET', record_key, text, 'PX', retention_ms)
+  end
+end
+
+local time = redis.call('TIME')
+local now_ms = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+
+-- GET fails if the key is a hash of shares, and then no run holds the lease.
+local owner = redis.pcall('GET', key)
+local record = redis.call('GET', record_key) or ''
+
+if record == expected and record ~= desired and (token == '' or token == owner) then
+  if desired == '' then
+    redis.call('DEL', record_key)
+  else
+    store(desired)
+  end
+  record = desired
+elseif is_permanent and string.match(record, '^v1 ') and redis.call('PTTL', record_key) > 0 then
+  -- The caller must learn of the record even from a server that refuses writes just now.
+  pcall(store, record)
+end
+
+local run_token = string.match(record, '^v%d ([^ ]+)')
+return {'record', record, owner == run_token and 'running' or 'not_running', now_ms, request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_TIME R"lua(-- Tells the server's time. It is a script because some proxies do not let TIME through. It uses no key, but may be
+-- given one, by which a proxy finds the server.
+local request_id = ARGV[1]
+
+local time = redis.call('TIME')
+return {'time', tonumber(time[1]) * 1000000 + tonumber(time[2]), request_id}
+)lua"
+
+#define REDLEASE_LUA_COMMON_TOUCH_RECORD R"lua(-- Writes the record of a guarded write again without changing it, because WAIT counts only what its own connection has
+-- written. A server has the write if its record says that commands have run.
+--
+-- The replies are "touched, remaining_ms" and not_held.
+local record_key = KEYS[1]
+local request_id = ARGV[1]
+
+local record = redis.call('GET', record_key)
+local word = record and cmsgpack.unpack(record)[1]
+local has_run = word == 'done' or word == 'too_large' or word == 'failed'
+local remaining_ms = redis.call('PTTL', record_key)
+if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end
+redis.call('PEXPIRE', record_key, string.format('%.0f', remaining_ms))
+return {'touched', remaining_ms, request_id}
+)lua"
+
+#define REDLEASE_LUA_DATA_ACQUIRE R"lua(-- The first half of Client::update: asks for an exclusive lease, and runs the application's reads if it is granted.
+--
+-- The keys and arguments are those of one of the two included scripts, followed by those that lib/guarded.lua
+-- describes. The leases there are the other names of a multi_lease. The last argument before the request's ID is the
+-- number of the included script's keys. That script's reply is the LEASES of this one's, whose WORD is 'not_read' if
+-- the reads have not run.
+local function acquire_uncontended()
+)lua" REDLEASE_LUA_ACQUIRE R"lua(
+end
+
+local function acquire_in_queue()
+)lua" REDLEASE_LUA_QUEUE_ACQUIRE R"lua(
+end
+
+local function read_and_reply(keys, args, grant)
+)lua" REDLEASE_LUA_LIB_GUARDED R"lua(
+)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
+)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
+)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
+)lua" REDLEASE_LUA_LIB_READ R"lua(
+  return reply_with(read(), grant)
+end
+
+local key_count = ARGV[#ARGV - 1] + 0
+local acquire, argument_count = acquire_uncontended, 6
+if key_count > 3 then acquire, argument_count = acquire_in_queue, 12 end
+
+local answer = acquire()
+answer[#answer] = nil  -- the included script has taken an argument of the reads for the request's ID
+if answer[1] == 'granted' then
+  -- An error would tell the client that nothing was granted. It gets to see the error when it sends the reads alone.
+  local keys, args = {unpack(KEYS, key_count + 1)}, {unpack(ARGV, argument_count + 1)}
+  local has_read, reply = pcall(read_and_reply, keys, args, answer)
+  if has_read then return reply end
+end
+return {'not_read', '', 0, answer, ARGV[#ARGV]}
+)lua"
+
+#define REDLEASE_LUA_DATA_READ R"lua(-- Runs an application's commands that only read, and only if it still holds its leases. There may be none.
+--
+-- lib/guarded.lua describes the keys, the arguments and the reply. The last key never exists.
+local keys, args = KEYS, ARGV
+local absent_key = keys[#keys]
+
+)lua" REDLEASE_LUA_LIB_GUARDED R"lua(
+)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
+)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
+)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
+)lua" REDLEASE_LUA_LIB_READ R"lua(
+
+-- A replica may lack the latest writes. It gives itself away by refusing this command, which changes nothing. Other
+-- refusals must not fail a read, so only that one is repeated by redis.call, which ends the script with it.
+local probe = redis.pcall('PEXPIRE', absent_key, '1')
+if type(probe) == 'table' and string.find(probe.err, 'READONLY You') then redis.call('PEXPIRE', absent_key, '1') end
+
+return reply_with(read(), '')
+)lua"
+
+#define REDLEASE_LUA_DATA_WRITE R"lua(-- Runs an application's commands at most once, and only if it still holds its leases. For Client::update, it then
+-- releases them. Redis runs one script at a time, so no lease can pass to somebody else in between.
+--
+-- lib/guarded.lua describes the keys, the arguments and the reply. The last key is that of the write's record. It is
+-- missing until the write has run, so a cluster refuses the whole script while its slot migrates. It would otherwise
+-- refuse a command in the middle, if the one before has deleted its key.
+local keys, args = KEYS, ARGV
+local write_record = keys[#keys]
+local deadline_ms = args[#args - 1] + 0  -- the Unix time after which the write is refused. Each repeat has the same
+
+)lua" REDLEASE_LUA_LIB_GUARDED R"lua(
+)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
+)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
+)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
+)lua" REDLEASE_LUA_LIB_WRITE_RECORD R"lua(
+
+local function write()
+  -- 1. A repeat gets the outcome of the first attempt.
+  local recorded = redis.call('GET', write_record)
+  if recorded then return cmsgpack.unpack(recorded) end
+
+  -- 2. The record outlasts the deadline, unless the client knows that no repeat can come. So this write is new.
+  local time = redis.call('TIME')
+  local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
+  if now_ms > deadline_ms then return outcome('too_old', '', now_ms) end
+  local MARGIN_MS = 60000  -- the slot may move to a node with a slower clock
+  local ttl_ms = string.format('%d', deadline_ms - now_ms + MARGIN_MS)
+
+  -- 3. A refusal is recorded too, so that no late copy of the write can run after its sender has been told otherwise.
+  local refusal = find_lost_lease() or find_mistake(true) or find_missing_key()
+  if refusal then
+    record_first(refusal, ttl_ms)
+    return refusal
+  end
+
+  -- 4. The commands run. If the script dies halfway, 'started' remains.
+  local has_room = record_first(outcome('started'), ttl_ms)
+  local result = has_room and run_commands(redis.pcall) or run_commands_at_full_server(ttl_ms)
+
+  -- 5. The record gets the replies. From here on, nothing may end the script with an error, which means "not run".
+  record(result, ttl_ms)
+  return result
+end
+
+)lua" REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE R"lua(
+
+local result = write()
+if result[1] == 'too_old' then return reply_with(result, '') end  -- the client may try again under the same leases
+return reply_with(result, release_leases())
+)lua"
+
+#define REDLEASE_LUA_EXCLUSIVE_ADOPT R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
+-- script too, since its key remains after the release, and only meta says that its token is revoked.
+--
+-- The replies are "adopted, fence", gone, taken and no_fence_left.
+
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND R"lua(
+
+local token, ttl_ms, retention_ms, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+
+local request = {token = token, ttl_ms = tonumber(ttl_ms), fence_floor = 0, holder_name = ''}
+local fence, reason = repeat_exclusive_grant(request, tonumber(retention_ms), server_time_us())
+if reason == 'revoked' then return {'gone', request_id} end
+if not fence then return {'no_fence_left', request_id} end
+return {'adopted', fence, request_id}
+)lua"
+
+#define REDLEASE_LUA_EXCLUSIVE_FREE R"lua(-- Deletes a lease that the caller holds, without looking at the queue. It is sent while a cluster moves the lease's
+-- slot, when only scripts with a single key can run. The first waiter finds the lease free with its next request.
+local key = KEYS[1]
+local token, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+redis.call('DEL', key)
+return {'released', request_id}
+)lua"
+
+#define REDLEASE_LUA_EXCLUSIVE_TOUCH R"lua(-- Writes a lease again without changing it, because WAIT counts only what its own connection has written.
+--
+-- The replies are "touched, remaining_ms", which is -1 if the key never expires, and not_held.
+local key = KEYS[1]
+local token, request_id = unpack(ARGV)
+
+-- GET fails if the key is a hash of shares, and then the lease is not the caller's either.
+if redis.pcall('GET', key) ~= token then return {'not_held', request_id} end
+
+local remaining_ms = redis.call('PTTL', key)
+if remaining_ms > 0 then redis.call('PEXPIRE', key, string.format('%.0f', remaining_ms)) end
+if remaining_ms < 0 then redis.call('SET', key, token) end
+return {'touched', remaining_ms, request_id}
+)lua"
+
+#define REDLEASE_LUA_FENCED_GET R"lua(-- Reads the value that fenced/set.lua has written.
+--
+-- Unless `fence` is 'none', it is checked and stored as by a write, even if there is no value yet. So no former holder
+-- can change the value after this read.
+local key = KEYS[1]
+local fence, request_id = unpack(ARGV)
+
+local highest = redis.call('HGET', key, 'fence')
+if highest then
+  local version = redis.call('HGET', key, 'version')
+  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
+elseif redis.call('EXISTS', key) == 1 then
+  return {'not_a_fenced_value', request_id}
+end
+
+local value = redis.call('HGET', key, 'value')
+if fence ~= 'none' then
+  if highest and tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
+  redis.call('HSET', key, 'version', '1', 'fence', fence)
+end
+if not value then return {'missing', request_id} end
+return {'found', value, request_id}
+)lua"
+
+#define REDLEASE_LUA_FENCED_SET R"lua(-- Writes a value, unless a writer with a higher fence has been there before.
+--
+-- The key is a hash with the fields version, fence, value, writer and sequence. Any other key is left alone.
+local key = KEYS[1]
+local fence, value, writer_id, sequence, request_id = unpack(ARGV)
+
+local highest = redis.call('HGET', key, 'fence')
+if highest then
+  local version = redis.call('HGET', key, 'version')
+  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
+  if tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
+elseif redis.call('EXISTS', key) == 1 then
+  return {'not_a_fenced_value', request_id}
+end
+
+-- A request that has timed out can still arrive after the later ones of its process, and must not replace their value.
+-- We skip it, and reply as if it had come just before them. Only writes with the same fence are compared. A read can
+-- raise the field `fence`, so the field `writer` has its own copy.
+local writer = fence .. ' ' .. writer_id
+if redis.call('HGET', key, 'writer') == writer then
+  local last_sequence = tonumber(redis.call('HGET', key, 'sequence')) or 0
+  if last_sequence > tonumber(sequence) then return {'written', fence, request_id} end
+end
+redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value, 'writer', writer, 'sequence', sequence)
+return {'written', fence, request_id}
+)lua"
+
+#define REDLEASE_LUA_LIB_ADMIT R"lua(-- Admitting requests and waiters of any kind to a name that is free or has shares.
 --
 -- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
 -- just left, or one that has just been granted: the totals tell which. A release may add `is_brief` for
@@ -95,7 +594,7 @@ local function admit_waiters(lease, caller, retention_ms, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_ANNOUNCE R"lua(-- Telling the waiters of a quorum, which has no queue, that a lease is free.
+#define REDLEASE_LUA_LIB_ANNOUNCE R"lua(-- Telling the waiters of a quorum, which has no queue, that a lease is free.
 
 -- Publishes how many waiters there are. Each of them asks after a random backoff, which grows with that number.
 -- Returns whether there are any.
@@ -108,7 +607,7 @@ local function announce_free()
 end
 )lua"
 
-#define REDLEASE_LUA_BLESS R"lua(-- Protecting a lease from eviction, which Redis can do from 8.12 on.
+#define REDLEASE_LUA_LIB_BLESS R"lua(-- Protecting a lease from eviction, which Redis can do from 8.12 on.
 
 -- Call this after the lease's key has been written. It stays protected until it is deleted or expires. The permission
 -- is checked first, since the server would log each refusal.
@@ -119,7 +618,7 @@ local function bless_key()
 end
 )lua"
 
-#define REDLEASE_LUA_BUSY R"lua(-- The STATE in a busy reply, which says why the caller has not got the name.
+#define REDLEASE_LUA_LIB_BUSY R"lua(-- The STATE in a busy reply, which says why the caller has not got the name.
 
 -- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
 local function held_by(owner)
@@ -137,7 +636,62 @@ local function not_granted_because(reason)
 end
 )lua"
 
-#define REDLEASE_LUA_ENDING R"lua(-- What happens to meta and the key when a lease ends.
+#define REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(-- Refusing an application's commands before any of them runs, if MULTI would refuse one, or if a read may write.
+--
+-- The client checks the commands that it knows. If it is not sure about one, it sends "COUNT ARITY FULL_NAME" for its
+-- number of words. Then the server is asked, and ARITY counts only if this user may not ask.
+
+-- Returns 'refused' with the reason, or else nil.
+local function find_mistake(is_write)
+  local may_run = redis.acl_check_cmd  -- Redis 6 lacks this
+  local at = first_command
+  for position = 1, command_count do
+    local count, arity, name, full_name = tonumber(args[at]), -1, args[at + 1], nil
+    if not count then count, arity, full_name = string.match(args[at], '(%d+) (%S+) (.*)') end
+    -- Only a failure behind a write would leave something half done.
+    local follows_write = is_write and position > 1
+
+    if full_name or follows_write and not may_run then
+      local info, flags = redis.pcall('COMMAND', 'INFO', may_run and full_name or name)[1], {}
+      if info == false then return outcome('refused', 'ERR unknown command ' .. name) end
+      for _, flag in ipairs(info and info[3] or {}) do flags[flag.ok or flag] = true end
+      count, arity = count + 0, info and info[2] or arity + 0
+      local has_arity = count == arity or arity < 0 and count >= -arity
+      if not has_arity then return outcome('refused', 'ERR wrong number of words for ' .. name) end
+      if flags.noscript then return outcome('refused', 'ERR a script may not run ' .. name) end
+      if not (is_write or flags.readonly) then return outcome('refused', 'ERR not known to be read-only: ' .. name) end
+    end
+    if follows_write and may_run then
+      local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
+      if not is_known then return outcome('refused', 'ERR unknown command ' .. name) end
+      if not is_allowed then return outcome('refused', 'NOPERM this user may not run this ' .. name) end
+    end
+    at = at + count + 1
+  end
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_COMMANDS R"lua(-- Running an application's commands, up to the first that fails.
+
+-- `call` runs one command, as redis.pcall does. The outcome is 'done' with the size of the replies and those replies,
+-- 'failed' with the error and the position of its command, or 'too_large' if no connection could take the replies.
+local function run_commands(call)
+  local MAX_SIZE = 15 * 2^20
+  local result, size, at = outcome('done'), 0, first_command
+  for position = 1, command_count do
+    local last = at + (tonumber(args[at]) or string.match(args[at], '%d+'))
+    local reply = call(unpack(args, at + 1, last))
+    if type(reply) == 'table' and reply.err then return outcome('failed', reply.err, position) end
+    local exact, reply_size = exact_reply(reply, at + 1, 1)
+    result[4 + position], size, at = exact, size + reply_size, last + 1
+  end
+  if size > MAX_SIZE then return outcome('too_large') end
+  result[3] = size
+  return result
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_ENDING R"lua(-- What happens to meta and the key when a lease ends.
 
 -- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
@@ -182,7 +736,33 @@ local function keep_for_min_hold(granted_us, min_hold_ms)
 end
 )lua"
 
-#define REDLEASE_LUA_EXTEND R"lua(-- Extending what a holder has already: an exclusive lease, and meta.
+#define REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(-- Passing the replies of an application's commands through Lua, which rounds any integer from 2^53 on.
+
+-- Returns a reply of the command whose name is args[name_at], and its size, in which each element counts 32 bytes more
+-- than its text. A rounded counter is read again as text, and other rounded numbers become errors.
+local function exact_reply(reply, name_at, depth)
+  local kind = type(reply)
+  if kind == 'string' then return reply, 32 + #reply end
+  if kind == 'number' and (reply >= 2^53 or reply <= -2^53) then
+    local name = string.upper(args[name_at])
+    if name == 'HINCRBY' then reply = redis.pcall('HGET', args[name_at + 1], args[name_at + 2]) end
+    if string.find(name, '^[DI][EN]CRB?Y?$') then reply = redis.pcall('GET', args[name_at + 1]) end
+    if type(reply) ~= 'string' then reply = {err = 'INEXACT this has run, but Lua has rounded its reply'} end
+    return reply, 96
+  end
+  if kind ~= 'table' then return reply, 32 end
+  if reply.ok or reply.err then return reply, 32 + #(reply.ok or reply.err) end
+
+  local size = depth > 7 and math.huge or 32  -- hiredis cannot read more levels
+  for i = 1, #reply do
+    local element, element_size = exact_reply(reply[i], name_at, depth + 1)
+    reply[i], size = element, size + element_size
+  end
+  return reply, size
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_EXTEND R"lua(-- Extending what a holder has already: an exclusive lease, and meta.
 
 -- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
 local function extend_key(ttl_ms)
@@ -212,7 +792,7 @@ local function repeat_exclusive_grant(request, retention_ms, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_EXTEND_SHARE R"lua(-- Changing when a share expires.
+#define REDLEASE_LUA_LIB_EXTEND_SHARE R"lua(-- Changing when a share expires.
 
 -- Lets a token's share expire in remaining_ms.
 local function rewrite_share(token, grant, remaining_ms, now_us)
@@ -231,7 +811,7 @@ local function extend_share(lease, token, ttl_ms, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_FOREIGN R"lua(-- Telling a lock from an application's data, before a break deletes it.
+#define REDLEASE_LUA_LIB_FOREIGN R"lua(-- Telling a lock from an application's data, before a break deletes it.
 
 -- Returns whether a value has a size that the lock of any library could have.
 local function has_size_of_lock(value)
@@ -247,7 +827,7 @@ local function is_our_token(value)
 end
 )lua"
 
-#define REDLEASE_LUA_GRANT_SHARE R"lua(-- Deciding whether a request fits beside a name's shares, and granting a share.
+#define REDLEASE_LUA_LIB_GRANT_SHARE R"lua(-- Deciding whether a request fits beside a name's shares, and granting a share.
 
 -- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
 local function fits(totals, token)
@@ -308,7 +888,56 @@ local function shared_by(totals, first_token, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_HAND_OVER R"lua(-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+#define REDLEASE_LUA_LIB_GUARDED R"lua(-- The request and the reply of the scripts in ../data, and the check of their leases.
+--
+-- `keys` begins with the key and the meta key of each lease, and the keys of the commands. `args` begins with the four
+-- values below, the owner token and the fence of each lease, and each command as its number of words and those words.
+-- The reply is "WORD, TEXT, NUMBER, LEASES, REPLY..., request_id". LEASES tells of an acquire or of releases.
+local max_size = args[1] + 0       -- the largest replies that the client's connection takes
+local lease_count = args[2] + 0
+local watched_count = args[3] + 0  -- how many of the commands' keys a read looks up, or a write needs to exist
+local command_count = args[4] + 0
+local first_command = 5 + 2 * lease_count
+
+local function outcome(word, text, number)
+  return {word, text or '', number or 0, ''}
+end
+
+-- Returns 'gone' or 'taken' with the position of the first lease that is not held, or else nil.
+local function find_lost_lease()
+  for i = 1, lease_count do
+    local token, fence = args[2 * i + 3], args[2 * i + 4]
+    -- The key is a hash if readers or a semaphore have the name now, and its GET then fails.
+    local stored_token = redis.pcall('GET', keys[2 * i - 1])
+    if type(stored_token) == 'table' and not string.find(stored_token.err, 'WRONGTYPE ') then
+      redis.call('GET', keys[2 * i - 1])  -- any other refusal ends the script, since it shows no loss
+    end
+    if stored_token ~= token then return outcome(stored_token and 'taken' or 'gone', '', i) end
+
+    -- A delayed acquire can bring a token back after another holder, but meta then has another fence. Meta is "v1 FENCE
+    -- OWNER_TOKEN TIME HOLDER", with a "-" in place of the last space if the key only remains after its release.
+    local meta = fence ~= '0' and redis.call('GET', keys[2 * i])
+    if meta and string.match(meta, '^v1 (%d+) [^ ]+ %d+ ') ~= fence then return outcome('taken', '', i) end
+  end
+end
+
+-- Returns 'expired' with the position of the first watched key that does not exist, or else nil.
+local function find_missing_key()
+  for i = 1, watched_count do
+    if redis.call('PTTL', keys[2 * lease_count + i]) == -2 then return outcome('expired', '', i) end
+  end
+end
+
+-- If the replies do not fit this connection, the client asks again on its connection for large values.
+local function reply_with(result, leases)
+  if result[1] == 'done' and result[3] > max_size then result = outcome('large') end
+  result[4] = leases
+  result[#result + 1] = args[#args]
+  return result
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_HAND_OVER R"lua(-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
 
 -- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
 -- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
@@ -404,7 +1033,7 @@ local function hand_over_exclusive(first, condition, retention_ms, now_us, is_br
 end
 )lua"
 
-#define REDLEASE_LUA_JOIN R"lua(-- Joining the queue, and staying in it.
+#define REDLEASE_LUA_LIB_JOIN R"lua(-- Joining the queue, and staying in it.
 
 -- Gives a waiter a place in the queue, or keeps it alive there. The waiter has a token, entry, lifetime_ms, channel_id
 -- and arrival_us, which is 0 until a reply has told it. It repeats its arrival in each request, so it gets its place
@@ -454,7 +1083,7 @@ local function subscription_state(channel_id, action)
 end
 )lua"
 
-#define REDLEASE_LUA_LEASE R"lua(-- The keys of a lease, the server's clock, and the functions that most scripts need.
+#define REDLEASE_LUA_LIB_LEASE R"lua(-- The keys of a lease, the server's clock, and the functions that most scripts need.
 
 -- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
 local key, meta_key, queue_key, seen_key = unpack(KEYS)
@@ -494,7 +1123,7 @@ local function shortened(owner)
 end
 )lua"
 
-#define REDLEASE_LUA_LOCK_DELAY R"lua(-- Closing a name whose last grant the server has lost, as in a restart without data or a failover.
+#define REDLEASE_LUA_LIB_LOCK_DELAY R"lua(-- Closing a name whose last grant the server has lost, as in a restart without data or a failover.
 --
 -- The holder of that grant works on until a renewal tells it of the loss. Only a waiter can know that there is such a
 -- holder, because it has seen a fence that the server no longer has. The lock delay looks like any other holder, so it
@@ -528,7 +1157,7 @@ local function apply_lock_delay(lease, seen_fence, waiter_token, retention_ms, n
 end
 )lua"
 
-#define REDLEASE_LUA_META R"lua(-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+#define REDLEASE_LUA_LIB_META R"lua(-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
 --
 -- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
 -- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
@@ -601,7 +1230,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
 end
 )lua"
 
-#define REDLEASE_LUA_NOTIFY R"lua(-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+#define REDLEASE_LUA_LIB_NOTIFY R"lua(-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
 --
 -- The users of a server share these channels, so another tenant may hear a message, and publish an answer. No message
 -- may therefore contain a token. A grant carries a proof instead (see hand_over.lua), and a waiter that gets any other
@@ -629,7 +1258,7 @@ local function count_subscribers(channel_id)
 end
 )lua"
 
-#define REDLEASE_LUA_QUEUE R"lua(-- Reading the queue, and taking waiters out of it.
+#define REDLEASE_LUA_LIB_QUEUE R"lua(-- Reading the queue, and taking waiters out of it.
 --
 -- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
 -- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
@@ -752,7 +1381,59 @@ local function wake_first_waiters(count)
 end
 )lua"
 
-#define REDLEASE_LUA_SHARES R"lua(-- How the shares of a semaphore, or readers, are stored and read.
+#define REDLEASE_LUA_LIB_READ R"lua(-- A read under leases. The TEXT of its outcome 'done' has a 1 for each watched key that exists, and a 0 for the others.
+
+local function read()
+  local refusal = find_lost_lease() or find_mistake(false)
+  if refusal then return refusal end
+
+  local result = run_commands(redis.pcall)
+  if result[1] ~= 'done' or watched_count == 0 then return result end
+  local found = {}
+  for i = 1, watched_count do found[i] = redis.call('PTTL', keys[2 * lease_count + i]) == -2 and '0' or '1' end
+  result[2] = table.concat(found)
+  return result
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE R"lua(-- Releasing the leases of Client::update in the script of its write.
+--
+-- The record's key then follows the keys `queue` and `seen` of each lease. The deadline follows meta_expiry_ms and
+-- 'brief' or '' for each lease, min_hold_ms, and retention_ms. Without a release, it follows only the word 'keep'.
+
+local function release_uncontended(KEYS, ARGV)
+)lua" REDLEASE_LUA_RELEASE R"lua(
+end
+
+local function release_in_queue(KEYS, ARGV)
+)lua" REDLEASE_LUA_QUEUE_RELEASE R"lua(
+end
+
+-- Returns the first word of each release's reply. After 'not_exclusive' or 'failed', the lease is unchanged, and the
+-- client releases it by a request of its own. A repeat releases again, which is harmless.
+local function release_leases()
+  local min_hold_ms, retention_ms = args[#args - 3], args[#args - 2]
+  if retention_ms == 'keep' then return '' end
+  local key_offset, argument_offset = #keys - 1 - 2 * lease_count, #args - 4 - 2 * lease_count
+  local words = {}
+  for i = 1, lease_count do
+    local own_keys = {keys[2 * i - 1], keys[2 * i], keys[key_offset + 2 * i - 1], keys[key_offset + 2 * i]}
+    local token = args[2 * i + 3]
+    local meta_expiry_ms, hold = args[argument_offset + 2 * i - 1], args[argument_offset + 2 * i]
+    local has_ended, reply = false, nil
+    if min_hold_ms == 'none' and hold == '' then
+      has_ended, reply = pcall(release_uncontended, own_keys, {token, meta_expiry_ms, ''})
+    end
+    if not has_ended or reply[1] == 'waiters' then
+      has_ended, reply = pcall(release_in_queue, own_keys, {token, retention_ms, '', min_hold_ms, hold, ''})
+    end
+    words[i] = has_ended and reply[1] or 'failed'
+  end
+  return words
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_SHARES R"lua(-- How the shares of a semaphore, or readers, are stored and read.
 --
 -- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
 -- cluster moves the key's slot. The fields are:
@@ -833,7 +1514,7 @@ local function list_shares(now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_TOTALS R"lua(-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+#define REDLEASE_LUA_LIB_TOTALS R"lua(-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
 --
 -- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
 --   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
@@ -992,7 +1673,7 @@ local function open_totals(lease, token, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_VACATE R"lua(-- Passing a name on after a holder of any kind has left it.
+#define REDLEASE_LUA_LIB_VACATE R"lua(-- Passing a name on after a holder of any kind has left it.
 
 -- Admits the waiters that fit now, and deletes the key if nobody holds the name then. `token` is that of the holder
 -- that has left, if it was only one. Returns 'released', or 'released_unannounced' if a waiter was not notified.
@@ -1013,598 +1694,41 @@ local function pass_on(lease, token, retention_ms, now_us)
 end
 )lua"
 
-inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fence (fencing token).
---
--- Redis runs one script at a time, so nobody can take the lease between the check and the SET. There is thus one holder
--- for as long as the server keeps its data: docs/guarantees.md covers failovers and eviction. A command that fails ends
--- the script. The lease's key is written last, so after an error nothing has been granted.
-local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
-local meta_key = KEYS[2]   -- the last grant, "v1 FENCE OWNER_TOKEN TIME HOLDER". meta_ttl_ms is longer than ttl_ms
-local queue_key = KEYS[3]  -- exists while clients wait for the lease
--- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
-local owner_token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
+#define REDLEASE_LUA_LIB_WRITE_RECORD R"lua(-- Storing the record of a write, also at a server whose memory is full. Such a server refuses only a script's first
+-- write, and none that frees memory.
 
-local MAX_VALUE_IN_REPLY = 257  -- one byte more than a token can have. The key might hold an application's large value
-local FENCES_PER_SECOND = 2^20  -- so a fence is the seconds in its high bits, and the microseconds in its low ones
-local MAX_FENCE = 2^53 - 2      -- Lua counts exactly only below 2^53, and must still be able to add 1
-
--- If the lease is not simply free, nothing changes. For waiters, or if the client finds its own token because it has
--- lost an earlier reply, the client goes on with queue/acquire.lua.
-if redis.call('EXISTS', key, queue_key) > 0 then
-  local stored_token = redis.call('GET', key)
-  if not stored_token then return {'waiters', request_id} end
-  local remaining_ms = redis.call('PTTL', key)
-  local meta = redis.call('GET', meta_key) or ''
-  return {'held', remaining_ms, string.sub(stored_token, 1, MAX_VALUE_IN_REPLY), meta, request_id}
+-- Stores an outcome. Returns the server's refusal, if any.
+local function record(result, ttl_ms)
+  return redis.pcall('SET', write_record, cmsgpack.pack(result), 'PX', ttl_ms).err
 end
 
--- not_after_us is the client's timeout, converted to this server's clock. Nobody would use a lease granted after that.
-local time = redis.call('TIME')
-local seconds, micros = tonumber(time[1]), tonumber(time[2])
-local now_us = seconds * 1000000 + micros
-if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
-
--- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the clock, and
--- meta expires only after the clock has passed its fence. So fences grow without meta too, unless the clock goes back.
-local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
-if not last_fence then return {'unknown_meta', request_id} end
-local clock_fence = seconds * FENCES_PER_SECOND + micros
-local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
-if fence > MAX_FENCE then return {'no_fence_left', request_id} end
-if fence > clock_fence then  -- meta must also last for the time that the clock needs to catch up
-  meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
+-- Stores an outcome before anything has been written, and returns false if the server is full. Any other refusal is
+-- repeated by redis.call, which ends the script with it.
+local function record_first(result, ttl_ms)
+  local refusal = record(result, ttl_ms)
+  if refusal and string.find(refusal, 'OOM command') then return false end
+  if refusal then redis.call('SET', write_record, cmsgpack.pack(result), 'PX', ttl_ms) end
+  return true
 end
-local meta = string.format('v1 %.0f ', fence) .. owner_token .. string.format(' %.0f ', now_us) .. holder_name
-redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
--- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
-if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
-
--- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
-if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
-  local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
-  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
-end
-return {'granted', fence, now_us, request_id}
-)lua";
-inline constexpr std::string_view acquire_sha = "4dd7e32c04a24778454a684c98da03b7116979d7";
-
-inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
---
--- `target` is 'all', 'force' (all, and a lock of another library too), or the fence of the one grant that is to end.
--- The replies are:
---   broken
---   not_held                there was no such holder
---   wrong_size, bytes       the value is too long or too short for a lock, so it may be data
---   foreign, remaining_ms   the value is not one of our tokens
---   newer_format            a later version has written meta, which only a forced break deletes
---   late, now_us            the client has given up, so nothing was done
-
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_FOREIGN R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_HAND_OVER R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_EXTEND_SHARE R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
-)lua" REDLEASE_LUA_GRANT_SHARE R"lua(
-)lua" REDLEASE_LUA_ADMIT R"lua(
-)lua" REDLEASE_LUA_VACATE R"lua(
-
-local target, retention_ms, not_after_us, request_id = unpack(ARGV)
-local target_fence = tonumber(target)
-retention_ms = tonumber(retention_ms)
-
--- A break that comes after its caller has given up could remove a holder that the caller has never seen.
-local now_us = server_time_us()
-if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
-
-local lease = read_lease('')
-if not target_fence and parse_meta(redis.pcall('GET', meta_key)).is_newer then
-  if target ~= 'force' then return {'newer_format', request_id} end
-  redis.call('DEL', meta_key)
-  if lease.type == 'none' then
-    wake_first_waiters()
-    return {'broken', request_id}
+-- Commands that free memory can still run, and the record is stored as soon as one of them has. Until then a repeat
+-- does no harm. But no message may be sent without a record, and no failure be reported, so those end the script.
+local function run_commands_at_full_server(ttl_ms)
+  local started, is_recorded = outcome('started'), false
+  local function insist_on_record()
+    is_recorded = is_recorded or redis.call('SET', write_record, cmsgpack.pack(started), 'PX', ttl_ms)
   end
+  return run_commands(function(name, ...)
+    if string.find(string.upper(name), '^S?PUBLISH$') then insist_on_record() end
+    local reply = redis.pcall(name, ...)
+    is_recorded = is_recorded or not record(started, ttl_ms)
+    if type(reply) == 'table' and reply.err then insist_on_record() end
+    return reply
+  end)
 end
-if lease.type == 'none' then return {'not_held', request_id} end
+)lua"
 
-if lease.type == 'shares' then
-  local shares = list_shares(now_us)
-  if not target_fence then
-    -- The hash is replaced as a whole, like an exclusive lease. It may have outlived all its shares.
-    pass_on({type = 'string', totals = empty_totals()}, nil, retention_ms, now_us)
-    return {#shares > 0 and 'broken' or 'not_held', request_id}
-  end
-  for _, share in ipairs(shares) do
-    local _, token, _, grant = unpack(share)
-    if tonumber(string.match(grant, '^%d+')) == target_fence then
-      lease = read_lease(token)
-      open_totals(lease, token, now_us)
-      pass_on(lease, token, retention_ms, now_us)
-      return {'broken', request_id}
-    end
-  end
-  return {'not_held', request_id}
-end
-
--- Another library's hash or sorted set may as well be data. It is left alone, since GET ends the script with an error.
-local owner = redis.call('GET', key)
-if not has_size_of_lock(owner) then return {'wrong_size', #owner, request_id} end
-if target ~= 'force' and not is_our_token(owner) then
-  local remaining_ms = redis.call('PTTL', key)
-  return {'foreign', remaining_ms, request_id}
-end
-if target_fence then
-  local meta = parse_meta(redis.call('GET', meta_key), owner)
-  if not meta.granted_us or meta.fence ~= target_fence then return {'not_held', request_id} end
-end
-lease.totals = empty_totals()
-pass_on(lease, owner, retention_ms, now_us)
-return {'broken', request_id}
-)lua";
-inline constexpr std::string_view common_break_sha = "76b24261bc62893625777b362c0c4f7b0c5e6ff9";
-
-inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
---
--- The reply is "free", "held" or "shared", and then: now_us, the key's remaining ms, its value, meta, the number of
--- waiters, the first entries of the queue with their arrivals, and the shares as list_shares returns them.
--- Dead waiters are neither counted nor listed. The reply is too_many_shares if there are more than max_shares.
---
--- If `scope` is "holders" instead of "all", the script reads no entry of the queue, so that its cost does not depend on
--- the queue's length. It then lists no waiters, and their number includes the dead ones.
-
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
-
-local MAX_LISTED_WAITERS = 100
-local MAX_CHECKED_WAITERS = 512  -- so that a long queue cannot block the server
-
--- Returns whether a waiter has sent no request for its whole lifetime. In doubt, it counts as alive.
---
--- Unlike is_alive, this does not look at the subscription. A live waiter has none while it subscribes again, and a
--- replica sees none of those at its primary. It uses HMGET, because a user who only inspects may lack HGET.
-local function is_dead(waiter, now_us)
-  local now_ms = now_us / 1000
-  if now_ms <= waiter.arrival_us / 1000 + waiter.lifetime_ms then return false end
-  local heartbeat = redis.pcall('HMGET', seen_key, waiter.token)
-  if is_error(heartbeat) then return false end
-  local alive_until_ms = tonumber(heartbeat[1])
-  return not alive_until_ms or now_ms > alive_until_ms
-end
-
--- Returns the number of waiters, and the first of their entries, each followed by its arrival. A user who may not read
--- the queue sees none. The waiters behind the first MAX_CHECKED_WAITERS count as alive.
-local function list_waiters(scope, now_us)
-  local count = tonumber(redis.pcall('ZCARD', queue_key)) or 0
-  if count == 0 or scope == 'holders' then return count, {} end
-  local stored = redis.pcall('ZRANGE', queue_key, 0, MAX_CHECKED_WAITERS + MAX_LISTED_WAITERS - 1, 'WITHSCORES')
-  if is_error(stored) then return count, {} end
-
-  local listed = {}
-  for position = 1, #stored / 2 do
-    local entry, arrival_us = stored[2 * position - 1], stored[2 * position]
-    local waiter = position <= MAX_CHECKED_WAITERS and parse_entry(entry, arrival_us)
-    if waiter and is_dead(waiter, now_us) then
-      count = count - 1
-    elseif #listed < 2 * MAX_LISTED_WAITERS then
-      listed[#listed + 1] = entry
-      listed[#listed + 1] = arrival_us
-    end
-  end
-  return count, listed
-end
-
-local max_shares, scope, request_id = unpack(ARGV)
-
-local lease = read_lease('')
-if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script with the error WRONGTYPE
-local now_us = server_time_us()
-
-local state, shares = 'free', {}
-if lease.owner then state = 'held' end
-if lease.type == 'shares' then
-  if parse_totals(lease.totals_text).holders > tonumber(max_shares) then return {'too_many_shares', request_id} end
-  state, shares = 'shared', list_shares(now_us)
-end
-
-local meta = redis.call('GET', meta_key) or ''
-local remaining_ms = redis.call('PTTL', key)
-if state == 'free' and string.find(meta, '^v[2-9]') then
-  -- A later version has written meta, and this version grants nothing until that expires.
-  state, remaining_ms = 'held', redis.call('PTTL', meta_key)
-end
-local waiters, entries = list_waiters(scope, now_us)
-
-return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
-)lua";
-inline constexpr std::string_view common_inspect_sha = "d329ba93caba4be9e2ba3494522bedb216beb1b4";
-
-inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
--- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
-local meta_key = KEYS[1]
-local meta_ttl_ms, request_id = unpack(ARGV)
-
--- Meta may have more time already, because its fence is ahead of the clock or another share lasts longer.
-local remaining_ms = redis.call('PTTL', meta_key)
-if remaining_ms >= 0 and remaining_ms < tonumber(meta_ttl_ms) then redis.call('PEXPIRE', meta_key, meta_ttl_ms) end
-return {'kept', request_id}
-)lua";
-inline constexpr std::string_view common_keep_meta_sha = "77bab8b94cda36c42c912376422551ce0a5f5241";
-
-inline constexpr std::string_view common_record_script = R"lua(-- Reads the record of a job's last run, and replaces it if it is the expected one: see backend/record.hpp.
---
--- An empty text stands for no record. If `token` is not empty, the record is replaced only while that token holds the
--- lease. The reply has the record as it is afterwards, whether its run still holds the lease, and the server's time.
-local key, record_key = unpack(KEYS)
-local expected, desired, retention_ms, token, request_id = unpack(ARGV)
-
-local FOREVER_MS = 9223372036854  -- redlease::forever
-local is_permanent = tonumber(retention_ms) == FOREVER_MS
-
-local function store(text)
-  -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
-  redis.pcall('PEXPIRE', record_key, retention_ms)
-  if is_permanent then
-    redis.call('SET', record_key, text)
-  else
-    redis.call('SET', record_key, text, 'PX', retention_ms)
-  end
-end
-
-local time = redis.call('TIME')
-local now_ms = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
-
--- GET fails if the key is a hash of shares, and then no run holds the lease.
-local owner = redis.pcall('GET', key)
-local record = redis.call('GET', record_key) or ''
-
-if record == expected and record ~= desired and (token == '' or token == owner) then
-  if desired == '' then
-    redis.call('DEL', record_key)
-  else
-    store(desired)
-  end
-  record = desired
-elseif is_permanent and string.match(record, '^v1 ') and redis.call('PTTL', record_key) > 0 then
-  -- The caller must learn of the record even from a server that refuses writes just now.
-  pcall(store, record)
-end
-
-local run_token = string.match(record, '^v%d ([^ ]+)')
-return {'record', record, owner == run_token and 'running' or 'not_running', now_ms, request_id}
-)lua";
-inline constexpr std::string_view common_record_sha = "7046fab8daa0342c7bd9f76b39a2401d592680a4";
-
-inline constexpr std::string_view common_time_script = R"lua(-- Tells the server's time. It is a script because some proxies do not let TIME through. It uses no key, but may be
--- given one, by which a proxy finds the server.
-local request_id = ARGV[1]
-
-local time = redis.call('TIME')
-return {'time', tonumber(time[1]) * 1000000 + tonumber(time[2]), request_id}
-)lua";
-inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
-
-inline constexpr std::string_view common_touch_record_script = R"lua(-- Writes the record of a guarded write again without changing it, because WAIT counts only what its own connection has
--- written. A server has the write if its record says that commands have run.
---
--- The replies are "touched, remaining_ms" and not_held.
-local record_key = KEYS[1]
-local request_id = ARGV[1]
-
-local word = cmsgpack.unpack(redis.call('GET', record_key) or '')
-local has_run = word == 'done' or word == 'not_kept' or word == 'failed'
-local remaining_ms = redis.call('PTTL', record_key)
-if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end
-redis.call('PEXPIRE', record_key, string.format('%.0f', remaining_ms))
-return {'touched', remaining_ms, request_id}
-)lua";
-inline constexpr std::string_view common_touch_record_sha = "2b125f269e449e6ebf8aef9c9a9d8221c17b95a9";
-
-inline constexpr std::string_view exclusive_adopt_script = R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
--- script too, since its key remains after the release, and only meta says that its token is revoked.
---
--- The replies are "adopted, fence", gone, taken and no_fence_left.
-
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_EXTEND R"lua(
-
-local token, ttl_ms, retention_ms, request_id = unpack(ARGV)
-
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
-
-local request = {token = token, ttl_ms = tonumber(ttl_ms), fence_floor = 0, holder_name = ''}
-local fence, reason = repeat_exclusive_grant(request, tonumber(retention_ms), server_time_us())
-if reason == 'revoked' then return {'gone', request_id} end
-if not fence then return {'no_fence_left', request_id} end
-return {'adopted', fence, request_id}
-)lua";
-inline constexpr std::string_view exclusive_adopt_sha = "f69ecef5a2977a607eb78addff34a8a4d39320fc";
-
-inline constexpr std::string_view exclusive_free_script = R"lua(-- Deletes a lease that the caller holds, without looking at the queue. It is sent while a cluster moves the lease's
--- slot, when only scripts with a single key can run. The first waiter finds the lease free with its next request.
-local key = KEYS[1]
-local token, request_id = unpack(ARGV)
-
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
-redis.call('DEL', key)
-return {'released', request_id}
-)lua";
-inline constexpr std::string_view exclusive_free_sha = "c506338b96863f9c9443f4b40275515d4043bcc1";
-
-inline constexpr std::string_view exclusive_touch_script = R"lua(-- Writes a lease again without changing it, because WAIT counts only what its own connection has written.
---
--- The replies are "touched, remaining_ms", which is -1 if the key never expires, and not_held.
-local key = KEYS[1]
-local token, request_id = unpack(ARGV)
-
--- GET fails if the key is a hash of shares, and then the lease is not the caller's either.
-if redis.pcall('GET', key) ~= token then return {'not_held', request_id} end
-
-local remaining_ms = redis.call('PTTL', key)
-if remaining_ms > 0 then redis.call('PEXPIRE', key, string.format('%.0f', remaining_ms)) end
-if remaining_ms < 0 then redis.call('SET', key, token) end
-return {'touched', remaining_ms, request_id}
-)lua";
-inline constexpr std::string_view exclusive_touch_sha = "d0e822fc265c08da6fe5f9e7dc435ff654e9a47b";
-
-inline constexpr std::string_view fenced_get_script = R"lua(-- Reads the value that fenced/set.lua has written.
---
--- Unless `fence` is 'none', it is checked and stored as by a write, even if there is no value yet. So no former holder
--- can change the value after this read.
-local key = KEYS[1]
-local fence, request_id = unpack(ARGV)
-
-local highest = redis.call('HGET', key, 'fence')
-if highest then
-  local version = redis.call('HGET', key, 'version')
-  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
-elseif redis.call('EXISTS', key) == 1 then
-  return {'not_a_fenced_value', request_id}
-end
-
-local value = redis.call('HGET', key, 'value')
-if fence ~= 'none' then
-  if highest and tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
-  redis.call('HSET', key, 'version', '1', 'fence', fence)
-end
-if not value then return {'missing', request_id} end
-return {'found', value, request_id}
-)lua";
-inline constexpr std::string_view fenced_get_sha = "d70387edc0c5c7891b95c26220e014411c7b1741";
-
-inline constexpr std::string_view fenced_set_script = R"lua(-- Writes a value, unless a writer with a higher fence has been there before.
---
--- The key is a hash with the fields version, fence, value, writer and sequence. Any other key is left alone.
-local key = KEYS[1]
-local fence, value, writer_id, sequence, request_id = unpack(ARGV)
-
-local highest = redis.call('HGET', key, 'fence')
-if highest then
-  local version = redis.call('HGET', key, 'version')
-  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
-  if tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
-elseif redis.call('EXISTS', key) == 1 then
-  return {'not_a_fenced_value', request_id}
-end
-
--- A request that has timed out can still arrive after the later ones of its process, and must not replace their value.
--- We skip it, and reply as if it had come just before them. Only writes with the same fence are compared. A read can
--- raise the field `fence`, so the field `writer` has its own copy.
-local writer = fence .. ' ' .. writer_id
-if redis.call('HGET', key, 'writer') == writer then
-  local last_sequence = tonumber(redis.call('HGET', key, 'sequence')) or 0
-  if last_sequence > tonumber(sequence) then return {'written', fence, request_id} end
-end
-redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value, 'writer', writer, 'sequence', sequence)
-return {'written', fence, request_id}
-)lua";
-inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
-
-inline constexpr std::string_view if_held_script = R"lua(
-
-
-
-
-
-
-
-
-
-
-
-local keys, args, try = KEYS, ARGV, redis.pcall
-local deadline_ms = tonumber(args[1])
-local max_size = tonumber(args[2])
-local lease_count = args[3] + 0
-local first_command = 4 + 2 * lease_count
-local last_argument = max_size and #args - 1 or #args
-local record_key = keys[#keys]
-
-local MARGIN_MS = 60000
-local MAX_KEPT = 8192
-local MAX_FETCHED = 15 * 2^20
-local NOTHING_WRITTEN = ', so this attempt has written nothing'
-
-
-
-local word, detail, number
-
-
-local record_ttl_ms
-if deadline_ms then
-local time = redis.call('TIME')
-local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
-record_ttl_ms = string.format('%.0f', math.max(deadline_ms - now_ms, 0) + MARGIN_MS)
-local record = redis.call('GET', record_key)
-if record then
-word, detail, number = cmsgpack.unpack(record)
-elseif now_ms > deadline_ms then
-word, detail, number = 'too_old', 'TOOOLD the deadline of this write has passed' .. NOTHING_WRITTEN, now_ms
-end
-end
-local is_first_attempt = deadline_ms and not word
-
-
-local unchecked_fences = not deadline_ms and {}
-for i = 1, lease_count do
-if word then break end
-local key, token, fence = keys[2 * i - 1], args[2 * i + 2], args[2 * i + 3]
-local meta = redis.call('GET', keys[2 * i])
-
-local stored_token = try('GET', key)
-local has_token, has_fence = stored_token == token, true
-if fence == 'none' then
-if unchecked_fences then unchecked_fences[#unchecked_fences + 1] = meta and meta:match('^v1 (%d+)') or '0' end
-elseif meta then
-
-
-has_fence = meta:match('^v1 (%d+) [^ ]+ %d+ ') == fence
-end
-if not (has_token and has_fence) then
-detail = 'LEASELOST the lease ' .. key .. ' is not held here, so no attempt has written anything'
-word, number = stored_token and 'taken' or 'gone', i
-end
-end
-
-
-
-
-local may_run = redis.acl_check_cmd
-local at = first_command
-while not word and at <= last_argument do
-local count, arity, name = tonumber(args[at]), -1, args[at + 1]
-local is_in_doubt, full_name, mistake = not count, nil, nil
-if is_in_doubt then count, arity, full_name = args[at]:match('(%d+) (%S+) (.*)') end
-local follows_write = deadline_ms and at > first_command
-if is_in_doubt or follows_write and not may_run then
-local info, flags = try('COMMAND', 'INFO', may_run and full_name or name)[1], {}
-for _, flag in ipairs(info and info[3] or {}) do flags[flag.ok or flag] = true end
-count, arity = count + 0, info and info[2] or arity + 0
-if not (deadline_ms or flags.readonly) then mistake = 'ERR not known to be read-only: ' end
-if flags.noscript then mistake = 'ERR a script may not run ' end
-if count < -arity or arity > 0 and count ~= arity then mistake = 'ERR wrong number of words for ' end
-if info == false then mistake = 'ERR unknown command ' end
-end
-if follows_write and may_run and not mistake then
-local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
-if not is_allowed then mistake = 'NOPERM this user may not run this ' end
-if not is_known then mistake = 'ERR unknown command ' end
-end
-if mistake then word, detail = 'refused', mistake .. name .. NOTHING_WRITTEN end
-at = at + count + 1
-end
-
-
-local function store(ttl_ms, ...)
-return redis.pcall('SET', KEYS[#KEYS], cmsgpack.pack(...), 'PX', ttl_ms).err
-end
-
-
-
-
-
-
-local unrecorded
-if is_first_attempt then
-unrecorded = store(record_ttl_ms, word or 'started', detail, number)
-if unrecorded and not unrecorded:find('OOM command') then word, detail = 'unrecorded', unrecorded end
-end
-
-
-
-local function measured(reply, start, depth)
-local kind = type(reply)
-if kind == 'string' then return reply, 32 + #reply end
-if kind == 'number' and math.abs(reply) >= 2^53 then
-local name = ARGV[start + 1]:upper()
-if name == 'HINCRBY' then reply = redis.pcall('HGET', ARGV[start + 2], ARGV[start + 3]) end
-if name:find('^[DI][EN]CRB?Y?$') then reply = redis.pcall('GET', ARGV[start + 2]) end
-if type(reply) ~= 'string' then reply = {err = 'INEXACT this has run, but Lua has rounded its reply'} end
-return reply, 96
-end
-if kind ~= 'table' then return reply, 32 end
-if reply.ok or reply.err then return reply, 32 + #(reply.ok or reply.err) end
-local size = depth > 7 and math.huge or 32
-for i = 1, #reply do
-local element, element_size = measured(reply[i], start, depth + 1)
-reply[i], size = element, size + element_size
-end
-return reply, size
-end
-
-
-if not word then
-word, detail, number, at = 'done', {}, 0, first_command
-while at <= last_argument do
-local name, position = args[at + 1], #detail + 1
-local last = at + (tonumber(args[at]) or args[at]:match('%d+'))
-
-if unrecorded and name:upper():find('^S?PUBLISH$') then word, detail = 'unrecorded', unrecorded break end
-local reply = try(unpack(args, at + 1, last))
-if unrecorded then unrecorded = store(record_ttl_ms, 'started') end
-if type(reply) == 'table' and reply.err then
-if unrecorded then word, detail = 'unrecorded', reply.err break end
-detail = reply.err .. ' (command ' .. position .. ', ' .. name .. ', has failed, and those before it have run)'
-word, number = 'failed', position
-break
-end
-local exact_reply, size = measured(reply, at, 1)
-detail[position], number, at = exact_reply, number + size, last + 1
-end
-if deadline_ms and (word == 'failed' or word == 'done' and number <= MAX_KEPT) then
-store(record_ttl_ms, word, detail, number)
-end
-end
-
-
-if deadline_ms and word == 'done' and number > MAX_KEPT then
-local must_be_fetched = max_size and number > max_size and number <= MAX_FETCHED
-if must_be_fetched then store(record_ttl_ms, word, detail, number) else store(record_ttl_ms, 'not_kept') end
-if max_size and number > MAX_FETCHED then word, number = 'not_kept', 0 end
-end
-
-
-if not deadline_ms then
-local probe = try('PEXPIRE', record_key, '1')
-if type(probe) == 'table' and probe.err:find('READONLY You') then word, detail = 'unrecorded', probe.err end
-end
-
-
-if word == 'unrecorded' then
-detail = detail:gsub('^@user_script: %d+: %-?', '')
-if detail:find('ACL ') or detail:find('The user ') then detail = 'NOPERM ' .. detail .. ' (a write needs +set)' end
-return {err = detail .. NOTHING_WRITTEN}
-end
-if word == 'not_kept' then detail = 'ALREADYDONE this write is done, and its replies are too large to be kept' end
-if word == 'started' then detail = 'ERR an attempt has ended halfway, so some of the commands may have run' end
-if not max_size then return word == 'done' and detail or {err = detail} end
-
-
-local request_id = args[#args]
-if word ~= 'done' then return {word, detail, number or 0, request_id} end
-if number > max_size then return {'large', '', 0, request_id} end
-table.insert(detail, 1, word)
-detail[#detail + 1] = unchecked_fences and table.concat(unchecked_fences, ' ') or ''
-detail[#detail + 1] = request_id
-return detail
-)lua";
-inline constexpr std::string_view if_held_sha = "f39cced8a08b6cdf358cfa614a50c4697d57eab9";
-
-inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
+#define REDLEASE_LUA_QUEUE_ACQUIRE R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
 --
 -- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
 -- `seen_fence` is the holder's fence that the waiter has seen last, or 0: see lib/lock_delay.lua.
@@ -1616,15 +1740,15 @@ inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an ex
 --   no_fence_left
 --   not_exclusive                                            this is a case for shares/acquire.lua
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_EXTEND R"lua(
-)lua" REDLEASE_LUA_BUSY R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_JOIN R"lua(
-)lua" REDLEASE_LUA_HAND_OVER R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND R"lua(
+)lua" REDLEASE_LUA_LIB_BUSY R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_JOIN R"lua(
+)lua" REDLEASE_LUA_LIB_HAND_OVER R"lua(
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
   action, entry, arrival_us, lifetime_ms, channel_id, seen_fence, request_id = unpack(ARGV)
@@ -1675,10 +1799,9 @@ local waiter = {
 }
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
-)lua";
-inline constexpr std::string_view queue_acquire_sha = "ef14b2e6fe4ec7de69aabf2b13e827a7fc72c72a";
+)lua"
 
-inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
+#define REDLEASE_LUA_QUEUE_RELEASE R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
 -- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
 -- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
@@ -1689,30 +1812,17 @@ inline constexpr std::string_view queue_release_script = R"lua(-- Releases an ex
 --   released_before        the key remains only for its min_hold
 --   gone, taken            the caller does not hold the lease
 --   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
---   write_pending          the write below has not run yet, and the lease is unchanged
 
 local token, retention_ms, entry, min_hold_ms = unpack(ARGV)
 local request_id = ARGV[#ARGV]
 
--- Client::update sends this script right behind a write, whose record is the sixth key, and must not overtake it. The
--- client cannot know whether somebody waits. If nobody does, this ends as ../release.lua does, with its meta_expiry_ms
--- as the fifth argument, because creating the functions below would double the cost.
-if KEYS[6] then
-  if redis.call('EXISTS', KEYS[6]) == 0 then return {'write_pending', request_id} end
-  if min_hold_ms == 'none' and redis.call('EXISTS', KEYS[3]) == 0 and redis.pcall('GET', KEYS[1]) == token then
-    redis.call('DEL', KEYS[1])
-    if ARGV[5] ~= 'keep' then redis.pcall('PEXPIREAT', KEYS[2], ARGV[5]) end
-    return {'released', request_id}
-  end
-end
-
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_HAND_OVER R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_HAND_OVER R"lua(
 
 retention_ms = tonumber(retention_ms)
 
@@ -1755,10 +1865,9 @@ end
 local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
-)lua";
-inline constexpr std::string_view queue_release_sha = "60f2f8b754671bd7ef9149c5d40b1008ae0e99bd";
+)lua"
 
-inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
+#define REDLEASE_LUA_QUORUM_ACQUIRE R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
 -- `proposed_us` is the client's estimate of the time, the same for all servers, or 0 if it has none. The replies are:
 --   granted, fence, now_us, fence_time_us   the quorum's final fence must not be older than fence_time_us, which is 0
@@ -1767,11 +1876,11 @@ inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a leas
 --   late, now_us                            the client has given up, so nothing was done
 --   no_fence_left
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_EXTEND R"lua(
-)lua" REDLEASE_LUA_BUSY R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND R"lua(
+)lua" REDLEASE_LUA_LIB_BUSY R"lua(
 
 local TOLERANCE_US = 10000  -- by how much the proposed time may differ from this server's clock
 local LAG_US = 1000000  -- how far the fence stays behind this server's clock if the proposed time is of no use
@@ -1809,18 +1918,17 @@ if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) t
 end
 bless_key()
 return {'granted', fence, now_us, fence_time_us, request_id}
-)lua";
-inline constexpr std::string_view quorum_acquire_sha = "57e75eefb32c071b13e4c7b0cf32dee39ac0466b";
+)lua"
 
-inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
+#define REDLEASE_LUA_QUORUM_BREAK R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
 -- `target` is 'all', or 'force' for a lock of another library too. The replies are those of common/break.lua.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_FOREIGN R"lua(
-)lua" REDLEASE_LUA_ANNOUNCE R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_FOREIGN R"lua(
+)lua" REDLEASE_LUA_LIB_ANNOUNCE R"lua(
 
 local target, retention_ms, not_after_us, request_id = unpack(ARGV)
 retention_ms = tonumber(retention_ms)
@@ -1850,16 +1958,15 @@ announce_free()
 -- The mark in meta must last for as long as the holder may renew.
 expire_meta(owner, remaining_ms, retention_ms)
 return {'broken', request_id}
-)lua";
-inline constexpr std::string_view quorum_break_sha = "f48dde4a2a23546401a8a7e9f95ce7ef468e46a8";
+)lua"
 
-inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
+#define REDLEASE_LUA_QUORUM_RAISE R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
 -- while the lease is still the caller's there, since two holders could otherwise get the same fence.
 --
 -- The replies are "stored, fence" with the fence that the server has now, gone and taken.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
 
 local token, fence, request_id = unpack(ARGV)
 fence = tonumber(fence)
@@ -1880,10 +1987,9 @@ local catch_up_ms = math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
 if remaining_ms >= 0 then redis.call('PEXPIRE', meta_key, digits(remaining_ms + catch_up_ms)) end
 redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'KEEPTTL')
 return {'stored', fence, request_id}
-)lua";
-inline constexpr std::string_view quorum_raise_sha = "3d51c0aa3e79c8e80192ef272f9b6062b1e9e545";
+)lua"
 
-inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a lease at one server of a quorum.
+#define REDLEASE_LUA_QUORUM_RELEASE R"lua(-- Releases a lease at one server of a quorum.
 --
 -- `order` is 'may_overtake' if an earlier request of this token may still be on its way, and 'in_order' otherwise.
 -- `waiters` is 'announce' or 'silent'. `min_hold_ms` is as in queue/release.lua. The replies are:
@@ -1892,10 +1998,10 @@ inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a le
 --   released_before       the key remains only for its min_hold
 --   gone, taken           the caller does not hold the lease here
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_ANNOUNCE R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_ANNOUNCE R"lua(
 
 local token, retention_ms, order, waiters, min_hold_ms, request_id = unpack(ARGV)
 retention_ms, min_hold_ms = tonumber(retention_ms), tonumber(min_hold_ms)
@@ -1920,10 +2026,9 @@ if ends_in_ms then return {'released', request_id} end
 redis.call('DEL', key)
 if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
 return {'released', request_id}
-)lua";
-inline constexpr std::string_view quorum_release_sha = "519ab38467a4e37cffc36f0b6e3a293a7d551762";
+)lua"
 
-inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
+#define REDLEASE_LUA_QUORUM_RENEW R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
 --
 -- It is not restored if the server has granted it to another client since. That client may have got no majority, so the
 -- reply names the fence of that grant. Once a majority has confirmed the lease, the caller asks again with that fence.
@@ -1934,10 +2039,10 @@ inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease
 --   late, now_us                    gone, and not_after_us has passed, or is 0 to forbid restoring it
 --   granted_since, now_us, fence    gone, and granted to another client since
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_EXTEND R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND R"lua(
 
 local token, ttl_ms, holder_name, fence, not_after_us, retention_ms, held_ms, min_hold, request_id = unpack(ARGV)
 ttl_ms, fence, retention_ms = tonumber(ttl_ms), tonumber(fence), tonumber(retention_ms)
@@ -1965,10 +2070,9 @@ write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
 bless_key()
 return {'restored', request_id}
-)lua";
-inline constexpr std::string_view quorum_renew_sha = "ed49add93d7fa930c2f1fb43ddbeff33aa4fd247";
+)lua"
 
-inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
+#define REDLEASE_LUA_RELEASE R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
 -- A holder that was paused may release its lease after it has expired and passed to somebody else. The comparison
 -- keeps it from deleting that lease. Redis runs one script at a time, so nothing can happen between it and DEL.
@@ -1993,10 +2097,9 @@ redis.call('DEL', key)
 -- sends 'keep'. The lease is released already, so pcall keeps an ACL that forbids PEXPIREAT from making this an error.
 if meta_expiry_ms ~= 'keep' then redis.pcall('PEXPIREAT', meta_key, meta_expiry_ms) end
 return {'released', request_id}
-)lua";
-inline constexpr std::string_view release_sha = "7c292760ce90394d0c5556059a6d9bbcd70659c1";
+)lua"
 
-inline constexpr std::string_view renew_script = R"lua(-- Extends a lease, but only if the caller still holds it.
+#define REDLEASE_LUA_RENEW R"lua(-- Extends a lease, but only if the caller still holds it.
 --
 -- Redis runs one script at a time, so the lease cannot pass to somebody else between the comparison and PEXPIRE. A
 -- lease that has expired is never revived, and a renewal keeps its fence (fencing token). The helper key that stores
@@ -2015,31 +2118,30 @@ local remaining_ms = redis.call('PTTL', key)
 if remaining_ms > tonumber(ttl_ms) then ttl_ms = remaining_ms end
 redis.call('PEXPIRE', key, ttl_ms)
 return {'renewed', request_id}
-)lua";
-inline constexpr std::string_view renew_sha = "52fd0d7399acdca71ced1c2913c32bb542f16858";
+)lua"
 
-inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
+#define REDLEASE_LUA_SHARES_ACQUIRE R"lua(-- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
 -- here too if the name has shares, if the first waiter wants one, or if the server has lost a grant.
 --
 -- The arguments and replies are those of queue/acquire.lua. A reply "granted" may have a slot behind now_us. A share
 -- that was granted before has the reply "granted_before, FENCE[/SLOT], now_us".
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_EXTEND R"lua(
-)lua" REDLEASE_LUA_BUSY R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_JOIN R"lua(
-)lua" REDLEASE_LUA_HAND_OVER R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_EXTEND_SHARE R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
-)lua" REDLEASE_LUA_GRANT_SHARE R"lua(
-)lua" REDLEASE_LUA_ADMIT R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_LOCK_DELAY R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND R"lua(
+)lua" REDLEASE_LUA_LIB_BUSY R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_JOIN R"lua(
+)lua" REDLEASE_LUA_LIB_HAND_OVER R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_GRANT_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_ADMIT R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_LOCK_DELAY R"lua(
 
 local NEWER_WAITER_MS = 1000  -- the time in which a waiter of a later version is expected to take its turn
 
@@ -2116,20 +2218,19 @@ local waiter = {
 }
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
-)lua";
-inline constexpr std::string_view shares_acquire_sha = "eeb6a8b4a7037621d8a54a505ba9e55c63e4b2c6";
+)lua"
 
-inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
+#define REDLEASE_LUA_SHARES_ACQUIRE_UNCONTENDED R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
 -- The replies are those of shares/acquire.lua, and "contended" for each case that is that script's job.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_BUSY R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
-)lua" REDLEASE_LUA_GRANT_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_BUSY R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_GRANT_SHARE R"lua(
 
 local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms, request_id = unpack(ARGV)
 
@@ -2153,15 +2254,14 @@ local fence, slot = grant_share(lease, request, tonumber(retention_ms), now_us)
 if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
-)lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "41d968de59e733b336647c61d3e2da292c501fb4";
+)lua"
 
-inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
+#define REDLEASE_LUA_SHARES_FREE R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the free permits with its next request.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
 
 local token, request_id = unpack(ARGV)
 
@@ -2171,28 +2271,27 @@ local was_held = open_totals(lease, token, server_time_us())
 -- The share has been released already, so a refusal to delete the empty hash must not become an error.
 if lease.totals.holders == 0 then redis.pcall('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}
-)lua";
-inline constexpr std::string_view shares_free_sha = "d6113885ac9c47bcef9de11d75eae427b5874305";
+)lua"
 
-inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
+#define REDLEASE_LUA_SHARES_RELEASE R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
 -- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
 -- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
 -- The argument 'brief' and the replies released, released_unannounced, gone and taken are as in queue/release.lua.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_BLESS R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_NOTIFY R"lua(
-)lua" REDLEASE_LUA_QUEUE R"lua(
-)lua" REDLEASE_LUA_HAND_OVER R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_EXTEND_SHARE R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
-)lua" REDLEASE_LUA_GRANT_SHARE R"lua(
-)lua" REDLEASE_LUA_ADMIT R"lua(
-)lua" REDLEASE_LUA_VACATE R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_BLESS R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_NOTIFY R"lua(
+)lua" REDLEASE_LUA_LIB_QUEUE R"lua(
+)lua" REDLEASE_LUA_LIB_HAND_OVER R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_GRANT_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_ADMIT R"lua(
+)lua" REDLEASE_LUA_LIB_VACATE R"lua(
 
 local token, retention_ms, entry = unpack(ARGV)
 local request_id = ARGV[#ARGV]
@@ -2219,19 +2318,18 @@ local has_left = entry == '' or pcall(leave_queue, token, entry)
 local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
-)lua";
-inline constexpr std::string_view shares_release_sha = "5912926db419c15615ccad74383cdeee6950a229";
+)lua"
 
-inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
+#define REDLEASE_LUA_SHARES_RELEASE_UNCONTENDED R"lua(-- Releases a share of a name that nobody waits for.
 --
 -- The replies are released, gone and taken. If somebody waits, nothing changes, and the reply is "waiters". The client
 -- then sends shares/release.lua.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_META R"lua(
-)lua" REDLEASE_LUA_ENDING R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_TOTALS R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_META R"lua(
+)lua" REDLEASE_LUA_LIB_ENDING R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_TOTALS R"lua(
 
 local token, retention_ms, request_id = unpack(ARGV)
 
@@ -2246,16 +2344,15 @@ if lease.totals.holders == 0 then
   expire_meta(nil, 0, tonumber(retention_ms))
 end
 return {was_held and 'released' or 'gone', request_id}
-)lua";
-inline constexpr std::string_view shares_release_uncontended_sha = "223770c4c4a739d31d41ca50296115db18b3dbd8";
+)lua"
 
-inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
+#define REDLEASE_LUA_SHARES_RENEW R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
 --
 -- The replies are "renewed, GRANT", gone and taken. GRANT tells the fence to a process that has adopted the token.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
-)lua" REDLEASE_LUA_EXTEND_SHARE R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_EXTEND_SHARE R"lua(
 
 local token, ttl_ms, request_id = unpack(ARGV)
 
@@ -2263,13 +2360,12 @@ local lease = read_lease(token)
 local grant = extend_share(lease, token, tonumber(ttl_ms), server_time_us())
 if not grant then return {loss_of(lease, token), request_id} end
 return {'renewed', grant, request_id}
-)lua";
-inline constexpr std::string_view shares_renew_sha = "95606f1707fa75fec479033c102349656f48e1e6";
+)lua"
 
-inline constexpr std::string_view shares_touch_script = R"lua(-- Does for a share what exclusive/touch.lua does for an exclusive lease, and has the same replies.
+#define REDLEASE_LUA_SHARES_TOUCH R"lua(-- Does for a share what exclusive/touch.lua does for an exclusive lease, and has the same replies.
 
-)lua" REDLEASE_LUA_LEASE R"lua(
-)lua" REDLEASE_LUA_SHARES R"lua(
+)lua" REDLEASE_LUA_LIB_LEASE R"lua(
+)lua" REDLEASE_LUA_LIB_SHARES R"lua(
 
 local token, request_id = unpack(ARGV)
 
@@ -2282,27 +2378,157 @@ local key_remaining_ms = redis.call('PTTL', key)
 if key_remaining_ms > 0 then redis.call('PEXPIRE', key, digits(key_remaining_ms)) end
 if key_remaining_ms < 0 then redis.call('HSET', key, token, lease.own_share) end
 return {'touched', remaining_ms, request_id}
-)lua";
+)lua"
+
+inline constexpr std::string_view acquire_script = REDLEASE_LUA_ACQUIRE;
+inline constexpr std::string_view acquire_sha = "4dd7e32c04a24778454a684c98da03b7116979d7";
+
+inline constexpr std::string_view common_break_script = REDLEASE_LUA_COMMON_BREAK;
+inline constexpr std::string_view common_break_sha = "76b24261bc62893625777b362c0c4f7b0c5e6ff9";
+
+inline constexpr std::string_view common_inspect_script = REDLEASE_LUA_COMMON_INSPECT;
+inline constexpr std::string_view common_inspect_sha = "d329ba93caba4be9e2ba3494522bedb216beb1b4";
+
+inline constexpr std::string_view common_keep_meta_script = REDLEASE_LUA_COMMON_KEEP_META;
+inline constexpr std::string_view common_keep_meta_sha = "77bab8b94cda36c42c912376422551ce0a5f5241";
+
+inline constexpr std::string_view common_record_script = REDLEASE_LUA_COMMON_RECORD;
+inline constexpr std::string_view common_record_sha = "7046fab8daa0342c7bd9f76b39a2401d592680a4";
+
+inline constexpr std::string_view common_time_script = REDLEASE_LUA_COMMON_TIME;
+inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
+
+inline constexpr std::string_view common_touch_record_script = REDLEASE_LUA_COMMON_TOUCH_RECORD;
+inline constexpr std::string_view common_touch_record_sha = "d4e3cfb97a64904d209efa71bdbd2f104ecdd505";
+
+inline constexpr std::string_view data_acquire_script = REDLEASE_LUA_DATA_ACQUIRE;
+inline constexpr std::string_view data_acquire_sha = "3495df8c405ece342afa7d5f965870059912070c";
+
+inline constexpr std::string_view data_read_script = REDLEASE_LUA_DATA_READ;
+inline constexpr std::string_view data_read_sha = "4803e3cf21629fac6663a9f295b2ed7bdb6141e3";
+
+inline constexpr std::string_view data_write_script = REDLEASE_LUA_DATA_WRITE;
+inline constexpr std::string_view data_write_sha = "4e042df88b6ed99a98e4a99a0cfd30ecf0879e4d";
+
+inline constexpr std::string_view exclusive_adopt_script = REDLEASE_LUA_EXCLUSIVE_ADOPT;
+inline constexpr std::string_view exclusive_adopt_sha = "f69ecef5a2977a607eb78addff34a8a4d39320fc";
+
+inline constexpr std::string_view exclusive_free_script = REDLEASE_LUA_EXCLUSIVE_FREE;
+inline constexpr std::string_view exclusive_free_sha = "c506338b96863f9c9443f4b40275515d4043bcc1";
+
+inline constexpr std::string_view exclusive_touch_script = REDLEASE_LUA_EXCLUSIVE_TOUCH;
+inline constexpr std::string_view exclusive_touch_sha = "d0e822fc265c08da6fe5f9e7dc435ff654e9a47b";
+
+inline constexpr std::string_view fenced_get_script = REDLEASE_LUA_FENCED_GET;
+inline constexpr std::string_view fenced_get_sha = "d70387edc0c5c7891b95c26220e014411c7b1741";
+
+inline constexpr std::string_view fenced_set_script = REDLEASE_LUA_FENCED_SET;
+inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
+
+inline constexpr std::string_view queue_acquire_script = REDLEASE_LUA_QUEUE_ACQUIRE;
+inline constexpr std::string_view queue_acquire_sha = "ef14b2e6fe4ec7de69aabf2b13e827a7fc72c72a";
+
+inline constexpr std::string_view queue_release_script = REDLEASE_LUA_QUEUE_RELEASE;
+inline constexpr std::string_view queue_release_sha = "3697441c865f393595371a1d4f2e3ab1244598fa";
+
+inline constexpr std::string_view quorum_acquire_script = REDLEASE_LUA_QUORUM_ACQUIRE;
+inline constexpr std::string_view quorum_acquire_sha = "57e75eefb32c071b13e4c7b0cf32dee39ac0466b";
+
+inline constexpr std::string_view quorum_break_script = REDLEASE_LUA_QUORUM_BREAK;
+inline constexpr std::string_view quorum_break_sha = "f48dde4a2a23546401a8a7e9f95ce7ef468e46a8";
+
+inline constexpr std::string_view quorum_raise_script = REDLEASE_LUA_QUORUM_RAISE;
+inline constexpr std::string_view quorum_raise_sha = "3d51c0aa3e79c8e80192ef272f9b6062b1e9e545";
+
+inline constexpr std::string_view quorum_release_script = REDLEASE_LUA_QUORUM_RELEASE;
+inline constexpr std::string_view quorum_release_sha = "519ab38467a4e37cffc36f0b6e3a293a7d551762";
+
+inline constexpr std::string_view quorum_renew_script = REDLEASE_LUA_QUORUM_RENEW;
+inline constexpr std::string_view quorum_renew_sha = "ed49add93d7fa930c2f1fb43ddbeff33aa4fd247";
+
+inline constexpr std::string_view release_script = REDLEASE_LUA_RELEASE;
+inline constexpr std::string_view release_sha = "7c292760ce90394d0c5556059a6d9bbcd70659c1";
+
+inline constexpr std::string_view renew_script = REDLEASE_LUA_RENEW;
+inline constexpr std::string_view renew_sha = "52fd0d7399acdca71ced1c2913c32bb542f16858";
+
+inline constexpr std::string_view shares_acquire_script = REDLEASE_LUA_SHARES_ACQUIRE;
+inline constexpr std::string_view shares_acquire_sha = "eeb6a8b4a7037621d8a54a505ba9e55c63e4b2c6";
+
+inline constexpr std::string_view shares_acquire_uncontended_script = REDLEASE_LUA_SHARES_ACQUIRE_UNCONTENDED;
+inline constexpr std::string_view shares_acquire_uncontended_sha = "41d968de59e733b336647c61d3e2da292c501fb4";
+
+inline constexpr std::string_view shares_free_script = REDLEASE_LUA_SHARES_FREE;
+inline constexpr std::string_view shares_free_sha = "d6113885ac9c47bcef9de11d75eae427b5874305";
+
+inline constexpr std::string_view shares_release_script = REDLEASE_LUA_SHARES_RELEASE;
+inline constexpr std::string_view shares_release_sha = "5912926db419c15615ccad74383cdeee6950a229";
+
+inline constexpr std::string_view shares_release_uncontended_script = REDLEASE_LUA_SHARES_RELEASE_UNCONTENDED;
+inline constexpr std::string_view shares_release_uncontended_sha = "223770c4c4a739d31d41ca50296115db18b3dbd8";
+
+inline constexpr std::string_view shares_renew_script = REDLEASE_LUA_SHARES_RENEW;
+inline constexpr std::string_view shares_renew_sha = "95606f1707fa75fec479033c102349656f48e1e6";
+
+inline constexpr std::string_view shares_touch_script = REDLEASE_LUA_SHARES_TOUCH;
 inline constexpr std::string_view shares_touch_sha = "2b1a0ff25af8c3ad2ef96e05fe35730228f89e0b";
 
-#undef REDLEASE_LUA_ADMIT
-#undef REDLEASE_LUA_ANNOUNCE
-#undef REDLEASE_LUA_BLESS
-#undef REDLEASE_LUA_BUSY
-#undef REDLEASE_LUA_ENDING
-#undef REDLEASE_LUA_EXTEND
-#undef REDLEASE_LUA_EXTEND_SHARE
-#undef REDLEASE_LUA_FOREIGN
-#undef REDLEASE_LUA_GRANT_SHARE
-#undef REDLEASE_LUA_HAND_OVER
-#undef REDLEASE_LUA_JOIN
-#undef REDLEASE_LUA_LEASE
-#undef REDLEASE_LUA_LOCK_DELAY
-#undef REDLEASE_LUA_META
-#undef REDLEASE_LUA_NOTIFY
-#undef REDLEASE_LUA_QUEUE
-#undef REDLEASE_LUA_SHARES
-#undef REDLEASE_LUA_TOTALS
-#undef REDLEASE_LUA_VACATE
+#undef REDLEASE_LUA_ACQUIRE
+#undef REDLEASE_LUA_COMMON_BREAK
+#undef REDLEASE_LUA_COMMON_INSPECT
+#undef REDLEASE_LUA_COMMON_KEEP_META
+#undef REDLEASE_LUA_COMMON_RECORD
+#undef REDLEASE_LUA_COMMON_TIME
+#undef REDLEASE_LUA_COMMON_TOUCH_RECORD
+#undef REDLEASE_LUA_DATA_ACQUIRE
+#undef REDLEASE_LUA_DATA_READ
+#undef REDLEASE_LUA_DATA_WRITE
+#undef REDLEASE_LUA_EXCLUSIVE_ADOPT
+#undef REDLEASE_LUA_EXCLUSIVE_FREE
+#undef REDLEASE_LUA_EXCLUSIVE_TOUCH
+#undef REDLEASE_LUA_FENCED_GET
+#undef REDLEASE_LUA_FENCED_SET
+#undef REDLEASE_LUA_LIB_ADMIT
+#undef REDLEASE_LUA_LIB_ANNOUNCE
+#undef REDLEASE_LUA_LIB_BLESS
+#undef REDLEASE_LUA_LIB_BUSY
+#undef REDLEASE_LUA_LIB_COMMAND_CHECKS
+#undef REDLEASE_LUA_LIB_COMMANDS
+#undef REDLEASE_LUA_LIB_ENDING
+#undef REDLEASE_LUA_LIB_EXACT_REPLIES
+#undef REDLEASE_LUA_LIB_EXTEND
+#undef REDLEASE_LUA_LIB_EXTEND_SHARE
+#undef REDLEASE_LUA_LIB_FOREIGN
+#undef REDLEASE_LUA_LIB_GRANT_SHARE
+#undef REDLEASE_LUA_LIB_GUARDED
+#undef REDLEASE_LUA_LIB_HAND_OVER
+#undef REDLEASE_LUA_LIB_JOIN
+#undef REDLEASE_LUA_LIB_LEASE
+#undef REDLEASE_LUA_LIB_LOCK_DELAY
+#undef REDLEASE_LUA_LIB_META
+#undef REDLEASE_LUA_LIB_NOTIFY
+#undef REDLEASE_LUA_LIB_QUEUE
+#undef REDLEASE_LUA_LIB_READ
+#undef REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE
+#undef REDLEASE_LUA_LIB_SHARES
+#undef REDLEASE_LUA_LIB_TOTALS
+#undef REDLEASE_LUA_LIB_VACATE
+#undef REDLEASE_LUA_LIB_WRITE_RECORD
+#undef REDLEASE_LUA_QUEUE_ACQUIRE
+#undef REDLEASE_LUA_QUEUE_RELEASE
+#undef REDLEASE_LUA_QUORUM_ACQUIRE
+#undef REDLEASE_LUA_QUORUM_BREAK
+#undef REDLEASE_LUA_QUORUM_RAISE
+#undef REDLEASE_LUA_QUORUM_RELEASE
+#undef REDLEASE_LUA_QUORUM_RENEW
+#undef REDLEASE_LUA_RELEASE
+#undef REDLEASE_LUA_RENEW
+#undef REDLEASE_LUA_SHARES_ACQUIRE
+#undef REDLEASE_LUA_SHARES_ACQUIRE_UNCONTENDED
+#undef REDLEASE_LUA_SHARES_FREE
+#undef REDLEASE_LUA_SHARES_RELEASE
+#undef REDLEASE_LUA_SHARES_RELEASE_UNCONTENDED
+#undef REDLEASE_LUA_SHARES_RENEW
+#undef REDLEASE_LUA_SHARES_TOUCH
 
 }  // namespace redlease::inline v0::detail::lua

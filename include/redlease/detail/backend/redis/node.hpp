@@ -40,13 +40,9 @@ struct Node {
 
   // Updates the connection's estimate of the server's clock with a time that the response has reported.
   void on_server_time(const Response& response, std::int64_t micros) const noexcept {
-    if (Connection* const connection = commands.find(response.connection))
-      connection->state().clock.on_sample(response.sent_at, response.received_at, micros);
-  }
-  // Returns what the response's connection knows of the server's clock.
-  ClockOffset clock_offset(const Response& response) const noexcept {
-    Connection* const connection = commands.find(response.connection);
-    return connection != nullptr ? connection->state().clock.offset() : ClockOffset();
+    Connection* connection = commands.find(response.connection);
+    if (connection == nullptr) connection = bulk.find(response.connection);
+    if (connection != nullptr) connection->state().clock.on_sample(response.sent_at, response.received_at, micros);
   }
   // Returns how much time had certainly passed since this server time, when the response's request was sent.
   LeaseClock::duration time_since(const Response& response, std::int64_t micros) const noexcept {

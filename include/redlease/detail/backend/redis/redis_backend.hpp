@@ -4,6 +4,8 @@
 // two loops has one RedisBackend, which is used under that loop's lock.
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -32,8 +34,9 @@ class RedisBackend final : public Backend {
                                                       const Cancellation&) override;
   Task<Result<Unit>> ping(const Cancellation&) override;
 
-  // This function is defined in redis_guarded.ipp.
-  Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&) override;
+  // These functions are defined in redis_guarded.ipp.
+  Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&, Deadline give_up_at) override;
+  Task<void> delete_records(std::span<const std::string> keys, Deadline wait_until) override;
 
   // This function is defined in redis_record.ipp.
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
@@ -59,18 +62,18 @@ class RedisBackend final : public Backend {
     AcquireReply reply{};
     Node* node{nullptr};
     LeaseClock::duration holder_age{};  // see Waiter::holder_age
-    ClockOffset clock_offset{};
     bool was_sent{false};        // the request was passed to a connection, whether or not it then reached the server
     bool unacknowledged{false};  // the server granted the lease, but replicas did not confirm it
   };
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
-  Task<void> send_acquire(Attempt&, const AcquireRequest&, InDoubtRequests&, const Cancellation&);
+  Task<void> send_acquire(Attempt&, AcquireRequest&, InDoubtRequests&, const Cancellation&);
   void on_early_renewal(const RenewRequest&, const Execution&, Deadline begun, Renewal&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&);
   // Tells the observer, only once, that waiters have to poll because the server cannot notify them.
   void report_polling(const Node&, const Error&) noexcept;
+  void report_unannounced_release(const Execution&, std::string_view key);
 
   const std::unique_ptr<Router> router_;
   const NodeConfig& config_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "redlease/detail/backend/redis/guarded_scripts.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -29,12 +30,10 @@ bool may_have_written(const Reply& reply) noexcept {
   return reply.kind == Reply::Kind::status;
 }
 
-// Takes the reply to encode_clock_reading().
-void note_server_time(const Reply& reply, const Execution& execution, Deadline now) noexcept {
-  std::int64_t now_us = 0;
-  if (!matches(reply, "time", now_us)) return;
-  if (Connection* const connection = execution.node->commands.find(execution.connection))
-    connection->state().clock.on_sample(execution.sent_at, now, to_server_time(now_us));
+// Returns whether the server has refused a script as a whole and for good, as it does for a forbidden key.
+bool is_refused_unseen(const Response& response) noexcept {
+  const std::string_view word = response.reply.is_error() ? response.reply.first_word() : "";
+  return word == "NOPERM" || word == "CROSSSLOT";
 }
 
 template <class T>
@@ -47,7 +46,7 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 // Sends the attempt's scripts until one of them decides the outcome. If the Client requires it, a grant then waits for
 // the confirmation of replicas.
-Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
+Task<void> RedisBackend::send_acquire(Attempt& attempt, AcquireRequest& request,
                                       InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
   acquired_at_ = loop().cached_now();
   bool plain = attempt.is_plain;
@@ -58,7 +57,6 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     attempt.was_sent = true;
     if (plain) {
       first_set = std::min(first_set, router_->lease_time());
-      encode_clock_reading(out, request.key, loop().cached_now());
       encode_plain_acquire(out, request);
     } else {
       encode_acquire(out, attempt.script, config_.retention, request, cancellation.deadline, attempt.queue);
@@ -72,12 +70,25 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
   for (;;) {
     Execution execution;
     const auto on_plain_reply = [&](const Reply& reply) {
-      note_server_time(reply, execution, loop().cached_now());
       if (may_have_written(reply)) may_be_set = true;
     };
     if (attempt.is_plain) command.on_reply = on_plain_reply;
     command.expires = !plain;
     co_await execute(*router_, command, cancellation, execution);
+    if (ReadWithAcquire* const read = request.read) {
+      read->reply = {};
+      if (is_refused_unseen(execution)) {
+        // The acquire goes on alone. If the read was the cause, it gets an error that says so when it is sent later.
+        request.read = nullptr;
+        plain = false;
+        continue;
+      }
+      if (plain) {
+        read->reply = take_read_after_set(execution, request);
+      } else if (attempt.script != ScriptKind::shares) {
+        read->reply = take_read_of_acquire(execution, read->request);
+      }
+    }
     if (plain) {
       plain = false;
       execution.counted_from = first_set;
@@ -101,7 +112,6 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     if (std::holds_alternative<Busy>(reply.outcome))
       attempt.holder_age = attempt.node->time_since(execution, reply.granted_by_us);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
-    if (attempt.node != nullptr) attempt.clock_offset = attempt.node->clock_offset(execution);
     // The request carries our deadline, converted to the server's clock. If the server refuses it as late while we
     // still have time, the server's clock was set forward. The reply has told us the new time, so another request will
     // be accepted.
@@ -138,7 +148,6 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   bool kept_meta = false;
   const auto encode = [&](Encoder& out) {
     kept_meta = false;
-    encode_clock_reading(out, request.key, loop().cached_now());
     if (request.adopt) {
       encode_adopt(out, config_.retention, request);
     } else {
@@ -146,7 +155,6 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
     }
   };
   const auto on_reply = [&](const Reply& reply) {
-    note_server_time(reply, execution, loop().cached_now());
     if (matches(reply, "kept")) kept_meta = true;
   };
   const Command command{.key = request.key,
@@ -162,7 +170,6 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellatio
   co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   renewal.kept_meta = kept_meta;
-  if (renewal.outcome == RenewOutcome::renewed) renewal.clock_offset = execution.node->clock_offset(execution);
   recycle_reply(execution);
 
   if (request.is_early) {
@@ -220,8 +227,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
   if (request.in_doubt_requests != nullptr) command.behind = request.in_doubt_requests->connection_for_withdrawal();
   // While a cluster moves the key's slot, a release may fall back to a script that only frees the key. That is allowed
-  // only if there is no min_hold to keep, no queue entry to remove and no write to follow.
-  if (!request.min_hold && request.queue_entry.empty() && request.write_record.empty()) {
+  // only if there is no min_hold to keep and no queue entry to remove.
+  if (!request.min_hold && request.queue_entry.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =
         now + std::min<LeaseClock::duration>(time_left(cancellation.deadline, now) / 2, max_hand_over_delay);
@@ -251,15 +258,17 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancel
   if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
   if (released.error.code)
     released.error = named(withdrawal ? "withdraw" : "release", request.key, std::move(released.error));
-  if (released.notify_failed) {
-    report_polling(
-        *execution.node,
-        named("release", request.key,
-              {Errc::denied, fmt::format("{} refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the "
-                                         "next waiter is not notified, and has to poll for its turn",
-                                         execution.server)}));
-  }
+  if (released.notify_failed) report_unannounced_release(execution, request.key);
   co_return std::move(released);
+}
+
+void RedisBackend::report_unannounced_release(const Execution& execution, std::string_view key) {
+  report_polling(
+      *execution.node,
+      named("release", key,
+            {Errc::denied, fmt::format("{} refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the "
+                                       "next waiter is not notified, and has to poll for its turn",
+                                       execution.server)}));
 }
 
 bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {

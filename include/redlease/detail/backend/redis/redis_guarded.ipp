@@ -1,110 +1,89 @@
-// This file has the part of RedisBackend that sends src/lua/if_held.lua, and reads its replies.
-#include <fmt/format.h>
-
+// This file has the part of RedisBackend that sends guarded reads and writes, and deletes the records of writes.
 #include <algorithm>
-#include <cstddef>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "redlease/detail/backend/redis/guarded_scripts.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
-#include "redlease/detail/backend/redis/scripts.hpp"
-#include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-Replies take_replies(std::span<Reply> elements);
+// Large values may be on their way for longer than their call may be repeated. This limit is only for a server that
+// sends a few bytes now and then.
+constexpr Millis max_bulk_transfer = std::chrono::minutes(10);
 
-CommandReply take_reply(Reply& reply) {
-  switch (reply.kind) {
-    case Reply::Kind::integer: return reply.integer;
-    case Reply::Kind::text:
-    case Reply::Kind::status: return std::move(reply.text);
-    case Reply::Kind::error: return CommandReply::from_error(std::move(reply.text));
-    case Reply::Kind::array: return CommandReply::from_array(take_replies({reply.items.data(), reply.elements}));
-    case Reply::Kind::nil: break;
-  }
-  return {};
-}
-
-Replies take_replies(std::span<Reply> elements) {
-  Replies replies;
-  replies.reserve(elements.size());
-  for (Reply& element : elements) replies.push_back(take_reply(element));
-  return replies;
-}
-
-std::optional<GuardedReply> read_outcome(Reply& reply, std::size_t command_count) {
+// `large` is confirmed only when its replies are fetched.
+bool needs_confirmation(GuardedReply::Outcome outcome) noexcept {
   using enum GuardedReply::Outcome;
-  if (reply.kind != Reply::Kind::array || reply.elements < 2) return std::nullopt;
-  const std::span<Reply> elements(reply.items.data(), reply.elements);
-  if (elements.front().text == "done" && elements.size() == command_count + 2) {
-    return GuardedReply{.outcome = done,
-                        .replies = take_replies(elements.subspan(1, command_count)),
-                        .text = std::move(elements.back().text)};
+  return outcome == done || outcome == too_large || outcome == failed;
+}
+
+// One DEL takes only keys with the same hash tag, since even a single URL may lead to a server that has slots.
+void encode_deletions(Encoder& out, std::span<const std::string> keys) {
+  std::vector<std::pair<std::string_view, std::string_view>> by_tag;
+  by_tag.reserve(keys.size());
+  for (const std::string& key : keys) by_tag.emplace_back(hashed_part(key), key);
+  std::ranges::sort(by_tag, {}, [](const auto& each) { return each.first; });
+  std::vector<std::string_view> words;
+  for (auto next = by_tag.begin(); next != by_tag.end();) {
+    words.assign(1, "DEL");
+    for (const std::string_view tag = next->first; next != by_tag.end() && next->first == tag; ++next)
+      words.push_back(next->second);
+    out.command(words);
   }
-  constexpr std::pair<std::string_view, GuardedReply::Outcome> others[]{
-      {"not_kept", not_kept}, {"large", large}, {"failed", failed},   {"refused", refused},
-      {"gone", gone},         {"taken", taken}, {"too_old", too_old}, {"started", started}};
-  for (const auto& [word, outcome] : others) {
-    std::string_view text;
-    std::int64_t number = 0;
-    if (matches(reply, word, text, number))
-      return GuardedReply{.outcome = outcome, .text = error_for_messages(text), .number = number};
-  }
-  return std::nullopt;
-}
-
-// The script returns an error only if the server has let it store no record, and then says that it has written nothing.
-// execute() goes by an error's first word, and cannot know that.
-bool has_written_nothing(const Reply& reply) noexcept {
-  return reply.is_error() && reply.text.ends_with("so this attempt has written nothing");
-}
-
-GuardedReply decode_guarded(Execution& execution, std::size_t command_count) {
-  if (std::optional<GuardedReply> reply = read_outcome(execution.reply, command_count)) return *std::move(reply);
-  reject_reply(execution);
-  if (!has_written_nothing(execution.reply))
-    return {.error = std::move(execution.error), .is_in_doubt = execution.delivery == Delivery::in_doubt};
-  const std::string& text = execution.reply.text;
-  return {.error = advised({classify(text).code, fmt::format("{} answered {}", execution.server, text)}, text),
-          .is_in_doubt = execution.resent};
-}
-
-bool may_have_changed_data(GuardedReply::Outcome outcome) noexcept {
-  using enum GuardedReply::Outcome;
-  return outcome == done || outcome == not_kept || outcome == large || outcome == failed;
 }
 
 }  // namespace
 
-Task<GuardedReply> RedisBackend::run_guarded(const GuardedRequest& request, const Cancellation& cancellation) {
-  const auto encode = [&](Encoder& out) { out.script(Scripts::if_held, request.keys, request.arguments); };
-  // An early read must not overtake its acquire, nor be sent if an overload holds that back.
-  const bool is_early_read = request.kind == GuardedRequest::Kind::early_read;
-  const Command command{.key = request.keys.front(),
+Task<GuardedReply> RedisBackend::run_guarded(const GuardedRequest& request, const Cancellation& cancellation,
+                                             Deadline give_up_at) {
+  const auto encode = [&](Encoder& out) { encode_guarded(out, request, config_.retention); };
+  const bool has_leases = !request.leases.empty();
+  const Command command{.key = has_leases ? request.leases.front().key : request.own_key,
                         .encode = encode,
-                        .priority = is_early_read ? Link::Priority::acquire : Link::Priority::release,
+                        .priority = has_leases ? Link::Priority::release : Link::Priority::acquire,
                         .idempotent = true,
-                        .is_bulk = request.is_bulk};
+                        .expires = request.write != nullptr && !request.write->deadline,
+                        .is_lease = has_leases,
+                        .is_bulk = request.is_bulk,
+                        .patient_until = request.is_bulk ? loop().cached_now() + max_bulk_transfer : give_up_at};
   const LeaseClock::duration timeout = time_left(cancellation.deadline, loop().cached_now());
   Execution execution;
   co_await execute(*router_, command, cancellation, execution);
-  GuardedReply reply = decode_guarded(execution, request.command_count);
+  GuardedReply reply = decode_guarded(execution, request);
   if (!request.is_bulk) recycle_reply(execution);
-  if (execution.resent) reply.is_in_doubt = true;
+  if (reply.outcome == GuardedReply::Outcome::too_old)
+    execution.node->on_server_time(execution, std::clamp<std::int64_t>(reply.number, 0, largest_number / 1'000) * 1'000);
+  if (std::ranges::any_of(reply.released, &Released::notify_failed)) report_unannounced_release(execution, command.key);
 
   // The record exists exactly where the write does, whichever attempt and connection have brought it there.
-  if (config_.acks > 0 && request.kind == GuardedRequest::Kind::write && may_have_changed_data(reply.outcome)) {
-    AckedLease record{.key = request.keys.back(), .counted_from = router_->lease_time()};
+  if (config_.acks > 0 && request.write != nullptr && needs_confirmation(reply.outcome)) {
+    AckedLease record{.key = request.own_key, .counted_from = router_->lease_time()};
     const Cancellation for_replicas{loop().cached_now() + timeout, cancellation.stop};
     std::optional<Error> error = co_await execution.node->acks.wait(record, for_replicas);
     if (error) reply.error = *std::move(error);
   }
   co_return std::move(reply);
+}
+
+// This uses only a connection that is open. Its request has no deadline, which would make that connection count as
+// stalled. The reply is awaited all the same, since one that lay unread would later look like a slow round trip.
+Task<void> RedisBackend::delete_records(std::span<const std::string> keys, Deadline wait_until) {
+  Node* const node = router_->node_for(keys.front());
+  Connection* const connection = node != nullptr ? node->commands.connection(/*for_idempotent_request=*/true) : nullptr;
+  if (connection == nullptr) co_return;
+  const auto encode = [keys](Encoder& out) { encode_deletions(out, keys); };
+  Response response;
+  Request request(loop(), encode, Deadline::max(), response);
+  connection->send(request);
+  co_await request.wait(wait_until);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -197,7 +197,6 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   co_await send_acquire(attempt, waiter.request, waiter.in_doubt_requests, cancellation);
   waiter.among_shares = attempt.script == ScriptKind::shares;
   waiter.holder_age = attempt.holder_age;
-  if (attempt.clock_offset.is_known()) waiter.clock_offset = attempt.clock_offset;
   Acquisition& outcome = attempt.reply.outcome;
   waiter.seen_fence = attempt.reply.holder_fence.value_or(waiter.seen_fence);
   if (attempt.was_sent) waiter.has_requested = true;

@@ -32,6 +32,8 @@ AcquireReply decode_acquire(Response&, std::string_view token);
 std::optional<Acquisition> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
 Renewal decode_adopt(Response&);
+// Returns what the word in the reply of a release's script means. Any word that leaves the lease is `unavailable`.
+Released released_by_word(std::string_view word) noexcept;
 Released decode_release(Response&, ReleaseKind);
 Result<bool> decode_break(Response&);
 REDLEASE_EXPORT Result<LeaseInfo> decode_inspect(Response&);

@@ -238,28 +238,26 @@ Renewal decode_adopt(Response& response) {
   return {.error = {Errc::server_error, fmt::format("{} has no fencing token left (2^53 - 2)", response.server)}};
 }
 
+Released released_by_word(std::string_view word) noexcept {
+  if (word == "released" || word == "released_to_waiters") return {ReleaseOutcome::released};
+  if (word == "released_unannounced") return {.outcome = ReleaseOutcome::released, .notify_failed = true};
+  if (word == "gone" || word == "released_before") return {ReleaseOutcome::not_held, LossCause::gone};
+  if (word == "taken") return {ReleaseOutcome::not_held, LossCause::taken};
+  return {ReleaseOutcome::unavailable};
+}
+
 Released decode_release(Response& response, ReleaseKind kind) {
   const Reply& reply = response.reply;
-  if (matches(reply, "released") || matches(reply, "released_to_waiters")) return {ReleaseOutcome::released};
-  if (matches(reply, "released_unannounced")) return {.outcome = ReleaseOutcome::released, .notify_failed = true};
-
+  const bool is_one_word = reply.kind == Reply::Kind::array && reply.elements == 1;
+  const std::string_view word = is_one_word ? std::string_view(reply.items[0].text) : "";
   const bool is_withdrawal = kind == ReleaseKind::withdraw;
-  if (matches(reply, "released_before")) {
-    // The lease was released earlier. If this request was sent twice, its first copy may have released the lease. If it
-    // is a withdrawal, an earlier withdrawal may have done so. Both cases count as success.
-    if (response.resent || is_withdrawal) return {ReleaseOutcome::released};
-    return {ReleaseOutcome::not_held, LossCause::gone};
-  }
-  if (const std::optional<LossCause> cause = loss_in(reply)) {
-    if (response.resent && !is_withdrawal) return gone_after_resend(response.server);
-    return {ReleaseOutcome::not_held, cause};
-  }
-
-  if (matches(reply, "write_pending")) {
-    return {response.resent ? ReleaseOutcome::unknown : ReleaseOutcome::unavailable,
-            {},
-            {Errc::not_ready, fmt::format("it has reached {} before the write that it must follow", response.server)}};
-  }
+  // The lease was released earlier. If this request was sent twice, its first copy may have released the lease. If it
+  // is a withdrawal, an earlier withdrawal may have done so. Both cases count as success.
+  if (word == "released_before" && (response.resent || is_withdrawal)) return {ReleaseOutcome::released};
+  Released released = released_by_word(word);
+  if (released.outcome == ReleaseOutcome::not_held && response.resent && !is_withdrawal)
+    return gone_after_resend(response.server);
+  if (nothing_left(released.outcome)) return released;
 
   reject_reply(response);
   if (response.error.code == Errc::not_a_lease) {

@@ -28,9 +28,8 @@ bool is_held_by(const Reply& reply, std::string_view token) noexcept {
 bool is_share_token(std::string_view token) noexcept { return share_of(token).kind != Share::Kind::exclusive; }
 
 ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
-  // Only queue/release.lua can keep a key until its min_hold is over, or wait for a write.
+  // Only queue/release.lua can keep a key until its min_hold is over.
   if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;
-  if (!request.write_record.empty()) return ScriptKind::queue;
   // A withdrawal must take effect even if nobody reads its reply. So it uses the most general script, which handles
   // every kind of lease and never asks for a second request.
   if (request.kind == ReleaseKind::withdraw) return ScriptKind::shares;

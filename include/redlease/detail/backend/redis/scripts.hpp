@@ -37,8 +37,10 @@ struct Scripts {
   static constexpr Script time{24, lua::common_time_script, lua::common_time_sha};
   static constexpr Script fenced_get{25, lua::fenced_get_script, lua::fenced_get_sha};
   static constexpr Script fenced_set{26, lua::fenced_set_script, lua::fenced_set_sha};
-  static constexpr Script if_held{27, lua::if_held_script, lua::if_held_sha};
-  static constexpr Script touch_record{28, lua::common_touch_record_script, lua::common_touch_record_sha};
+  static constexpr Script touch_record{27, lua::common_touch_record_script, lua::common_touch_record_sha};
+  static constexpr Script data_acquire{28, lua::data_acquire_script, lua::data_acquire_sha};
+  static constexpr Script data_read{29, lua::data_read_script, lua::data_read_sha};
+  static constexpr Script data_write{30, lua::data_write_script, lua::data_write_sha};
 };
 
 }  // namespace redlease::inline v0::detail
