@@ -28,10 +28,10 @@ namespace redlease::inline v0 {
 /// AsyncResult.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending operations, and at once
-/// posts their completions with the outcome `unknown`, or with Errc::cancelled if nothing can have been written. `post` is never called
-/// after that, so destroy the AsyncClient before the loop. Guards are not affected, unless one has a pending write and
-/// is therefore lost. An AsyncClient keeps its Client alive. If it is the Client's last owner,
-/// its destructor waits as the destructor of a Client does.
+/// posts their completions with the outcome `unknown`, or with Errc::cancelled if nothing can have been written. `post`
+/// is never called after that, so destroy the AsyncClient before the loop. Guards are not affected, unless one has a
+/// pending write and is therefore lost. An AsyncClient keeps its Client alive. If it is the Client's last owner, its
+/// destructor waits as the destructor of a Client does.
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.

@@ -171,9 +171,9 @@ class REDLEASE_EXPORT Client {
   /// The result is that of write(), or no replies if there was nothing to write. If the acquire or the read has failed,
   /// `decide` was not called, and the error is one of those that mean "certainly not done", such as Errc::busy.
   ///
-  /// If a key that existed at the read is gone at the write, and the write uses it, nothing is written, and the error is
-  /// Errc::key_expired. Call update() again then. A key that the write first replaces or deletes whole, as SET without
-  /// a condition or KEEPTTL does, need not exist.
+  /// If a key that existed at the read is gone at the write, and the write uses it, nothing is written, and the error
+  /// is Errc::key_expired. Call update() again then. A key that the write first replaces or deletes whole, as SET
+  /// without a condition or KEEPTTL does, need not exist.
   ///
   /// It waits for the lease as try_acquire() does. It throws as that and write() do, and checks `reads` before it sends
   /// anything.
@@ -194,9 +194,9 @@ class REDLEASE_EXPORT Client {
   /// into a cache, but not to decide what to write. Your keys do not get ClientOptions::key_prefix. In a cluster, they
   /// need a common hash tag.
   ///
-  /// It stores nothing, and takes one round trip and at most ClientOptions::call_timeout. Replies of 64 KiB or more take
-  /// a second round trip, and as long as their bytes keep coming. It fails with Errc::server_error if a command fails,
-  /// and throws as the overload for a guard does.
+  /// It stores nothing, and takes one round trip and at most ClientOptions::call_timeout. Replies of 64 KiB or more
+  /// take a second round trip, and as long as their bytes keep coming. It fails with Errc::server_error if a command
+  /// fails, and throws as the overload for a guard does.
   Result<Replies> read(const Commands&, const std::stop_token& = {}) const;
   /// Runs commands that only read, in one atomic step at the leases' server, and only if all leases of the guard are
   /// still held there. Fails with Errc::lost otherwise, and with Errc::server_error if a command fails.

@@ -222,9 +222,9 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// outcome, and a read times out. It still gets the call's other commands. So to test a write that has not run, throw
   /// instead of running each command, and for one that has, throw after running it.
   ///
-  /// It is called only if the call's leases are held, on the thread of a blocking call, and for one read or write of the process
-  /// at a time. It may use the Client. So to test a loss just before a write, let it call Client::break_lease when it
-  /// gets the read.
+  /// It is called only if the call's leases are held, on the thread of a blocking call, and for one read or write of
+  /// the process at a time. It may use the Client. So to test a loss just before a write, let it call
+  /// Client::break_lease when it gets the read.
   std::function<CommandReply(const std::vector<std::string>& command)> store{};
 
   // tls must stay the last member. If a program writes `.tls = {.ca_file = ...}` and the initializer of a later member

@@ -91,6 +91,12 @@ class OldClient {
                                          "1800000000000", "1200000", "1", token_, fence, "2", "INCR", "count"});
     return reply.kind == RawReply::Kind::array ? "ran" : reply.text.substr(0, reply.text.find(' '));
   }
+  // Sends the same command each time, and returns its replies or its error.
+  std::string increment_with_record(const std::string& fence) {
+    return to_string(raw_.command({"EVAL", old_script("../718ea9f3/if_held.lua"), "4", "job", meta_, "count",
+                                   "job:{job}0123456789abcdef01234567.write.lease:seen", "9000000000000", "any", "1",
+                                   token_, fence, "2", "INCR", "count"}));
+  }
   const std::string& token() const { return token_; }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
@@ -138,13 +144,11 @@ TEST_F(OlderRelease, GuardedWritesOfBothVersionsTakeTurns) {
   RawClient data(server.url());
   for (int round = 0; round < 2; ++round) {
     auto lease = client.acquire<Lease>("job", one_try);
-    const auto write = if_held(lease, {{"INCR", "count"}});
-    EXPECT_EQ(data.command({write.begin(), write.end()}).kind, RawReply::Kind::array);
+    EXPECT_EQ(client.write(lease, {{"INCR", "count"}}).value().at(0).integer(), 2 * round + 1);
     EXPECT_FALSE(old.increments_if_held());
     lease.release();
     ASSERT_TRUE(old.try_acquire());
     EXPECT_TRUE(old.increments_if_held());
-    EXPECT_EQ(data.command({write.begin(), write.end()}).elements.at(0).integer, 2 * round + 1);
     ASSERT_TRUE(old.release());
   }
   EXPECT_EQ(data.get("count"), "4");
@@ -163,9 +167,22 @@ TEST_F(OlderRelease, ReplayWindowAndRecordsLeaveEachOtherAlone) {
   EXPECT_EQ(old.increment_with_window(fence), "ALREADYDONE");
   EXPECT_EQ(data.get("count"), "3");
 
-  // Each version takes a key with one of these endings for a helper key, and so does not list it as a lease.
-  for (const std::string& key : data.keys("job*"))
-    EXPECT_TRUE(key.ends_with("lease:seen") || key.ends_with("lease:meta")) << key;
+  // The records go, and the window stays.
+  const Words left{"job:{job}lease:meta", "job:{job}writes.lease:seen"};
+  EXPECT_TRUE(eventually([&] { return data.keys("job*") == left; }, 20s));
+}
+
+// Commit 718ea9f3 keeps the record of each write, under another suffix.
+TEST_F(OlderRelease, RecordsOfBothVersionsLeaveEachOtherAlone) {
+  const std::string fence = std::to_string(old.try_acquire().value());
+  EXPECT_EQ(old.increment_with_record(fence), "[1]");
+  ASSERT_TRUE(old.release());
+  Client(server.url())
+      .update(
+          "job", {}, [](const Replies&) -> Commands { return {{"INCR", "count"}}; }, one_try)
+      .value();
+  EXPECT_EQ(old.increment_with_record(fence), "[1]");
+  EXPECT_EQ(RawClient(server.url()).get("count"), "2");
 }
 
 TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {

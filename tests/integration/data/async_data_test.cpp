@@ -1,4 +1,5 @@
 // Tests the reads and writes of AsyncClient. Those of AsioClient are tested in async/asio.
+#include <algorithm>
 #include <optional>
 #include <stop_token>
 #include <utility>
@@ -16,7 +17,8 @@ class AsyncData : public ::testing::Test {
   // Starts a write whose request the proxy holds back.
   template <class Holder>
   void start_unanswered_write(const Holder& holder, const std::stop_token& stop = {}) {
-    client.read(holder, {}).value();  // loads the script
+    client.write(holder, {}).value();  // loads the script
+    ASSERT_TRUE(eventually([&] { return std::ranges::none_of(data.keys(), is_record); }, 20s));
     const std::uint64_t received = proxy.stats(0).up_received;
     proxy.withhold_requests();
     caller.leases->write(holder, {{"INCR", "count"}}, stop, into(result));

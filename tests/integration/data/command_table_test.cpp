@@ -77,12 +77,16 @@ struct ServerCommand {
     return words;
   }
   Words shortest() const { return with_words(detail::min_words_of(arity)); }
-  // Returns the table's entry for this very command, unless that is barred. Redis 6 does not describe subcommands, so
+  // Returns the table's entry for this very command, unless that is refused. Redis 6 does not describe subcommands, so
   // what it says of their parents cannot be compared.
   const detail::CommandFacts* comparable_facts() const {
     const detail::CommandFacts* const facts = detail::facts_of(with_words(0));
     if (facts == nullptr) return nullptr;
-    return facts->use == detail::CommandUse::parent || facts->use == detail::CommandUse::barred ? nullptr : facts;
+    return facts->use == detail::CommandUse::reads || facts->use == detail::CommandUse::writes ? facts : nullptr;
+  }
+  bool is_known_to_block() const {
+    const detail::CommandFacts* const facts = detail::facts_of(with_words(0));
+    return facts != nullptr && facts->use == detail::CommandUse::blocks;
   }
 
   std::string name;
@@ -131,7 +135,7 @@ TEST_F(CommandTable, HasEachCommandForData) {
   const bool describes_subcommands = !is_redis_6();
   int compared = 0;
   for (const ServerCommand& command : server_commands()) {
-    if (!command.is_for_data()) continue;
+    if (!command.is_for_data() || command.is_known_to_block()) continue;
     const detail::CommandFacts* const facts = detail::facts_of(command.with_words(0));
     const bool is_parent = facts != nullptr && facts->use == detail::CommandUse::parent;
     EXPECT_TRUE(command.comparable_facts() != nullptr || (is_parent && !describes_subcommands)) << command.name;
@@ -189,7 +193,7 @@ TEST_F(CommandTable, WhatTheServerRunsInScriptsIsNotBarred) {
   const std::set<std::string> useless{"asking", "readonly", "readwrite", "select", "wait", "waitaof"};
   int compared = 0;
   for (const ServerCommand& command : server_commands()) {
-    if (command.is("noscript") || useless.contains(command.name)) continue;
+    if (command.is("noscript") || useless.contains(command.name) || command.is_known_to_block()) continue;
     // CLIENT and its like are barred as a whole, although a script may ask for their HELP.
     if (command.name.contains('|') && !command.is_for_data()) continue;
     EXPECT_FALSE(contains(check(command.shortest()).mistake, "cannot be guarded"));
@@ -198,12 +202,22 @@ TEST_F(CommandTable, WhatTheServerRunsInScriptsIsNotBarred) {
   EXPECT_GT(compared, 140);
 }
 
+TEST_F(CommandTable, WhatBlocksIsRefused) {
+  if (is_redis_6()) GTEST_SKIP() << "Redis 6 does not tell which commands block";
+  int compared = 0;
+  for (const ServerCommand& command : server_commands()) {
+    // XREAD and XREADGROUP block only with an option.
+    if (!command.is("blocking") || command.name.starts_with("xread")) continue;
+    EXPECT_TRUE(contains(check(command.shortest()).mistake, "cannot be guarded")) << command.name;
+    ++compared;
+  }
+  EXPECT_GE(compared, 8);
+}
+
 TEST_F(CommandTable, KeysAreWhereTheServerHasThem) {
   // The keys of these commands depend on their other words, or those must come in groups.
   std::multimap<std::string, Words> examples;
   for (const char* const text : {"armset a 1 x 2 y",
-                                 "blmpop 0 2 a b LEFT",
-                                 "bzmpop 0 2 a b MIN",
                                  "georadius a 1 1 1 km",
                                  "georadius a 1 1 1 km COUNT 1 store b",
                                  "georadius a 1 1 1 km STOREDIST b ASC",
@@ -272,6 +286,8 @@ TEST(CheckCommand, WhatScriptsCannotRunIsRefusedWithAdvice) {
     EXPECT_TRUE(contains(check(text).mistake, "client of your own")) << text;
   for (const char* const text : {"XREAD block 0 STREAMS a 0", "XREADGROUP GROUP g c COUNT 1 BLOCK 5 STREAMS a >"})
     EXPECT_TRUE(contains(check(text).mistake, "the option BLOCK")) << text;
+  for (const char* const text : {"BLPOP k 0", "blmove a b LEFT LEFT 0", "BLMPOP 0 1 k LEFT", "BZPOPMIN k 0"})
+    EXPECT_TRUE(contains(check(text).mistake, "the form that does not block")) << text;
   EXPECT_TRUE(contains(check("select 1").mistake, "the lease's database"));
 }
 
@@ -306,15 +322,9 @@ TEST(CheckCommand, CommandThatLacksWordsIsRefused) {
 
 TEST(CheckCommand, ServerDecidesWhereServersMayDiffer) {
   const std::map<std::string, std::string> questions{
-      {"INCR k 5", "2 INCR"},
-      {"LASTSAVE now", "1 LASTSAVE"},
-      {"xgroup destroy k group more", "4 XGROUP|DESTROY"},
-      {"ZRANK k a", ""},
-      {"zrank k a WITHSCORE", "-3 ZRANK"},
-      {"DELEX k IFEQ a", ""},
+      {"INCR k 5", "2 INCR"},  {"LASTSAVE now", "1 LASTSAVE"},      {"xgroup destroy k group more", "4 XGROUP|DESTROY"},
+      {"ZRANK k a", ""},       {"zrank k a WITHSCORE", "-3 ZRANK"}, {"DELEX k IFEQ a", ""},
       {"DELEX k", "-2 DELEX"},
-      {"BLPOP k 0", "-3 BLPOP"},  // Redis 7.0 bars it from scripts
-      {"BLMPOP 0 1 k LEFT", ""},
   };
   for (const auto& [text, question] : questions) {
     const Verdict verdict = check(split(text));

@@ -1,8 +1,10 @@
 #pragma once
 // Helpers for the tests of Client::read, Client::write and Client::update.
+#include <iterator>
 #include <memory>
 #include <mutex>
 #include <ostream>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -44,6 +46,13 @@ std::string mistake_in(const Call& call) {
   }
   return "nothing was thrown";
 }
+
+inline std::vector<std::string> words_of(const std::string& text) {
+  std::istringstream words(text);
+  return {std::istream_iterator<std::string>(words), {}};
+}
+
+inline bool is_record(const std::string& key) { return key.ends_with(".lease:write-record"); }
 
 // The function of an update that reads the key `count` and adds 1 to it.
 inline Commands add_one_to_count(const Replies& old) { return {{"SET", "count", old.at(0).integer_or(0) + 1}}; }

@@ -1,10 +1,12 @@
-// Threads increment counters by if_held, write and update, while connections stall and are cut, and while a cluster
-// moves the slot or a primary is replaced. Each increment must count exactly once, and each result must agree with the
-// server's data. A run lasts for 20 faults and 5,000 increments each way, or as many as REDLEASE_INCREMENTS says.
+// Threads increment counters by write and by both kinds of update, while connections stall and are cut, and while a
+// cluster moves the slot or a primary is replaced. Each increment must count exactly once, and each result must agree
+// with the server's data. A run lasts for 20 faults and 5,000 increments each way, or as many as REDLEASE_INCREMENTS
+// says.
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <cstdlib>
+#include <exception>
 #include <functional>
 #include <optional>
 #include <random>
@@ -15,6 +17,7 @@
 #include <vector>
 
 #include "data_fixture.hpp"
+#include "framework/clients/event_loop.hpp"
 #include "framework/servers/sentinel_group.hpp"
 #include "framework/servers/test_cluster.hpp"
 
@@ -61,10 +64,11 @@ class Incrementers {
       threads_.emplace_back([this, name](const std::stop_token& stop) { increment_by_write(name, stop); });
     for (const char* const name : {"{a}update:1", "{a}update:2"})
       threads_.emplace_back([this, name](const std::stop_token& stop) { increment_by_update(name, stop); });
+    threads_.emplace_back([this](const std::stop_token& stop) { increment_asynchronously(stop); });
   }
 
-  int least() const { return std::min(writes_.load(), updates_.load()); }
-  // Updates are the slowest. The other threads would otherwise take the processors, and pile up records to migrate.
+  int least() const { return std::min({writes_.load(), updates_.load(), async_updates_.load()}); }
+  // Updates are the slowest. The other threads would otherwise take the processors.
   void keep_pace(int increments) const {
     if (increments > updates_ + 1'000) std::this_thread::sleep_for(10ms);
   }
@@ -79,6 +83,7 @@ class Incrementers {
     client_.update("lock:{a}shared", reads, compare, unhurried).value();
     ::testing::Test::RecordProperty("writes", writes_);
     ::testing::Test::RecordProperty("updates", updates_);
+    ::testing::Test::RecordProperty("async_updates", async_updates_);
     ::testing::Test::RecordProperty("not_done_or_unknown", others_);
   }
 
@@ -114,30 +119,63 @@ class Incrementers {
     }
   }
 
+  // Each counter has one update in flight at a time, and some are cancelled at a random step.
+  void increment_asynchronously(const std::stop_token& stop) {
+    struct Lane {
+      OwnCounter counter;
+      std::stop_source cancel{};
+      bool is_compared{false};
+    };
+    AsyncCaller caller(client_);
+    std::vector<Lane> lanes;
+    for (const char* const name : {"{a}async:1", "{a}async:2", "{a}async:3", "{a}async:4"})
+      lanes.push_back({OwnCounter(name)});
+    std::size_t running = lanes.size();
+    const std::function<void(Lane&)> start = [&](Lane& lane) {
+      const auto decide = [&](const Replies& old) -> Commands {
+        lane.counter.on_read(old[0]);
+        lane.is_compared = stop.stop_requested();
+        return lane.is_compared ? Commands() : Commands{{"INCR", lane.counter.key}};
+      };
+      const auto on_result = [&](const std::exception_ptr& exception, const Result<Replies>& result) {
+        EXPECT_FALSE(exception);
+        if (lane.is_compared) {
+          --running;
+          return;
+        }
+        ++(lane.counter.on_result(result) ? async_updates_ : others_);
+        start(lane);
+      };
+      lane.cancel = {};
+      caller.leases->update("lock:" + lane.counter.key, {{"GET", lane.counter.key}}, decide, options_,
+                            lane.cancel.get_token(), on_result);
+    };
+    for (Lane& lane : lanes) start(lane);
+    for (std::mt19937 random(1); running > 0; caller.loop.run_one()) {
+      if (random() % 200 == 0) lanes[random() % lanes.size()].cancel.request_stop();
+      if (!stop.stop_requested()) keep_pace(async_updates_);
+    }
+  }
+
   // Many faults outlast the op_timeout, so that requests are repeated.
   const LeaseOptions options_{.ttl = 3s, .wait = 5s, .op_timeout = 50ms};
   const Client client_;
-  std::atomic<int> writes_{0}, updates_{0}, others_{0};
+  std::atomic<int> writes_{0}, updates_{0}, async_updates_{0}, others_{0};
   std::vector<std::jthread> threads_;
 };
 
 class ExactlyOnce : public ::testing::Test {
  protected:
-  // There is one proxy for each server, through which `client` connects. `disturb` is called after each fault. Returns
-  // how many increments were made by if_held.
-  int run(const Client& client, const std::vector<FaultProxy*>& proxies, const std::function<void()>& disturb) {
-    const auto lease = client.acquire("lock:{a}", {.ttl = 1h, .op_timeout = 20s});
-    Incrementers incrementers(client);
-    std::vector<std::jthread> senders;
-    senders.reserve(2);
-    for (int i = 0; i < 2; ++i)
-      senders.emplace_back([&](const std::stop_token& stop) { send_increments(lease, proxies, incrementers, stop); });
-
-    std::mt19937 random(1);
+  static int wanted_increments() {
     const char* const wanted = std::getenv("REDLEASE_INCREMENTS");
-    const int increments = wanted ? std::stoi(wanted) : 5'000;
-    for (int faults = 0; faults < 20 || std::min(begun_.load(), incrementers.least()) < increments; ++faults) {
-      std::this_thread::sleep_for(Millis(100 + random() % 800));
+    return wanted != nullptr ? std::stoi(wanted) : 5'000;
+  }
+  // There is one proxy for each server. `go_on` is called after each fault, of which there are at least 20.
+  static void cause_faults(const std::vector<FaultProxy*>& proxies, Millis max_pause,
+                           const std::function<bool()>& go_on) {
+    std::mt19937 random(1);
+    for (int faults = 1;; ++faults) {
+      std::this_thread::sleep_for(max_pause / 9 + Millis(random() % static_cast<unsigned>(max_pause.count())));
       const auto fault = random() % 3;
       for (FaultProxy* const proxy : proxies) {
         if (fault == 0) proxy->cut_all();
@@ -146,63 +184,56 @@ class ExactlyOnce : public ::testing::Test {
       }
       std::this_thread::sleep_for(Millis(random() % 150));
       for (FaultProxy* const proxy : proxies) proxy->heal();
+      RecordProperty("faults", faults);
+      if (!go_on() && faults >= 20) return;
+    }
+  }
+  static void run(const Client& client, const std::vector<FaultProxy*>& proxies, const std::function<void()>& disturb) {
+    Incrementers incrementers(client);
+    cause_faults(proxies, 800ms, [&] {
       disturb();
-      RecordProperty("faults", faults + 1);
-    }
-    senders.clear();
+      return incrementers.least() < wanted_increments();
+    });
     incrementers.check();
-    EXPECT_GT(unanswered_, 0);
-    RecordProperty("unanswered", unanswered_);
-    return begun_;
   }
-
- private:
-  void send_increments(const Guard& lease, const std::vector<FaultProxy*>& proxies, const Incrementers& others,
-                       const std::stop_token& stop) {
-    std::size_t server = 0;
-    std::optional<RawClient> connection;
-    const auto is_answered = [&](const GuardedCommand& write) {
-      try {
-        if (!connection) connection.emplace(proxies[server]->url());
-        connection->send({write.begin(), write.end()});
-        const RawReply reply = connection->receive(50ms);
-        const std::string word = reply.text.substr(0, reply.text.find(' '));
-        // A node answers CLUSTERDOWN while it has heard that the slot has left one node, but not where it has gone.
-        if (word != "MOVED" && word != "ASK" && word != "TRYAGAIN" && word != "CLUSTERDOWN") {
-          EXPECT_EQ(reply.kind, RawReply::Kind::array) << reply.text;
-          return true;
-        }
-        server = (server + 1) % proxies.size();
-        std::this_thread::sleep_for(1ms);
-      } catch (const std::runtime_error&) {
-        ++unanswered_;
-      }
-      connection.reset();
-      return false;
-    };
-    while (!stop.stop_requested()) {
-      others.keep_pace(++begun_);
-      const auto write = if_held(lease, {{"INCR", "{a}count"}, {"DEL", "{a}list"}, {"RPUSH", "{a}list", "item"}});
-      while (!is_answered(write)) {
-      }
-    }
-  }
-
-  std::atomic<int> begun_{0};
-  std::atomic<int> unanswered_{0};
 };
 
 TEST_F(ExactlyOnce, AtOneServer) {
   const RedisServer server;
   FaultProxy proxy(server.url());
-  const int increments = run(Client(proxy.url()), {&proxy}, [] {});
-  EXPECT_EQ(RawClient(server.url()).get("{a}count"), std::to_string(increments));
+  run(Client(proxy.url()), {&proxy}, [] {});
+}
+
+TEST_F(ExactlyOnce, PoppedItemsOfAnySizeArrive) {
+  const RedisServer server;
+  FaultProxy proxy(server.url());
+  const Client client(proxy.url());
+  int popped = 0;
+  std::jthread consumer([&](const std::stop_token& stop) {
+    RawClient data(server.url());
+    const auto pop = [](const Replies&) -> Commands { return {{"LPOP", "jobs"}}; };
+    for (std::size_t size = 100; !stop.stop_requested(); size = size < 1'000'000 ? size * 10 : 100) {
+      const std::string job = std::to_string(popped) + std::string(size, 'a');
+      data.command({"RPUSH", "jobs", job});
+      Result<Replies> result = Replies();
+      do {
+        result = client.update("lock", {{"LLEN", "jobs"}}, pop, {.wait = 30s, .op_timeout = 50ms});
+      } while (!result.has_value() && !result.error().is_final());
+      ASSERT_TRUE(result.has_value()) << result.error().detail;
+      ASSERT_TRUE(result.value() == Replies{job}) << size;
+      ++popped;
+    }
+  });
+  cause_faults({&proxy}, 100ms, [] { return false; });
+  consumer = {};
+  EXPECT_GT(popped, 5);
+  RecordProperty("popped", popped);
 }
 
 TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
   TestCluster cluster(3, /*replicas=*/false, nullptr, {}, /*proxied=*/true);
   std::size_t owner = cluster.owner("a");
-  // Nothing is written during a move, which takes longer as the records add up. So the writers get twice its time.
+  // Nothing is written during a move, so the writers get twice its time.
   Deadline next_move = Deadline::min();
   int moves = 0;
   const auto move_slot = [&] {
@@ -221,9 +252,7 @@ TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
     next_move = LeaseClock::now() + 2 * watch.elapsed();
     RecordProperty("moves", ++moves);
   };
-  const int increments =
-      run(Client(cluster.url()), {&cluster.proxy(0), &cluster.proxy(1), &cluster.proxy(2)}, move_slot);
-  EXPECT_EQ(RawClient(cluster.node(owner).url()).get("{a}count"), std::to_string(increments));
+  run(Client(cluster.url()), {&cluster.proxy(0), &cluster.proxy(1), &cluster.proxy(2)}, move_slot);
 }
 
 // The replica lags, so a write that the primary alone had confirmed would be lost.

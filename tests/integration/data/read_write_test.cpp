@@ -1,4 +1,5 @@
 // Tests Client::read and Client::write with real servers that work.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -35,19 +36,20 @@ TEST_F(ReadWrite, RepliesAreExact) {
   EXPECT_TRUE(events->kinds().empty());
 }
 
-TEST_F(ReadWrite, EachIsOneEvalshaAndAReadStoresNothing) {
+TEST_F(ReadWrite, EachIsOneEvalshaAndLeavesNothingBehind) {
   const auto lease = client.acquire<Lease>("lock", unhurried);
   client.write(lease, {{"INCR", "count"}}).value();
-  const auto keys = data.keys();
+  client.read(lease, {{"GET", "count"}}).value();
   Monitor monitor(server.unix_url());
   client.read(lease, {{"GET", "count"}}).value();
+  EXPECT_EQ(monitor.script_commands(), (Kinds{"PEXPIRE", "GET", "GET", "GET"}));
   client.write(lease, {{"INCR", "count"}}).value();
   Kinds sent;
   for (const MonitorLine& line : monitor.lines()) {
-    if (!line.by_script()) sent.push_back(line.name());
+    if (!line.by_script() && line.name() != "DEL") sent.push_back(line.name());
   }
   EXPECT_EQ(sent, (Kinds{"EVALSHA", "EVALSHA"}));
-  EXPECT_EQ(data.keys().size(), keys.size() + 1);
+  EXPECT_TRUE(eventually([&] { return data.keys().size() == 3; }, 20s)) << "the lease, its meta and the count";
 }
 
 TEST_F(ReadWrite, ReadRefusesWhatMayWrite) {
@@ -86,15 +88,12 @@ TEST_F(ReadWrite, FailedCommandIsNamedAndNotTakenForARefusal) {
 
 TEST_F(ReadWrite, WhatAScriptMayNotRunWritesNothing) {
   const auto lease = client.acquire("lock", unhurried);
-  for (const char* const name : {"EVAL", "FCALL", "MULTI"}) {
+  for (const char* const name : {"EVAL", "FCALL", "MULTI", "BLPOP"}) {
     const auto write = [&] { return client.write(lease, {{"SET", "cart", "tea"}, {name, "return 1", 0}}); };
     EXPECT_TRUE(contains(mistake_in(write), name));
   }
   EXPECT_EQ(code_of(client.write(lease, {{"SET", "cart", "tea"}, {"HSTE", "k", "f", 1}})), Errc::unsupported);
   EXPECT_FALSE(data.exists("cart"));
-  // Only newer servers let scripts run this command.
-  const bool has_run = client.write(lease, {{"SET", "cart", "tea"}, {"BLPOP", "jobs", 1}}).has_value();
-  EXPECT_EQ(data.exists("cart"), has_run);
 }
 
 TEST_F(ReadWrite, LossAtTheServerEndsTheGuard) {
@@ -184,8 +183,7 @@ TEST_F(ReadWrite, LargeValuesUseAConnectionOfTheirOwn) {
   EXPECT_TRUE(client.read(lease, {{"LINDEX", "jobs", 0}}).value() == Replies{large});
   EXPECT_EQ(open_connections(), connections + 1);
   EXPECT_TRUE(client.write(lease, {{"LPOP", "jobs"}}).value() == Replies{large});
-  for (const std::string& record : data.keys("*write.lease:seen"))
-    EXPECT_LT(data.command({"STRLEN", record}).integer, 20);
+  EXPECT_TRUE(eventually([&] { return std::ranges::none_of(data.keys(), is_record); }, 20s));
   client.write(lease, {{"SET", "value", large}}).value();
   EXPECT_TRUE(data.get("value") == large);
   EXPECT_EQ(data.command({"LLEN", "jobs"}).integer, 1);
@@ -202,7 +200,7 @@ TEST_F(ReadWrite, WhatIsTooLargeBreaksNoConnection) {
   const Replies popped = client.write(lease, {{"LPOP", "jobs"}}).value();
   EXPECT_THROW((void)popped.at(0).text_or(""), std::system_error);
   EXPECT_FALSE(data.exists("jobs"));
-  EXPECT_EQ(std::stoi(data.info("total_connections_received")), std::stoi(connections) + 1);
+  EXPECT_EQ(data.info("total_connections_received"), connections);
 }
 
 TEST_F(ReadWrite, ManyCommandsAndElementsFit) {
@@ -256,12 +254,11 @@ TEST_F(ReadWrite, LargeValuesFollowTheOtherCommandsToANewPrimary) {
 }
 
 TEST_F(ReadWrite, NameOfAUserIsNotTakenForAnError) {
-  data.command({"ACL", "SETUSER", "ZOOM", "on", ">secret", "~*", "+@all", "-set"});
-  RawClient restricted(server.unix_url());
-  restricted.auth("ZOOM", "secret");
-  const auto lease = client.acquire("lock", unhurried);
-  const auto write = if_held(lease, {{"INCR", "count"}});
-  EXPECT_TRUE(restricted.command({write.begin(), write.end()}).text.starts_with("NOPERM "));
+  data.command({"ACL", "SETUSER", "ZOOM", "on", ">secret", "~*", "+@all"});
+  const Client restricted("redis://ZOOM:secret@127.0.0.1:" + std::to_string(server.port()));
+  const auto lease = restricted.acquire<Lease>("lock", unhurried);
+  data.command({"ACL", "SETUSER", "ZOOM", "-set"});
+  EXPECT_EQ(code_of(restricted.write(lease, {{"INCR", "count"}})), Errc::denied);
   EXPECT_FALSE(data.exists("count"));
 }
 
@@ -279,6 +276,8 @@ TEST_P(DataInEachTopology, ReadsWritesAndUpdates) {
   client.update(multi_lease("lock:{a}", "more:{a}"), {{"GET", "{a}count"}}, add_one, unhurried).value();
   EXPECT_EQ(client.read(client.acquire("lock:{a}", unhurried), {{"GET", "{a}count"}}).value(), Replies{"3"});
   if (!cluster_) return;
+  RawClient owner(cluster_->node(cluster_->owner("a")).unix_url());
+  EXPECT_TRUE(eventually([&] { return std::ranges::none_of(owner.keys(), is_record); }, 20s));
   const auto across_slots = [&] { return client.update(multi_lease("a", "b"), {}, add_one); };
   EXPECT_TRUE(contains(mistake_in(across_slots), "hash tag"));
   EXPECT_EQ(code_of(client.update("lock:{}", {}, add_one, unhurried)), Errc::unsupported);

@@ -1,13 +1,17 @@
 // Tests Client::update with real servers, and with `memory:` and a fake store.
+#include <algorithm>
 #include <future>
 #include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "data_fixture.hpp"
+#include "framework/servers/monitor.hpp"
 #include "framework/servers/scripted_server.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 
@@ -130,7 +134,32 @@ TEST_F(Update, ContendersLoseNoUpdate) {
   EXPECT_TRUE(events->kinds().empty());
 }
 
-// The server has the script of the release, and refuses the write in front of it with NOSCRIPT.
+TEST_F(Update, IsTwoScriptsAndARefusedOneReadsNothing) {
+  add_one().value();
+  Monitor monitor(server.unix_url());
+  const auto sent = [&](const char* name) { return std::ranges::count(monitor.lines(), name, &MonitorLine::name); };
+  add_one().value();
+  EXPECT_EQ(sent("EVALSHA"), 2);
+  const auto holder = client.acquire<Lease>("lock", unhurried);
+  monitor.clear();
+  EXPECT_EQ(code_of(client.update("lock", {{"STRLEN", "count"}}, add_one_to_count, {.op_timeout = 10s})), Errc::busy);
+  EXPECT_EQ(sent("EVALSHA"), 1);
+  EXPECT_EQ(sent("STRLEN"), 0);
+}
+
+TEST_F(Update, WithoutAFenceNothingOfTheNameIsLeft) {
+  for (int i = 0; i < 2; ++i) {
+    add_one({.op_timeout = 10s, .fenced = false}).value();
+    client.update(multi_lease("a", "b", "c"), read_count, add_one_to_count, {.op_timeout = 10s, .fenced = false})
+        .value();
+  }
+  EXPECT_TRUE(eventually([&] { return data.keys() == Kinds{"count"}; }, 20s));
+  EXPECT_EQ(data.get("count"), "4");
+  const auto holder = client.acquire("lock", unhurried);
+  EXPECT_EQ(code_of(add_one({.op_timeout = 10s, .fenced = false})), Errc::busy);
+}
+
+// The server has the scripts of releases, and refuses the write with NOSCRIPT.
 TEST_F(Update, ReleaseDoesNotOvertakeAWriteThatMustBeRepeated) {
   add_one().value();
   const auto decide = [&](const Replies& old) {
@@ -146,7 +175,28 @@ TEST_F(Update, ReleaseDoesNotOvertakeAWriteThatMustBeRepeated) {
   EXPECT_TRUE(events->kinds().empty());
 }
 
-// A proxy answers the first acquire with an error, although it has run. The read behind it succeeds, then the lease
+// The script of the last name reads before the name in front of it has been granted.
+TEST_F(Update, ReadThatOvertakesAnAcquireIsNoLoss) {
+  add_one().value();
+  RawClient upstream(server.unix_url());
+  bool has_refused = false;
+  const ScriptedServer proxy([&](const ScriptedServer::Command& command) -> std::string {
+    const bool asks_for_b = command.size() > 3 && command[0] == "EVALSHA" && command[3] == "b";
+    if (asks_for_b && !std::exchange(has_refused, true)) return "-NOSCRIPT No matching script\r\n";
+    return relayed(command, upstream.command(command));
+  });
+  Client(proxy.url()).update(multi_lease("a", "b", "c"), read_count, add_one_to_count, unhurried).value();
+  EXPECT_EQ(data.get("count"), "2");
+}
+
+TEST_F(Update, WriteIsDoneEvenIfItsReleaseIsRefused) {
+  data.command(words_of("ACL SETUSER app on >secret ~* +@all -del"));
+  const Client restricted("redis://app:secret@127.0.0.1:" + std::to_string(server.port()), {.observer = events});
+  EXPECT_EQ(restricted.update("lock", read_count, add_one_to_count, unhurried).value(), Replies{"OK"});
+  EXPECT_EQ(events->kinds(), Kinds{"release_failed"});
+}
+
+// A proxy answers the first acquire with an error, although it has run. Its read has succeeded, then the lease
 // passes to another holder, and then the waiter's next request gets it again with the same token.
 TEST_F(Update, ReadUnderAnEarlierGrantIsNotUsed) {
   add_one().value();
@@ -157,14 +207,11 @@ TEST_F(Update, ReadUnderAnEarlierGrantIsNotUsed) {
     const auto runs = [&](const detail::Script& script) {
       return command.size() > 1 && (command[1] == script.sha() || command[1] == script.source());
     };
-    if (runs(detail::Scripts::acquire) || runs(detail::Scripts::queue_acquire)) ++acquires;
     const RawReply reply = upstream.command(command);
-    if (acquires == 1 && runs(detail::Scripts::if_held)) {
-      upstream.del("lock");
-      add_one().value();
-    }
-    const bool is_first_acquire = acquires == 1 && !runs(detail::Scripts::if_held) && command[0].starts_with("EVAL");
-    return is_first_acquire ? "-ERR the proxy has lost its server\r\n" : relayed(command, reply);
+    if (!runs(detail::Scripts::data_acquire) || ++acquires > 1) return relayed(command, reply);
+    upstream.del("lock");
+    add_one().value();
+    return "-ERR the proxy has lost its server\r\n";
   });
   Client(proxy.url()).update("lock", read_count, add_one_to_count, unhurried).value();
   EXPECT_EQ(data.get("count"), "3");
@@ -201,6 +248,26 @@ TEST_F(FakeStore, CanTakeTheLeaseJustBeforeTheWrite) {
   before = [&](const std::string&) { EXPECT_TRUE(client.break_lease("lock").value()); };
   EXPECT_EQ(code_of(client.update("lock", read_count, add_one_to_count)), Errc::lost);
   EXPECT_TRUE(values.empty());
+}
+
+TEST_F(FakeStore, CanMakeAWriteUnknownWithOrWithoutRunningIt) {
+  for (const bool runs : {false, true}) {
+    const auto store = [&](const std::vector<std::string>& command) {
+      if (command[0] == "GET") return run(command);
+      if (runs) run(command);
+      throw std::system_error(Errc::unknown_outcome);
+    };
+    const Client unreliable("memory:", {.store = store});
+    const auto decide = [](const Replies&) -> Commands { return {{"SET", "a", 1}, {"SET", "b", 1}}; };
+    const Error error = unreliable.update("lock", read_count, decide).error();
+    EXPECT_EQ(error.code, Errc::unknown_outcome);
+    EXPECT_TRUE(error.is_final());
+    EXPECT_EQ(values.size(), runs ? 2U : 0U);
+
+    const auto lease = unreliable.acquire("lock", {.wait = 20s});
+    EXPECT_EQ(code_of(unreliable.write(lease, {{"SET", "a", 1}})), Errc::unknown_outcome);
+    EXPECT_EQ(lease.loss(), LossCause::unknown_write);
+  }
 }
 
 TEST_F(FakeStore, NextHolderDoesNotSeeHalfAWrite) {

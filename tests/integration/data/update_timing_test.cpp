@@ -45,6 +45,39 @@ TEST_F(FarUpdate, TakesTwoRoundTrips) {
   EXPECT_EQ(data.get("count"), "4");
 }
 
+// After one wait, a Client's first request joins the queue at once, which takes another script.
+TEST_F(FarUpdate, TakesTwoRoundTripsAfterAWaitToo) {
+  std::jthread holder([guard = Client(server.url()).acquire("lock")] { std::this_thread::sleep_for(100ms); });
+  add_one({.wait = 1s}).value();
+  EXPECT_EQ(round_trips_of([&] { return add_one({.wait = 1s}); }), 2);
+}
+
+TEST_F(FarUpdate, ReadWithoutALeaseTakesOneRoundTripOrOneTimeout) {
+  client.read({}).value();
+  EXPECT_EQ(round_trips_of([&] { return client.read({{"GET", "count"}}); }), 1);
+  proxy.stall();
+  const Stopwatch watch;
+  EXPECT_EQ(code_of(client.read({{"GET", "count"}})), Errc::timed_out);
+  EXPECT_EQ(std::chrono::round<Millis>(watch.elapsed()), 1s);
+}
+
+TEST_F(FarUpdate, RetryTimeoutLimitsAnOutage) {
+  const Client impatient(proxy.url(), {.retry_timeout = 2s});
+  const auto lease = impatient.acquire("more");
+  const auto decide = [&](const Replies& old) {
+    proxy.stall();
+    return add_one_to_count(old);
+  };
+  const Stopwatch watch;
+  EXPECT_EQ(code_of(impatient.update("lock", {{"GET", "count"}}, decide)), Errc::unknown_outcome);
+  EXPECT_EQ(code_of(impatient.read(lease, {{"GET", "count"}})), Errc::timed_out);
+  EXPECT_EQ(std::chrono::round<std::chrono::seconds>(watch.elapsed()), 4s);
+  proxy.heal();
+  EXPECT_TRUE(eventually([&] { return !data.exists("lock"); }, 2s));
+  EXPECT_FALSE(data.exists("count")) << "the late copies are too old";
+  EXPECT_THROW(Client(proxy.url(), {.retry_timeout = 0s}), std::invalid_argument);
+}
+
 TEST_F(FarUpdate, WriteSharesTheRoundTripOfAHandOver) {
   const Client near(server.url());
   std::future<Replies> seen;

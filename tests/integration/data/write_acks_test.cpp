@@ -59,7 +59,7 @@ TEST_F(WriteAcks, WriteWithoutReplicasIsDoneButUnconfirmed) {
 // The repeat comes on a new connection and writes nothing, so a WAIT behind it would succeed at once.
 TEST_F(WriteAcks, ReplyToARepeatNeedsTheReplicasToo) {
   const Lease lease = acquire(500ms);
-  client.read(lease, {}).value();  // loads the script
+  (void)client.write(lease, {});  // loads the script
   replication.stall();
   balancer.withhold_replies();
   EXPECT_EQ(code_of(client.write(lease, {{"INCR", "count"}})), Errc::unconfirmed);

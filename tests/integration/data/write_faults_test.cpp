@@ -16,7 +16,7 @@ using namespace testing_support;
 
 class WriteFaults : public ::testing::Test {
  protected:
-  WriteFaults() { client.read(client.acquire("lock"), {}).value(); }  // loads the script
+  WriteFaults() { client.write(client.acquire("lock"), {}).value(); }  // loads the script
 
   template <class Holder>
   Result<Replies> increment(const Holder& holder, const std::stop_token& stop = {}) {
@@ -158,19 +158,16 @@ TEST_F(WriteFaults, CallsOutlastAnOutageAndASlowNetwork) {
   EXPECT_EQ(increment(lease).value(), Replies{1});
 }
 
-// A lease that lasts for months would otherwise drift away from its server's clock, until if_held is always too old.
-TEST_F(WriteFaults, ServersTimeIsReadAgainNowAndThen) {
-  const auto count_readings = [](Monitor& monitor) { return std::ranges::count(monitor.script_commands(), "TIME"); };
+// The estimate of the server's clock would otherwise drift, for a lease that lasts for months.
+TEST_F(WriteFaults, OnlyAWriteReadsTheServersTimeAgain) {
+  const auto lease = client.acquire("lock");
   Monitor monitor(server.url());
-  for (int second = 0; second < 250; ++second) {
-    client.acquire<Lease>("lock", {.fenced = false}).release();
-    std::this_thread::sleep_for(1s);
-  }
-  EXPECT_EQ(count_readings(monitor), 2);
-  const auto first = client.acquire("lock"), second = client.acquire("more");
-  monitor.clear();
+  const auto readings = [&] { return std::ranges::count(monitor.script_commands(), "TIME"); };
   std::this_thread::sleep_for(250s);
-  EXPECT_EQ(count_readings(monitor), 2);
+  EXPECT_EQ(readings(), 0);
+  increment(lease).value();
+  increment(lease).value();
+  EXPECT_EQ(readings(), 3) << "one for the estimate, and one in each write";
 }
 
 }  // namespace

@@ -132,7 +132,7 @@ TEST_F(LoggerRepeats, LossesAndRunsAreNeverCounted) {
   EXPECT_EQ(lines.size(), 6U);
 }
 
-TEST_F(LoggerRepeats, WritesAreCountedUnlessTheirOutcomeIsUnknown) {
+TEST_F(LoggerRepeats, WritesAreCountedUnlessTheyAreUnknownOrHalfDone) {
   using enum Event::Kind;
   const Error error{Errc::not_ready, "no"};
   for (const Event::Kind kind : {write_refused, write_failed, write_unconfirmed, write_unknown}) {
@@ -141,13 +141,15 @@ TEST_F(LoggerRepeats, WritesAreCountedUnlessTheirOutcomeIsUnknown) {
   EXPECT_EQ(lines, (std::vector<std::string>{
                        R"(write_refused key="a" error="no")",
                        R"(write_failed key="a" error="no")",
+                       R"(write_failed key="b" error="no")",
+                       R"(write_failed key="c" error="no")",
                        R"(write_unconfirmed key="a" error="no")",
                        R"(write_unknown key="a" error="no")",
                        R"(write_unknown key="b" error="no")",
                        R"(write_unknown key="c" error="no")",
                    }));
   logger.reset();
-  EXPECT_EQ(std::ranges::count_if(lines, [](const std::string& line) { return line.contains(" repeats=2 "); }), 3);
+  EXPECT_EQ(std::ranges::count_if(lines, [](const std::string& line) { return line.contains(" repeats=2 "); }), 2);
 }
 
 TEST_F(LoggerRepeats, OutageGivesFewWarningsAndEachLossSaysWhy) {

@@ -29,7 +29,7 @@ TEST(Errc, ErrcHasItsOwnErrorCategory) {
 
 TEST(Errc, EveryCodeHasADistinctMessage) {
   std::set<std::string> seen;
-  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::unconfirmed); ++code) {
+  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::key_expired); ++code) {
     const std::string message = category().message(code);
     EXPECT_EQ(message.find("unknown redlease error"), std::string::npos) << code;
     EXPECT_TRUE(seen.insert(message).second) << "said twice: " << message;

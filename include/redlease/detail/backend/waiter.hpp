@@ -59,7 +59,7 @@ struct Waiter {
   // that time, a quorum waits longer for distant servers.
   Deadline wait_ends{};
   RoundTrip round_trip;
-  std::int64_t arrival{0};   // when the waiter joined the queue, in microseconds on the server's clock
+  std::int64_t arrival{0};  // when the waiter joined the queue, in microseconds on the server's clock
   // After a request in doubt, the waiter sends its next request on the same connection, but only once, since that
   // connection may be dead. This member keeps the value that InDoubtRequests::connection() had at the latest request.
   // If the two are still equal, the waiter has already had its one try on that connection.

@@ -94,9 +94,8 @@ Logger::Level level_of(const Event& event) noexcept {
 bool is_failed_request(const Event& event) noexcept {
   if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
   using enum Event::Kind;
-  constexpr std::array kinds{busy,          unknown,        unavailable,      wait_ended,
-                             renew_failed,  release_failed, withdraw_failed,  connect_failed,
-                             write_refused, write_unconfirmed};
+  constexpr std::array kinds{busy,           unknown,         unavailable,    wait_ended,    renew_failed,
+                             release_failed, withdraw_failed, connect_failed, write_refused, write_unconfirmed};
   return std::ranges::find(kinds, event.kind) != kinds.end();
 }
 

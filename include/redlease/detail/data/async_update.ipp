@@ -8,6 +8,8 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
+#include <system_error>
 #include <utility>
 
 #include "redlease/detail/data/call_operation.hpp"
@@ -18,7 +20,9 @@ namespace redlease::inline v0::detail {
 
 struct UpdateState {
   UpdateState(Core& of, AsyncRequest wanted, Commands given)
-      : core(of.shared_from_this()), request(std::move(wanted)), reads(std::move(given)),
+      : core(of.shared_from_this()),
+        request(std::move(wanted)),
+        reads(std::move(given)),
         read(of, view_of(request.target), reads, stop.get_token(), old) {}
 
   const std::shared_ptr<Core> core;  // a plain pointer, since a handle would keep the Client from shutting down
@@ -34,7 +38,9 @@ namespace {
 // The second half, as a CallOperation runs it.
 struct LastWrite {
   LastWrite(std::shared_ptr<const UpdateState> of, Guard held, Commands given)
-      : update(std::move(of)), guard(std::move(held)), commands(std::move(given)),
+      : update(std::move(of)),
+        guard(std::move(held)),
+        commands(std::move(given)),
         write(guard, commands, update->old.found_keys) {}
 
   Task<Unit> run(const std::stop_token& stop) { return write.run(stop); }
@@ -53,8 +59,8 @@ class AsyncUpdate final : public Receiver<GuardResult>,
                           public Receiver<Result<Replies>>,
                           public std::enable_shared_from_this<AsyncUpdate> {
  public:
-  AsyncUpdate(std::shared_ptr<UpdateState> state, const std::stop_token& by_operation,
-              const std::stop_token& by_caller, std::stop_token aborted, UpdateContinuation next)
+  AsyncUpdate(std::shared_ptr<UpdateState> state, const std::stop_token& by_operation, const std::stop_token& by_caller,
+              std::stop_token aborted, UpdateContinuation next)
       : state_(std::move(state)),
         on_lost_armed_(disarm_on_lost(state_->request.options)),
         aborted_(std::move(aborted)),
@@ -75,10 +81,11 @@ class AsyncUpdate final : public Receiver<GuardResult>,
   // Returns the result, or nothing if the write has been started.
   std::optional<Result<Replies>> decide_and_write(GuardResult acquired) {
     const auto decide = std::exchange(next_.decide, nullptr);  // so that it is destroyed on the program's loop
+    if (aborted_.stop_requested()) state_->stop.request_stop();
     if (!acquired) return state_->read.as_result(acquired.error());
     Guard guard = *std::move(acquired);
     // What the function refers to may be gone after a cancellation, such as the frame of a destroyed coroutine.
-    if (state_->stop.stop_requested() || aborted_.stop_requested()) {
+    if (state_->stop.stop_requested()) {
       waive_min_hold(guard);
       return ended_early("it was cancelled before its function was called");
     }
@@ -100,9 +107,9 @@ class AsyncUpdate final : public Receiver<GuardResult>,
       const GuardEnd end(first);
       last->write.begin_release();
     }
-    std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<CallOperation<LastWrite>>(
-        std::move(last), state_->stop, std::stop_token(), aborted_,
-        Continuation<Result<Replies>>{next_.scheduler, shared_from_this()});
+    std::unique_ptr<Dispatcher::Operation> operation =
+        std::make_unique<CallOperation<LastWrite>>(std::move(last), state_->stop, std::stop_token(), aborted_,
+                                                   Continuation<Result<Replies>>{next_.scheduler, shared_from_this()});
     try {
       handle->services.get().dispatcher.submit(operation);
     } catch (const std::system_error&) {
@@ -115,7 +122,8 @@ class AsyncUpdate final : public Receiver<GuardResult>,
   }
 
   Error ended_early(std::string_view why) const {
-    return named("update", name_, {Errc::cancelled, fmt::format("{}, so nothing was written at {}", why, state_->core->server)});
+    return named("update", name_,
+                 {Errc::cancelled, fmt::format("{}, so nothing was written at {}", why, state_->core->server)});
   }
 
   const std::shared_ptr<UpdateState> state_;

@@ -79,7 +79,8 @@ void CheckedCommands::add_command(const std::vector<std::string>& command) {
                     in_quotes(command.front()), in_quotes(key)));
   }
   // A read that fails halfway does no harm, so the server need only be asked whether its commands may write.
-  const bool asks_server = use_.is_write ? !checked.question.empty() : checked.effect == CheckedCommand::Effect::unknown;
+  const bool asks_server =
+      use_.is_write ? !checked.question.empty() : checked.effect == CheckedCommand::Effect::unknown;
   words_.emplace_back(counts_.emplace_back(asks_server ? fmt::format("{} {}", command.size(), checked.question)
                                                        : std::to_string(command.size())));
   words_.append_range(command);

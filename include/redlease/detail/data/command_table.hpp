@@ -19,10 +19,10 @@ namespace redlease::inline v0::detail {
 // What a command does if a script runs it.
 enum class CommandUse : std::uint8_t {
   reads,
-  writes,    // or sends a message, or changes the state of the server
-  blocks,    // it waits for data, which a script cannot. Some servers fail it there, and others return at once
-  barred,    // not all servers let a script run it, or it cannot do its job there
-  parent,    // it depends on the subcommand, which has an entry such as "XGROUP|CREATE"
+  writes,  // or sends a message, or changes the state of the server
+  blocks,  // it waits for data, which a script cannot. Some servers fail it there, and others return at once
+  barred,  // not all servers let a script run it, or it cannot do its job there
+  parent,  // it depends on the subcommand, which has an entry such as "XGROUP|CREATE"
 };
 
 // Which of the words behind a command's name are keys, and which must come in groups.
@@ -218,8 +218,8 @@ inline const CommandFacts* facts_named(std::string_view name) noexcept {
 constexpr char ascii_upper(char c) noexcept { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 inline bool is_one_of(std::string_view word, std::initializer_list<std::string_view> keywords) noexcept {
-  return std::ranges::any_of(keywords,
-                             [&](std::string_view keyword) { return std::ranges::equal(word, keyword, {}, ascii_upper); });
+  return std::ranges::any_of(
+      keywords, [&](std::string_view keyword) { return std::ranges::equal(word, keyword, {}, ascii_upper); });
 }
 
 // Returns the entry of the command's subcommand if there is one, or else that of the command, or else null. The command

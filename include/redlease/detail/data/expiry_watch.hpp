@@ -24,7 +24,8 @@ inline std::span<const std::string_view> replaced_keys(std::span<const std::stri
     return std::ranges::find(names, facts->name) != names.end();
   };
   const auto has_option = [&](std::size_t from, std::initializer_list<std::string_view> options) {
-    return std::ranges::any_of(command.subspan(from), [&](const std::string& word) { return is_one_of(word, options); });
+    return std::ranges::any_of(command.subspan(from),
+                               [&](const std::string& word) { return is_one_of(word, options); });
   };
 
   if (is({"SET", "MSETEX"})) {

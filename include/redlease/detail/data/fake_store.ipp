@@ -54,7 +54,8 @@ GuardedReply run_in_store(Core& core, const GuardedRequest& request, CommandList
     is_unanswered = is_unanswered || !reply;
     answer.replies.push_back(reply.value_or(CommandReply()));
     if (answer.replies.back().kind() != CommandReply::Kind::error) continue;
-    answer = {.outcome = failed, .text = printable(answer.replies.back().error()), .number = std::ssize(answer.replies)};
+    answer = {
+        .outcome = failed, .text = printable(answer.replies.back().error()), .number = std::ssize(answer.replies)};
     break;
   }
   if (is_unanswered) return {.error = {Errc::timed_out, "the fake store has given no reply"}, .is_in_doubt = true};

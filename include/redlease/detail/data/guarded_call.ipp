@@ -152,7 +152,8 @@ GuardedCall::Next GuardedCall::on_reply(GuardedReply& reply) {
     case too_old: return on_too_old();
     case started:
       if (use_.is_write) status_.on(WriteStatus::Finding::part_of_outcome);
-      error_ = {Errc::server_error, fmt::format("it has ended halfway at {}, so some commands may have run", core_.server)};
+      error_ = {Errc::server_error,
+                fmt::format("it has ended halfway at {}, so some commands may have run", core_.server)};
       return Next::end;
     case no_answer: break;
   }

@@ -10,8 +10,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// A write's record may last for about as long as the write may be repeated. The lower limit outlasts a usual failover, and
-// the upper one bounds the server's memory.
+// A write's record may last for about as long as the write may be repeated. The lower limit outlasts a usual failover,
+// and the upper one bounds the server's memory.
 constexpr Millis min_retry_timeout = std::chrono::seconds(30);
 constexpr Millis max_retry_timeout = std::chrono::minutes(10);
 

@@ -103,7 +103,8 @@ void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const Acqui
     const HelperNames names(request.key);
     const Decimal meta_ttl_ms(meta_ttl(request.ttl, retention));
     const std::array<std::string_view, 3> keys{request.key, names.meta(), names.queue()};
-    const std::array<std::string_view, 6> arguments{request.token, ttl, holder_name, fence_floor, not_after, meta_ttl_ms};
+    const std::array<std::string_view, 6> arguments{request.token, ttl,       holder_name,
+                                                    fence_floor,   not_after, meta_ttl_ms};
     if (request.read != nullptr) {
       encode_acquire_with_read(out, keys, arguments, request.read->request);
     } else {

@@ -46,8 +46,8 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 // Sends the attempt's scripts until one of them decides the outcome. If the Client requires it, a grant then waits for
 // the confirmation of replicas.
-Task<void> RedisBackend::send_acquire(Attempt& attempt, AcquireRequest& request,
-                                      InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
+Task<void> RedisBackend::send_acquire(Attempt& attempt, AcquireRequest& request, InDoubtRequests& in_doubt_requests,
+                                      const Cancellation& cancellation) {
   acquired_at_ = loop().cached_now();
   bool plain = attempt.is_plain;
   // After a redirection, execute() sends SET NX again and reads the key back. The token found there may have been

@@ -60,7 +60,8 @@ Task<GuardedReply> RedisBackend::run_guarded(const GuardedRequest& request, cons
   GuardedReply reply = decode_guarded(execution, request);
   if (!request.is_bulk) recycle_reply(execution);
   if (reply.outcome == GuardedReply::Outcome::too_old)
-    execution.node->on_server_time(execution, std::clamp<std::int64_t>(reply.number, 0, largest_number / 1'000) * 1'000);
+    execution.node->on_server_time(execution,
+                                   std::clamp<std::int64_t>(reply.number, 0, largest_number / 1'000) * 1'000);
   if (std::ranges::any_of(reply.released, &Released::notify_failed)) report_unannounced_release(execution, command.key);
 
   // The record exists exactly where the write does, whichever attempt and connection have brought it there.
