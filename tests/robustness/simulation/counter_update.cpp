@@ -18,6 +18,14 @@ std::int64_t count_at(Node& node, const std::string& counter) {
   return entry == nullptr ? 0 : std::stoll(entry->text);
 }
 
+// Returns the word with which the script's reply begins, or nothing for an error.
+std::string outcome_in(std::string_view reply) {
+  detail::ReplyReader reader;
+  reader.feed(reply);
+  const bool has_word = reader.next() == detail::ReplyReader::State::ready && reply.starts_with('*');
+  return has_word ? reader.reply().items.at(0).text : "";
+}
+
 }  // namespace
 
 bool CounterUpdate::read() {
@@ -41,7 +49,7 @@ void CounterUpdate::finish(bool held) const {
     return;
   }
   const Outcome outcome = write_->deliver(world);
-  if (outcome == Outcome::refused && held) worker_.expect_fault(call_, options_, "if_held");
+  if (outcome == Outcome::refused && held) worker_.expect_fault(call_, options_, "the counter's write");
 }
 
 CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
@@ -54,13 +62,14 @@ CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
 
   const std::int64_t before = count_at(node, counter);
   const std::string reply = node.redis().command(words);
-  const bool is_refused = reply.starts_with("-LEASELOST");
+  const std::string outcome = outcome_in(reply);
+  const bool is_refused = outcome == "gone" || outcome == "taken";
   record_event(actor, fmt::format("{} sets its counter from {} to {} at {}: {}", name, before, read + 1, node.host().ip,
                                   is_refused ? "refused" : "accepted"));
   if (is_refused) return Outcome::refused;
-  if (!reply.starts_with('*')) report_violation("if_held", name, "has the reply " + reply);
+  if (outcome != "done") report_violation("stale_write", name, "has the reply " + reply);
 
-  // If the counter is lower than the value that we read, the server has lost writes, which if_held cannot prevent. If
+  // If the counter is lower than the value that we read, the server has lost writes, which no lease can prevent. If
   // it is higher, we have overwritten another holder's update. That is excused in two cases (docs/guarantees.md).
   // If the update is older than our read, then we have read at a primary that had lost it, and a later failover has
   // brought it back. And if the lease has no fence, a delayed acquire can restore the old token unnoticed after a
@@ -68,7 +77,8 @@ CounterUpdate::Outcome CounterUpdate::Write::deliver(World& world) const {
   const bool was_lost_by_server = world.counter_set_at[{counter, before}] < read_at;
   const bool may_be_restored = !is_fenced && world.checker.availability.applies_since(requested);
   if (before > read && !was_lost_by_server && !may_be_restored)
-    report_violation("if_held", name, fmt::format("lost an update: {} read {}, and overwrote {}", actor, read, before));
+    report_violation("stale_write", name,
+                     fmt::format("lost an update: {} read {}, and overwrote {}", actor, read, before));
   world.counter_set_at[{counter, read + 1}] = now();
   return Outcome::accepted;
 }

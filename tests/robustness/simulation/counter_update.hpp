@@ -2,16 +2,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
+#include <utility>
 
-#include "redlease/if_held.hpp"
+#include "framework/clients/guarded_request.hpp"
 #include "worker.hpp"
 
 namespace redlease::sim {
 
 /// Adds 1 to a counter that is stored on the lease's server, as an application would. It reads the counter when the
-/// work begins, and writes it with if_held() when the work ends. It sends the write even if the lease was lost
-/// meanwhile, so only the server can keep it from overwriting the update of a later holder.
+/// work begins, and delivers the request of a Client::write when the work ends. It does so even if the lease was lost
+/// meanwhile, so only the server can keep the write from overwriting the update of a later holder.
 class CounterUpdate {
  public:
   /// Reads the counter and prepares the write. The update is skipped at random for some calls, and always at a quorum.
@@ -19,10 +19,11 @@ class CounterUpdate {
   CounterUpdate(const Worker& worker, const Call& call, const LeaseOptions& options, const Holder& holder)
       : worker_(worker), call_(call), options_(options) {
     if (!read()) return;
-    try {
-      const GuardedCommand command = if_held(holder, {{"SET", write_->counter, std::to_string(write_->read + 1)}});
-      write_->words.assign(command.begin(), command.end());
-    } catch (const LeaseLost&) {
+    const Commands commands{{"SET", write_->counter, write_->read + 1}};
+    const Millis after_the_run = std::chrono::floor<Millis>(write_->read_from->host().wall_time()) + 10min;
+    if (auto words = testing_support::guarded_request(holder, commands, after_the_run)) {
+      write_->words = *std::move(words);
+    } else {
       write_.reset();
     }
   }
@@ -41,7 +42,7 @@ class CounterUpdate {
     Node* read_from;
     std::int64_t read;
     Duration read_at{now()};
-    std::vector<std::string> words{};
+    testing_support::GuardedWords words{};
   };
 
   bool read();

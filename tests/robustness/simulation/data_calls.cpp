@@ -1,6 +1,8 @@
-// The workload for Client::read, write and update, and for the asynchronous read and write. It checks what a caller can
-// see, and leaves the comparison with the servers' data to DataCheck.
+// The workload for the reads, writes and updates of Client and AsyncClient. It checks what a caller can see, and leaves
+// the comparison with the servers' data to DataCheck.
 #include <algorithm>
+#include <exception>
+#include <memory>
 #include <stdexcept>
 
 #include "framework/clients/event_loop.hpp"
@@ -10,6 +12,8 @@
 
 namespace redlease::sim {
 namespace {
+
+constexpr std::size_t large_reply_size = 9'000;
 
 // Returns another name in the same slot of a cluster. A hash tag would do that too, but name_of() knows none.
 const std::string& name_in_slot_of(const std::string& name) {
@@ -34,6 +38,7 @@ void expect_refusal_by_quorum(const Worker& worker, const Call& call) {
   const Client& client = worker.client;
   expect_refusal("update",
                  [&] { return client.update(call.key, commands, [](const Replies&) { return Commands(); }); });
+  expect_refusal("a read without a lease", [&] { return client.read(commands); });
   const Call own = worker.begin("refused:" + call.actor);
   const std::optional<Lease> lease = client.try_acquire<Lease>(own.key, {.ttl = 3s}).lease();
   if (!lease) return;
@@ -55,6 +60,7 @@ class DataWork {
   }
 
   void run() {
+    if (one_in(4)) read_without_lease();
     const bool has_several = call().key.starts_with("job:") && one_in(3);
     if (has_several) {
       const Target<MultiLeaseGuard> names = multi_lease(std::vector<LeaseKey>{call().key, add_name()});
@@ -66,10 +72,17 @@ class DataWork {
       one_in(3) ? hold_guard(name) : update(name);
     }
     if (loss_) check_loss(*loss_);
+    if (one_in(4)) read_without_lease();
   }
 
  private:
   struct Abandoned {};  // thrown by the function of an update
+
+  struct Outcome {
+    Result<Replies> result;
+    bool is_async{false};
+    bool is_aborted{false};  // whether its AsyncClient was destroyed meanwhile
+  };
 
   const Call& call() const { return calls_.front(); }
   Commands reads() const { return {{"GET", DataCheck::log_key(call().key)}}; }
@@ -98,21 +111,60 @@ class DataWork {
       write = &begin_write(std::move(basis));
       return commands_of(*write);
     };
+    const bool is_async = one_in(3);
     try {
-      const Result<Replies> result = worker_.client.update(target, reads(), decide, options_, stop.token());
+      const Outcome outcome = is_async
+                                  ? update_on_loop(target, decide, stop)
+                                  : Outcome{worker_.client.update(target, reads(), decide, options_, stop.token())};
+      const Result<Replies>& result = outcome.result;
+      const bool is_stopped = stop.is_requested() || outcome.is_aborted;
       if (grants.empty()) {
         stop.on_return(call(), 2 * options_.op_timeout_or_default());
         if (result.has_value()) report("update has succeeded without its function");
-        const bool is_busy = result.error().code == Errc::busy;
-        return on_refusal(result.error(), is_busy ? AcquireOutcome::busy : AcquireOutcome::unavailable, stop);
+        const Error& error = result.error();
+        if (error.code == Errc::unknown_outcome) report("update is in doubt without its function");
+        if (outcome.is_aborted) return call().record(error.detail);
+        return on_refusal(error, error.code == Errc::busy ? AcquireOutcome::busy : AcquireOutcome::unavailable, stop);
       }
-      if (write != nullptr) end_write(*write, result, stop.is_requested(), deadline);
-      if (write != nullptr && result.has_value()) ++summary().updates;
+      if (write != nullptr) end_write(*write, result, is_stopped, deadline);
+      if (write != nullptr && result.has_value()) ++(is_async ? summary().async_updates : summary().updates);
       if (write == nullptr && !result.has_value()) report("update has failed, although it had nothing to write");
+      // An asynchronous update waits for its release only if that travels with a write which it waits for.
+      if (is_async && (write == nullptr || is_stopped)) return;
     } catch (const Abandoned&) {
       call().record("is abandoned by the function of update");
+      if (is_async) return;
     }
     if (LeaseClock::now() < deadline) check_released(grants);
+  }
+
+  // Runs AsyncClient::update, and throws what `decide` has thrown. Sometimes it cancels the update by destroying the
+  // AsyncClient, either during the acquire or during the write.
+  Outcome update_on_loop(const auto& target, const auto& decide, const RandomStop& stop) const {
+    const auto has_ended = std::make_shared<bool>(false);
+    LeaseOptions options = options_;
+    options.on_lost = [has_ended, name = call().key, on_lost = options_.on_lost](LossCause cause) {
+      if (*has_ended) report_violation("loss", name, "calls on_lost after its update has completed");
+      on_lost(cause);
+    };
+    testing_support::AsyncCaller caller(worker_.client);
+    const auto decide_unless_cancelled = [&](const Replies& old, const Guard& guard) {
+      if (stop.is_requested() || !caller.leases) report("the function of update is called after a cancellation");
+      return decide(old, guard);
+    };
+    std::optional<Result<Replies>> pending;
+    std::exception_ptr exception;
+    caller.leases->update(target, reads(), decide_unless_cancelled, options, stop.token(),
+                          [&](const std::exception_ptr& thrown, Result<Replies> result) {
+                            *has_ended = true;
+                            exception = thrown;
+                            pending.emplace(std::move(result));
+                          });
+    const bool aborts = one_in(6);
+    if (aborts && one_in(2)) caller.loop.run_one();  // this calls `decide`, unless the acquire has failed
+    Outcome outcome = complete(caller, pending, aborts);
+    if (exception) std::rethrow_exception(exception);
+    return outcome;
   }
 
   void check_released(const std::vector<Guard::Grant>& grants) const {
@@ -194,6 +246,21 @@ class DataWork {
     return world_.data.on_read(call(), reading.begin, outcome.result.value().at(0));
   }
 
+  void read_without_lease() const {
+    const Call reading{worker_.process, worker_.name, call().key};
+    const RandomStop stop(worker_);
+    const Outcome outcome = send(
+        [&](const auto& client, auto... handler) { return client.read(reads(), stop.token(), std::move(handler)...); });
+    reading.expect_within(ClientOptions().call_timeout, "a read without a lease");
+    stop.on_return(reading);
+    if (outcome.result.has_value()) {
+      ++(outcome.is_async ? summary().async_reads_without_lease : summary().reads_without_lease);
+      return world_.data.on_read_without_lease(reading, outcome.result.value().at(0));
+    }
+    reading.record(outcome.result.error().detail);
+    if (!stop.is_requested() && !outcome.is_aborted) worker_.expect_fault(reading, {}, "a read without a lease");
+  }
+
   template <class Holder>
   void write(const Holder& holder, DataCheck::Basis basis) {
     const Call writing = worker_.begin(call().key);
@@ -214,19 +281,17 @@ class DataWork {
     }
   }
 
-  struct Outcome {
-    Result<Replies> result;
-    bool is_async{false};
-    bool is_aborted{false};  // whether its AsyncClient was destroyed meanwhile
-  };
-
   // Calls `start` either with the Client, or with an AsyncClient and a handler.
   Outcome send(const auto& start) const {
     if (!one_in(3)) return {start(worker_.client)};
     testing_support::AsyncCaller caller(worker_.client);
     std::optional<Result<Replies>> pending;
     start(*caller.leases, testing_support::into(pending));
-    const bool aborts = one_in(8);
+    return complete(caller, pending, /*aborts=*/one_in(8));
+  }
+
+  // Runs the loop until the operation has completed. If `aborts`, it first destroys the AsyncClient at a random moment.
+  Outcome complete(testing_support::AsyncCaller& caller, std::optional<Result<Replies>>& pending, bool aborts) const {
     if (aborts) {
       sleep_for(between(1us, 10ms));
       caller.leases.reset();
@@ -249,9 +314,9 @@ class DataWork {
     if (has_failing_command_) {
       commands.push_back({"INCR", log});
       commands.push_back({"APPEND", log, write.entry});
-    } else if (one_in(32)) {  // a reply that is too large for the write's record
+    } else if (one_in(32)) {  // a repeat must get this reply from the write's record
       const std::string key = fmt::format("large:{{{}}}", write.name);
-      commands.push_back({"SET", key, std::string(9'000, 'x')});
+      commands.push_back({"SET", key, std::string(large_reply_size, 'x')});
       commands.push_back({"GET", key});
     }
     return commands;
@@ -259,8 +324,12 @@ class DataWork {
 
   void end_write(DataCheck::Write& write, const Result<Replies>& result, bool is_stopped, Deadline deadline) {
     world_.data.end_write(write, result);
+    if (!is_stopped && is_undisturbed()) world_.data.expect_deletion(write);
     if (result.has_value()) {
       if (has_failing_command_) report("a write has succeeded despite its failing command");
+      const Replies& replies = result.value();
+      if (replies.size() > 1 && replies.back() != std::string(large_reply_size, 'x'))
+        report("a write has succeeded without its large reply");
       return;
     }
     const Error& error = result.error();

@@ -42,12 +42,22 @@ std::string DataCheck::log_key(std::string_view name) { return fmt::format("{}{}
 DataCheck::Basis DataCheck::on_read(const Call& call, Duration begin, const CommandReply& reply) const {
   Basis basis{reply.text_or("")};
   call.record(fmt::format("has read a log that ends with {}", basis.log.empty() ? "nothing" : last_entry(basis.log)));
-  const auto newest_first = writes_ | std::views::reverse;
-  const auto confirmed = std::ranges::find_if(newest_first, [&](const Write& each) {
-    return each.state == WriteState::done && each.end < begin && each.name == call.key;
-  });
-  if (confirmed != newest_first.end()) check_is_kept(*confirmed, basis.log);
+  if (const Write* const confirmed = last_confirmed(call.key, begin)) check_is_kept(*confirmed, basis.log);
   return basis;
+}
+
+// No lease shows that the server is still the primary, so even with `acks` a former one may answer.
+void DataCheck::on_read_without_lease(const Call& call, const CommandReply& reply) const {
+  call.record("is read without a lease");
+  const Write* const confirmed = last_confirmed(call.key, call.begin);
+  if (confirmed != nullptr && !may_be_rolled_back(*confirmed)) check_is_kept(*confirmed, reply.text_or(""));
+}
+
+const DataCheck::Write* DataCheck::last_confirmed(const std::string& name, Duration before) const {
+  for (const Write& write : writes_ | std::views::reverse) {
+    if (write.state == WriteState::done && write.end < before && write.name == name) return &write;
+  }
+  return nullptr;
 }
 
 DataCheck::Write& DataCheck::begin_write(const Call& call, bool is_fenced, Basis basis) {
@@ -69,10 +79,32 @@ void DataCheck::end_write(Write& write, const Result<Replies>& result) const {
     report_write(write, "counts as done, but has not run");
   }
   if (!result.has_value()) return;
-  const CommandReply& reply = result.value().at(0);
-  const bool is_kept = reply.kind() != CommandReply::Kind::error;
-  if (is_kept && !std::ranges::contains(write.replies, reply.integer()))
+  if (!std::ranges::contains(write.replies, result.value().at(0).integer()))
     report_write(write, "has a reply that no server has given");
+}
+
+void DataCheck::expect_deletion(const Write& write) const {
+  after(100ms + scenario_.min_timeout, [this, &write] {
+    if (write.record.empty() || checker_.availability.applies_since(write.requested)) return;
+    if (servers_.primary(servers_.shard_of(write.name)).redis().find(write.record) != nullptr)
+      report_violation("leftover", write.name,
+                       fmt::format("of {}: write {} has left its record", write.actor, write.entry));
+  });
+}
+
+// A late copy of a write whose record is gone would run again. But it does so only if the lease is still held, which is
+// rare, so we check directly that no copy follows the deletion.
+void DataCheck::on_command(std::span<const std::string_view> words) {
+  auto records = words | std::views::filter([](std::string_view word) { return word.ends_with(detail::write_suffix); });
+  if (words.front() == "DEL") {
+    for (const std::string_view record : records) deleted_records_.emplace(record);
+    return;
+  }
+  const auto append = std::ranges::find(words, "APPEND");
+  if (append == words.end()) return;
+  Write& write = writes_.at(last_index(append[2]));
+  write.record = records.front();
+  if (deleted_records_.contains(write.record)) report_write(write, "arrives after its record was deleted");
 }
 
 void DataCheck::on_changes(Node& node, const Changes& changes) {
@@ -103,7 +135,7 @@ void DataCheck::on_run(const Node& node, std::string_view log) {
   write.replies.push_back(std::ssize(log));
 }
 
-// The exceptions are those of if_held(), which CounterUpdate explains.
+// CounterUpdate explains the exceptions.
 void DataCheck::check_basis(const Write& write, std::string_view log_before) const {
   if (log_before == write.basis.log) return;
   if (!write.is_fenced && checker_.availability.applies_since(write.requested)) return;

@@ -1,6 +1,8 @@
 #pragma once
 #include <cstdint>
 #include <deque>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +35,7 @@ class DataCheck {
     Duration begin{now()}, end{Duration::max()};
     State state{State::pending};
     std::vector<std::int64_t> replies{};  ///< what APPEND has replied in each run
+    std::string record{};                 ///< the key of its record, once a request has reached a server
   };
 
   DataCheck(const Scenario& scenario, Deployment& servers, const Checker& checker)
@@ -42,16 +45,24 @@ class DataCheck {
 
   /// Checks the reply to a GET of the log, in a read that began at `begin`.
   Basis on_read(const Call&, Duration begin, const CommandReply&) const;
+  /// Checks the same for a read without a lease, which began with the Call.
+  void on_read_without_lease(const Call&, const CommandReply&) const;
   /// Announces a write, whose first command must append Write::entry to the log. The result lasts for the whole run.
   Write& begin_write(const Call&, bool is_fenced, Basis);
   void end_write(Write&, const Result<Replies>&) const;
+  /// Checks that the write's record is deleted soon, unless a fault comes first. Call it when a write has ended whose
+  /// every request must have been answered.
+  void expect_deletion(const Write&) const;
 
+  /// Call it for every command that a server gets from a client.
+  void on_command(std::span<const std::string_view> words);
   /// Call it for every change of a server's data.
   void on_changes(Node&, const Changes&);
   /// Checks that the primaries have all confirmed writes. Call it after the last fault.
   void check_final_logs() const;
 
  private:
+  const Write* last_confirmed(const std::string& name, Duration before) const;
   void on_run(const Node&, std::string_view log);
   void check_basis(const Write&, std::string_view log_before) const;
   void check_is_kept(const Write&, std::string_view log) const;
@@ -61,6 +72,7 @@ class DataCheck {
   Deployment& servers_;
   const Checker& checker_;
   std::deque<Write> writes_;
+  std::set<std::string, std::less<>> deleted_records_;
 };
 
 }  // namespace redlease::sim

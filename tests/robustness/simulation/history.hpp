@@ -18,7 +18,8 @@ struct Summary {
   /// How often a lease had two holders after a fault for which docs/guarantees.md allows that.
   std::uint64_t excused_overlaps{0};
   /// How often each of the calls for data has succeeded.
-  std::uint64_t reads{0}, writes{0}, async_reads{0}, async_writes{0}, updates{0};
+  std::uint64_t reads{0}, writes{0}, async_reads{0}, async_writes{0}, updates{0}, async_updates{0};
+  std::uint64_t reads_without_lease{0}, async_reads_without_lease{0};
   std::uint64_t unknown_writes{0};
 };
 Summary& summary() noexcept;

@@ -62,6 +62,9 @@ void add(Summary& total, const Summary& run) {
   total.async_reads += run.async_reads;
   total.async_writes += run.async_writes;
   total.updates += run.updates;
+  total.async_updates += run.async_updates;
+  total.reads_without_lease += run.reads_without_lease;
+  total.async_reads_without_lease += run.async_reads_without_lease;
   total.unknown_writes += run.unknown_writes;
 }
 
@@ -126,13 +129,18 @@ class Campaign {
       add(all, totals_[topology]);
     }
     print_row("all", all);
-    fmt::print("{} reads, {} writes, {} and {} asynchronous ones, {} updates, {} unknown outcomes\n", all.reads,
-               all.writes, all.async_reads, all.async_writes, all.updates, all.unknown_writes);
+    const std::array blocking{all.reads, all.reads_without_lease, all.writes, all.updates};
+    const std::array async{all.async_reads, all.async_reads_without_lease, all.async_writes, all.async_updates};
+    for (const auto& [front, calls] : {std::pair("blocking", blocking), std::pair("asynchronous", async)}) {
+      fmt::print("{}: {} reads, {} reads without a lease, {} writes, {} updates\n", front, calls[0], calls[1], calls[2],
+                 calls[3]);
+    }
+    fmt::print("{} writes had an unknown outcome\n", all.unknown_writes);
     fmt::print("{} runs failed\n", failures_);
     const bool enough = all.acquisitions >= arguments_.min_acquisitions;
     if (!enough) fmt::print("expected at least {} acquisitions\n", arguments_.min_acquisitions);
     const bool lacks_calls =
-        expects_data_calls() && std::min({all.reads, all.writes, all.async_reads, all.async_writes, all.updates}) == 0;
+        expects_data_calls() && (std::ranges::contains(blocking, 0U) || std::ranges::contains(async, 0U));
     if (lacks_calls) fmt::print("expected each kind of read, write and update to succeed at least once\n");
     return failures_ == 0 && enough && !lacks_calls;
   }

@@ -93,9 +93,11 @@ void World::observe(Node& node, Redis::Observer on_command) {
     checker.on_changes(node, changes);
     data.on_changes(node, changes);
   };
-  node.observer = [&node, also = std::move(on_command)](auto... command) {
-    record_command(node.host().ip, command...);
-    also(command...);
+  node.observer = [this, &node, also = std::move(on_command)](std::string_view client, auto words,
+                                                              std::string_view reply) {
+    record_command(node.host().ip, client, words, reply);
+    data.on_command(words);
+    also(client, words, reply);
   };
 }
 
