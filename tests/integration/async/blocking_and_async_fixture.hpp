@@ -24,16 +24,7 @@ struct BlockingAndAsyncTest : ::testing::TestWithParam<std::tuple<std::string, s
   // releases in the background after it has been moved into the returned LeaseGuard.
   LeaseGuard hold(const LeaseOptions& options = no_wait, const std::stop_token& stop = {}) {
     if (is_async()) return AsyncCaller(*client).hold(key, options, stop);
-    const LeaseOptions same{.ttl = options.ttl,
-                            .wait = options.wait,
-                            .op_timeout = options.op_timeout,
-                            .renew = options.renew,
-                            .max_hold = options.max_hold,
-                            .min_hold = options.min_hold,
-                            .stop_before = options.stop_before,
-                            .fence_floor = options.fence_floor,
-                            .label = std::string(options.label)};
-    return LeaseGuard(*client, key, same, stop);
+    return LeaseGuard(*client, key, options, stop);
   }
   ReleaseOutcome release(Guard guard) {
     return is_async() ? AsyncCaller(*client).release(std::move(guard)) : guard.release();

@@ -42,6 +42,19 @@ TEST_P(TimedContract, BlockedHolderKeepsItsLeaseUntilItIsBroken) {
   EXPECT_TRUE(is_stopped(guard));
 }
 
+TEST_P(TimedContract, OnLostIsCalledOnceAndOnlyAtALoss) {
+  int losses = 0;
+  const LeaseOptions options{.ttl = 3s, .wait = 10s, .on_lost = [&](LossCause) { ++losses; }};
+  EXPECT_EQ(release(hold(options)), ReleaseOutcome::released);
+  Guard guard = hold(options);
+  EXPECT_EQ(losses, 0);
+  EXPECT_TRUE(other.break_lease(key).value());
+  std::this_thread::sleep_for(1500ms);
+  EXPECT_EQ(losses, 1);
+  EXPECT_EQ(release(std::move(guard)), ReleaseOutcome::not_held);
+  EXPECT_EQ(losses, 1);
+}
+
 TEST_P(TimedContract, LeaseWithoutRenewalEndsAfterOneTtl) {
   const Guard guard = hold({.ttl = 3s, .renew = false});
   std::this_thread::sleep_for(2900ms);
@@ -59,6 +72,24 @@ TEST_P(TimedContract, WaitEndsOnTimeAsBusy) {
 }
 
 using AsyncTime = AsyncTest;
+
+TEST_F(AsyncTime, LossOnTheWayToTheLoopFailsTheAcquireAndDoesNotCallOnLost) {
+  leases->try_acquire(key, {.ttl = 9s, .on_lost = [](LossCause) { ADD_FAILURE(); }}, into(result));
+  ASSERT_TRUE(loop.has_work(1s));
+  EXPECT_TRUE(other.break_lease(key).value());
+  std::this_thread::sleep_for(4s);
+  EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::unavailable);
+}
+
+// The function is then destroyed by the thread that sends the release, for which a Client's destructor normally waits.
+TEST_F(AsyncTime, OnLostMayBeTheLastOwnerOfItsClient) {
+  std::optional<AsyncGuard> guard = hold(key, {.on_lost = [owner = *client](LossCause) {}});
+  leases.reset();
+  client.reset();
+  guard.reset();
+  EXPECT_TRUE(becomes_free());
+  std::this_thread::sleep_for(5s);
+}
 
 TEST_F(AsyncTime, GrantIsRenewedOnItsWayToTheLoop) {
   leases->try_acquire(key, {.ttl = 3s}, into(result));

@@ -1,1 +1,1 @@
-redlease_test(VIRTUAL_TIME update_timing_test.cpp write_faults_test.cpp)
+redlease_test(VIRTUAL_TIME final_error_test.cpp update_timing_test.cpp write_faults_test.cpp)

@@ -61,7 +61,7 @@ TEST(CommandWords, DoubleIsShortAndIsNotNan) {
 TEST(CommandWords, DoubleReadsBackExactly) {
   using Limits = std::numeric_limits<double>;
   std::vector numbers{-0.0, -Limits::min(), Limits::lowest(), Limits::denorm_min(), Limits::infinity()};
-  std::mt19937_64 bits(1);  // NOLINT(bugprone-random-generator-seed): a failure must be repeatable
+  std::mt19937_64 bits(1);
   while (numbers.size() < 10'000) {
     if (const auto number = std::bit_cast<double>(bits()); !std::isnan(number)) numbers.push_back(number);
   }
@@ -107,7 +107,7 @@ TEST(CommandReplies, ArePrinted) {
   const auto array =
       CommandReply::from_array({std::nullopt, CommandReply::from_array({1, "a"}), CommandReply::from_error("why")});
   EXPECT_EQ(std::format("{}", array), "[(nil), [1, a], (error) why]");
-  EXPECT_EQ(std::format("{}", Replies{1, "a"}), "[1, a]");
+  EXPECT_EQ(std::format("{}", Replies{1, "a"}), R"(["1", "a"])");
 }
 
 TEST(CommandReplies, StoredNumbersAndHashesComeBackFromAServer) {

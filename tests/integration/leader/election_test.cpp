@@ -1,5 +1,6 @@
 // Tests leader election with run_as_leader(), and what followers see through watch_leader() and current_leader().
 #include <stop_token>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -115,6 +116,62 @@ TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
   RawClient(url).set("leader", "another library's token");
   EXPECT_EQ(current_leader(client, "leader").value(), Leader{});
   EXPECT_THROW(run_as_leader(client, "leader", {.wait = 1s}, {}, fail), AcquireError);
+}
+
+TEST_F(ElectionAtServer, WriteThatFindsTheLossStartsAnotherTerm) {
+  int terms = 0;
+  run_as_leader(client, "leader", {}, {}, [&](const LeaseGuard& guard) {
+    if (++terms == 1) break_lease("leader");
+    client.write(guard, {{"SET", "term", terms}}).value();
+  });
+  EXPECT_EQ(terms, 2);
+}
+
+// A guarded write gives up its lease when its outcome is unknown. After fenced_set(), the lease is still held.
+TEST_F(ElectionAtServer, UnknownWriteStartsAnotherTerm) {
+  int terms = 0;
+  std::jthread outage;
+  run_as_leader(client, "leader", {.ttl = 10min}, {}, [&](const LeaseGuard& guard) {
+    if (++terms < 3) {
+      servers.primary().host().pause();
+      outage = start([this, length = terms == 1 ? 5s : 11min] {
+        sleep_for(length);
+        servers.primary().host().resume();
+      });
+    }
+    if (terms == 1) fenced_set(client, "term", "1", guard.fencing_token()).value();
+    client.write(guard, {{"SET", "count", terms}}).value();
+  });
+  EXPECT_EQ(terms, 3);
+}
+
+TEST_F(ElectionAtServer, WriteThatTheEndOfTheTermCancelsIsNoError) {
+  int terms = 0;
+  std::stop_source resign;
+  const LeaseOptions options{.ttl = 3s, .max_hold = 2s, .stop_before = 1s};
+  run_as_leader(client, "leader", options, resign.get_token(), [&](const LeaseGuard& guard) {
+    if (++terms == 2) resign.request_stop();
+    sleep_for(1500ms);
+    client.write(guard, {{"SET", "term", terms}}, guard.stop_token()).value();
+    ADD_FAILURE();
+  });
+  EXPECT_EQ(terms, 2);
+}
+
+TEST_F(ElectionAtServer, ErrorThatTheEndOfTheTermDoesNotExplainIsPassedOn) {
+  const auto is_passed_on = [&](std::error_code code, bool is_term_over) {
+    std::stop_source resign;
+    const auto work = [&](const LeaseGuard&) {
+      if (is_term_over) resign.request_stop();
+      throw std::system_error(code);
+    };
+    return thrown_by<std::system_error>([&] {
+             run_as_leader(client, "leader", {}, resign.get_token(), work);
+           }).code() == code;
+  };
+  EXPECT_TRUE(is_passed_on(Errc::denied, /*is_term_over=*/false));
+  EXPECT_TRUE(is_passed_on(Errc::command_failed, /*is_term_over=*/true));
+  EXPECT_TRUE(is_passed_on(make_error_code(std::errc::timed_out), /*is_term_over=*/true));
 }
 
 // After the pause, the guard's stop token is stopped only once a background thread has run. held() is false at once, so

@@ -1,9 +1,12 @@
 // Tests AsioClient::async_run, which acquires a lease, runs a coroutine (the work) and releases the lease.
 #include <atomic>
+#include <expected>
+#include <system_error>
 #include <thread>
 #include <vector>
 
 #include "asio_fixture.hpp"
+#include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::testing_support {
@@ -78,6 +81,31 @@ TEST_F(AsioRun, TemporaryOptionsAndWorkMayOwnMemory) {
   EXPECT_EQ(order.use_count(), 1);
 }
 
+// Some versions of g++ destroyed the members of an aggregate twice if it was a temporary in a co_await expression.
+TEST_F(AsioRun, DesignatedOptionsMayOwnMemory) {
+  const auto losses = std::make_shared<std::atomic<int>>();
+  spawn([&]() -> asio::awaitable<void> {
+    const auto read_label = [&]() -> asio::awaitable<std::string> { co_return label(); };
+    const std::string literal = co_await leases.async_run(
+        key, {.ttl = 1h, .op_timeout = 60s, .label = "a label that is too long for a short string"}, read_label,
+        asio::use_awaitable);
+    EXPECT_EQ(literal, "a label that is too long for a short string");
+    const std::string brief = co_await leases.async_run(key, {.ttl = 1h, .op_timeout = 60s, .label = "brief"},
+                                                        read_label, asio::use_awaitable);
+    EXPECT_EQ(brief, "brief");
+    const AsyncResult held = co_await leases.async_try_acquire(
+        key, {.ttl = 1h, .op_timeout = 60s, .label = "for " + key, .on_lost = [losses](LossCause) { ++*losses; }},
+        asio::use_awaitable);
+    EXPECT_EQ(label(), "for " + key);
+    EXPECT_TRUE(other.break_lease(key).value());
+    const Commands reads{{"GET", "count"}};
+    EXPECT_FALSE((co_await leases.async_read(*held, reads, asio::use_awaitable)).has_value());
+  });
+  run();
+  EXPECT_EQ(*losses, 1);
+  EXPECT_TRUE(eventually([&] { return losses.use_count() == 1; }, 60s));
+}
+
 TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
   spawn([&]() -> asio::awaitable<void> {
     const auto first =
@@ -124,6 +152,74 @@ TEST_F(AsioRun, LossThatOnlyTheReleaseFindsNestsTheException) {
   } catch (const LeaseLost& loss) {
     EXPECT_THROW(std::rethrow_if_nested(loss), std::range_error);
   }
+}
+
+struct AsioRunWithWrite : AsioRun {
+  AsioRunWithWrite() { leases = AsioClient(Client(proxy.url()), *io); }
+
+  // Starts a write, and cancels it once it has been sent. Its outcome is then unknown, and the guard is lost.
+  asio::awaitable<Result<Replies>> unanswered_write(const Guard& guard) {
+    proxy.withhold_requests();
+    canceller = std::jthread([this, sent = proxy.stats(0).up_received] {
+      EXPECT_TRUE(eventually([&] { return proxy.stats(0).up_received > sent; }, 60s));
+      asio::post(*io, [this] { signal.emit(asio::cancellation_type::terminal); });
+    });
+    const Commands writes{{"INCR", "count"}};
+    Result<Replies> written = co_await leases.async_write(guard, writes, asio::use_awaitable);
+    proxy.heal();  // for the release
+    co_return written;
+  }
+
+  FaultProxy proxy{server.url()};
+  const LeaseOptions options{.ttl = 1h, .op_timeout = 15min, .renew = false};
+  std::jthread canceller;
+};
+
+TEST_F(AsioRunWithWrite, UnknownWriteThatTheWorkThrowsIsNotTurnedIntoALoss) {
+  const auto work = [&](const AsyncGuard& guard) -> asio::awaitable<void> {
+    (co_await unanswered_write(guard)).value();
+  };
+  leases.async_run(key, options, work, cancellable(into(completion)));
+  try {
+    finish();
+    ADD_FAILURE();
+  } catch (const std::system_error& error) {
+    EXPECT_EQ(error.code(), Errc::unknown_outcome) << error.what();
+  }
+}
+
+TEST_F(AsioRunWithWrite, UnknownWriteThatTheWorkReturnsIsNotTurnedIntoALoss) {
+  using Written = std::expected<Replies, Error>;
+  const auto work = [&](const AsyncGuard& guard) -> asio::awaitable<Written> {
+    co_return co_await unanswered_write(guard);
+  };
+  const auto check = [&](const std::exception_ptr& error, const Written& written) {
+    completion = error;
+    EXPECT_EQ(written.error_or(Error()).code, Errc::unknown_outcome);
+  };
+  leases.async_run(key, options, work, cancellable(check));
+  finish();
+}
+
+TEST_F(AsioRun, LossHidesOnlyErrorsOfWorkThatHasNotWritten) {
+  const auto code_after_loss = [&](const auto& exception) {
+    completion.reset();
+    start([&]() -> asio::awaitable<void> {
+      (void)other.break_lease(key);
+      throw exception;
+    });
+    try {
+      finish();
+    } catch (const std::system_error& error) {
+      return error.code();
+    }
+    return std::error_code();
+  };
+  EXPECT_EQ(code_after_loss(std::system_error(Errc::command_failed)), Errc::command_failed);
+  EXPECT_EQ(code_after_loss(std::system_error(Errc::unconfirmed)), Errc::unconfirmed);
+  EXPECT_EQ(code_after_loss(std::system_error(Errc::cancelled)), Errc::lost);
+  EXPECT_EQ(code_after_loss(AcquireError(AcquireOutcome::unknown, {Errc::unknown_outcome, "of another lease"})),
+            Errc::lost);
 }
 
 TEST_F(AsioRun, LossCancelsEvenTheCleanUpAndIsReportedThoughTheWorkReturns) {
