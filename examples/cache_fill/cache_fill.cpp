@@ -4,12 +4,10 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <format>
 #include <functional>
 #include <future>
 #include <iostream>
 #include <print>
-#include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -32,22 +30,21 @@ struct Keys {
   std::string lease, value;
 };
 
-// A Client reads and writes only under an exclusive lease. Commands that need to exclude nobody get one with a random
-// name, which has the value's hash tag. Without a fence, it leaves nothing on the server.
-redlease::LeaseGuard private_lease(const redlease::Client& redis, const Keys& keys) {
-  std::random_device random;
-  return redis.acquire(std::format("{}:{}-{}", keys.lease, random(), random()), {.wait = 10s, .fenced = false});
-}
-
 // Call this after you have changed the database. A fill in progress may have read the old value, so its lease is broken
 // first. That fill then either is refused, or has stored its value already, which DEL removes.
 void invalidate(const redlease::Client& redis, const Keys& keys) {
   redis.break_lease(keys.lease).value();  // throws if the break has failed
-  redis.write(private_lease(redis, keys), {{"DEL", keys.value}}).value();
+  // If there is no value, there is no need to wait for the next filler's slow query.
+  while (redis.read({{"EXISTS", keys.value}}).value()[0] == 1) {
+    const auto removed = redis.write(redis.acquire(keys.lease, {.ttl = 5s, .wait = 1min}), {{"DEL", keys.value}});
+    if (removed.error().code == redlease::Errc::lost) continue;  // Another invalidation has broken our lease.
+    removed.value();                                             // throws if the write has failed
+    return;
+  }
 }
 
 std::string get_or_fill(const redlease::Client& redis, const Keys& keys, const std::function<std::string()>& compute) {
-  const auto look_up = [&] { return redis.read(private_lease(redis, keys), {{"GET", keys.value}}).value().at(0); };
+  const auto look_up = [&] { return redis.read({{"GET", keys.value}}).value().at(0); };
   if (const auto cached = look_up(); !cached.is_nil()) return cached.text();
 
   const auto fill = [&](const redlease::LeaseGuard& lease) {

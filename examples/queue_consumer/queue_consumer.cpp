@@ -3,10 +3,8 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <format>
 #include <mutex>
 #include <print>
-#include <random>
 #include <redlease/redlease.hpp>
 #include <stdexcept>
 #include <string>
@@ -67,12 +65,9 @@ void end_process_if_hung(redlease::LossCause) {
 }
 
 void consume(const redlease::Client& redis) {
-  // A Client reads only under a lease, so each consumer has one with a random name, under which it picks customers.
-  std::random_device random;
-  const auto own = redis.acquire(std::format("consumer:{}-{}", random(), random()), {.ttl = 5s});
   const redlease::LeaseOptions options{.ttl = 5s, .max_hold = 10s, .on_lost = end_process_if_hung};
   while (stopping == 0) {
-    const redlease::CommandReply customer = redis.read(own, {{"ZRANDMEMBER", "customers"}}).value().at(0);
+    const redlease::CommandReply customer = redis.read({{"ZRANDMEMBER", "customers"}}).value().at(0);
     if (!customer.is_nil()) {
       const redlease::AcquireResult result = redis.try_acquire("customer:" + customer.text(), options);
       if (!result.busy()) {

@@ -36,12 +36,12 @@ int main(int argc, char** argv) try {
     std::println("transferred {}", amount);
     return EXIT_SUCCESS;
   }
-  using enum redlease::Errc;
   const redlease::Error& error = written.error();
-  if (error.code == unknown_outcome || error.code == unconfirmed || error.code == command_failed) {
+  if (error.may_have_written) {
     std::println(stderr, "check the balances before you try again: {}", error);
   } else {
-    std::println(stderr, "{}nothing has moved: {}", error.code == lost ? "a lease was lost, so " : "", error);
+    std::println(stderr, "{}nothing has moved: {}", error.code == redlease::Errc::lost ? "a lease was lost, so " : "",
+                 error);
   }
   return EXIT_FAILURE;
 } catch (const std::exception& error) {  // The input is wrong, or the acquire or the read has failed.
