@@ -17,7 +17,7 @@ class SlowLink : public ::testing::Test {
     client.update("lock", {{"GET", "count"}}, add_one_to_count).value();  // loads the scripts
     std::this_thread::sleep_for(1s);
   }
-  void limit_to(std::size_t bytes_per_second) { proxy.dribble(bytes_per_second / 20, 50ms); }
+  void limit_to(std::size_t bytes_per_second) { proxy.dribble(4'096, Millis(4'096'000 / bytes_per_second)); }
   std::uint64_t bytes_moved() const {
     std::uint64_t bytes = 0;
     for (std::size_t i = 0; i < proxy.connections(); ++i)
@@ -36,11 +36,11 @@ class SlowLink : public ::testing::Test {
 };
 
 TEST_F(SlowLink, LargeWriteIsSentOnceUnderARenewedLease) {
-  const std::string value(12'000'000, 'a');
+  const std::string value(15'000'000, 'a');
   limit_to(1'000'000);
   const auto store = [&](const Replies&) -> Commands { return {{"SET", "value", value}}; };
   EXPECT_EQ(client.update("lock", {}, store, {.ttl = 3s}).value(), Replies{"OK"});
-  EXPECT_LT(bytes_moved(), 12'200'000U);
+  EXPECT_LT(bytes_moved(), 15'200'000U);
   EXPECT_FALSE(data.exists("lock"));
 }
 

@@ -197,7 +197,7 @@ class Connection final : public Pollable {
   void on_ready(short events) noexcept override;
   void flush() noexcept override { on_ready(POLLOUT); }
   void write() noexcept;
-  void allow_time_for(std::size_t bytes_sent) noexcept;
+  Deadline sent_bytes_due() const noexcept;
   void read() noexcept;
   void parse(std::string_view bytes);
   void on_reply(Reply&);
@@ -232,6 +232,7 @@ class Connection final : public Pollable {
   std::string output_;
   std::size_t output_sent_{0};  // how many bytes at the start of output_ the socket has already taken
   std::uint64_t bytes_sent_{0};
+  std::uint64_t bytes_answered_{0};  // with large values, how many of those belong to commands that have a reply
   Fifo<InFlight> in_flight_;
   std::uint64_t completed_{0};        // how many requests have got all their replies
   std::uint64_t next_reply_;          // the number of the command that the next reply answers

@@ -220,7 +220,7 @@ void Connection::write() noexcept {
     }
     output_sent_ += sent.bytes;
     bytes_sent_ += sent.bytes;
-    if (has_large_values_) allow_time_for(sent.bytes);
+    if (has_large_values_) progress_at_ = sent_bytes_due();
   }
   if (output_sent_ >= output_.size() / 2) {
     output_.erase(0, output_sent_);
@@ -230,14 +230,12 @@ void Connection::write() noexcept {
   watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
 }
 
-// Megabytes can wait unseen in the buffers of the kernel and of proxies. So bytes that were sent count as progress for
-// as long as a slow network needs for them, within a limit that leaves time to replace a dead connection.
-void Connection::allow_time_for(std::size_t bytes_sent) noexcept {
-  constexpr std::chrono::microseconds time_per_byte{30};
-  constexpr Millis max_time_in_buffers{10'000};
-  const Deadline now = loop().cached_now();
-  const auto needed = time_per_byte * static_cast<std::int64_t>(bytes_sent);
-  progress_at_ = std::min<Deadline>(std::max(progress_at_, now) + needed, now + max_time_in_buffers);
+// Megabytes can wait unseen in the buffers of the kernel and of proxies. So the bytes that no reply has confirmed yet
+// count as progress for as long as they take at 1 MB/s. A slower network has smaller buffers, and gets a few seconds.
+Deadline Connection::sent_bytes_due() const noexcept {
+  const std::chrono::microseconds at_1_mb_per_second(static_cast<std::int64_t>(bytes_sent_ - bytes_answered_));
+  const auto for_slower_network = std::min<LeaseClock::duration>(30 * at_1_mb_per_second, std::chrono::seconds(5));
+  return loop().cached_now() + at_1_mb_per_second + for_slower_network;
 }
 
 void Connection::read() noexcept {
@@ -356,8 +354,11 @@ void Connection::on_reply(Reply& reply) {
   Request* const request = entry.request;
   if (reply.is_error()) on_error_reply(entry, reply.text);
   if (!is_open()) return;
-  replied_at_ = read_at_;
-  progress_at_ = std::max(progress_at_, read_at_);
+  progress_at_ = replied_at_ = read_at_;
+  if (has_large_values_) {
+    bytes_answered_ = std::min(entry.in_doubt_from, bytes_sent_);
+    progress_at_ = sent_bytes_due();
+  }
   if (request != nullptr && request->on_reply) request->on_reply(reply);
   REDLEASE_ASSERT(entry.replies > 0);
   --entry.replies;
