@@ -1,12 +1,14 @@
 // Fuzzes the decoding of the replies to the library's requests. Whatever a server or a proxy sends, an error reply must
 // never count as a grant, a renewal or a release, and each failure must have an explanation.
 #include <array>
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <variant>
 
 #include "fuzz.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/redis/guarded_scripts.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
 #include "redlease/detail/backend/redis/replica_acks.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
@@ -20,6 +22,9 @@ using fuzz::check;
 namespace {
 
 constexpr std::string_view key = "job", token = "0123456789abcdef.1";
+constexpr std::array leases{GuardedLease{key, token}};
+// The fake servers do not look at the commands, so only their number matters.
+constexpr std::size_t command_count = 2;
 
 void check_failure(const Error& error) {
   check(error.code && !error.detail.empty(), "a failure must have an error code and a message");
@@ -68,6 +73,31 @@ void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_rep
   }
 }
 
+void check_guarded(const GuardedReply& reply, bool error_reply) {
+  check(!error_reply || reply.outcome == GuardedReply::Outcome::no_answer,
+        "an error reply must not count as the outcome of a read or write");
+  check(reply.replies.size() == (reply.outcome == GuardedReply::Outcome::done ? command_count : 0),
+        "a read or write must have a reply for each command if it is done, and otherwise none");
+  check(reply.released.empty() || reply.released.size() == leases.size(),
+        "a write must tell of the release of each lease, or of none");
+}
+
+// Decodes the reply to an acquire that also reads, as both of its forms would.
+void check_acquire_with_read(const Response& response, Deadline sent, bool error_reply) {
+  ReadWithAcquire read{{.command_count = command_count}};
+  Response of_script = response;
+  check_guarded(take_read_of_acquire(of_script, read.request), error_reply);
+  check_acquisition(decode_acquire(of_script, token).outcome, sent, error_reply);
+
+  Response of_set = response;
+  const GuardedReply reply = take_read_after_set(of_set, {.key = key, .token = token, .read = &read});
+  check_guarded(reply, error_reply);
+  const std::optional<Acquisition> outcome = decode_plain_acquire(of_set, token);
+  if (!outcome || !std::holds_alternative<Granted>(*outcome)) return;
+  const bool is_lost = reply.outcome == GuardedReply::Outcome::gone || reply.outcome == GuardedReply::Outcome::taken;
+  check(!error_reply && (!is_lost || reply.number != 1), "SET must not count as a grant if its read lacks the token");
+}
+
 Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, const Cancellation& cancellation) {
   OwnerToken owner{std::string(request.token)};
   InDoubtRequests in_doubt_requests;
@@ -86,21 +116,20 @@ fuzz::FakeSystem::Server answering_scripts(std::string_view lines) {
   };
 }
 
-// Sends a guarded write of two commands to a fake server.
+// Sends a guarded write that also releases its lease to a fake server.
 void write_guarded(std::string_view lines, bool only_errors) {
   static const ServerConfig endpoint = parse_server("redis://server");
   fuzz::FakeSystem system(answering_scripts(lines));
   const Cancellation cancellation = system.cancellation();
   RedisBackend backend(std::make_unique<SingleRouter>(std::make_unique<Dialer>(system.loop(), endpoint), NodeConfig{}),
                        "server");
-  const std::array words{key};
-  const GuardedRequest request{
-      .kind = GuardedRequest::Kind::write, .keys = words, .arguments = words, .command_count = 2};
-  const GuardedReply reply = system.loop().run([&] { return backend.run_guarded(request, cancellation); });
-  if (reply.outcome == GuardedReply::Outcome::no_answer) return check_failure(reply.error);
-  check(!only_errors, "an error reply must not count as the outcome of a write");
-  check(reply.replies.size() == (reply.outcome == GuardedReply::Outcome::done ? request.command_count : 0),
-        "a write must have a reply for each command if it is done, and otherwise none");
+  const ReleaseRequest release{.key = key, .token = token};
+  GuardedWrite write{.give_up_at = cancellation.deadline, .releases = {&release}};
+  const GuardedRequest request{.leases = leases, .command_count = command_count, .own_key = "record", .write = &write};
+  const GuardedReply reply =
+      system.loop().run([&] { return backend.run_guarded(request, cancellation, write.give_up_at); });
+  check_guarded(reply, only_errors);
+  if (reply.outcome == GuardedReply::Outcome::no_answer) check_failure(reply.error);
 }
 
 // Acquires and adopts a lease on a quorum of three fake servers.
@@ -157,6 +186,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const bool only_errors = error_reply && later_lines.empty();
   use_quorum(lines, only_errors);
   write_guarded(lines, only_errors);
+  check_acquire_with_read(make_response(), sent, error_reply);
   check_renewal(decode_renew(make_response()), sent, error_reply);
   check_renewal(decode_adopt(make_response()), sent, error_reply);
   for (const ReleaseKind kind : {ReleaseKind::release, ReleaseKind::withdraw}) {

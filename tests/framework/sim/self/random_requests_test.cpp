@@ -10,6 +10,7 @@
 #include "framework/servers/server_comparison.hpp"
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 #include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/guarded_scripts.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -105,6 +106,7 @@ class RedisModel {
  private:
   static constexpr ClientId caller = 1, listener = 2;
   static constexpr std::string_view key = "lease", data_key = "data", record_key = "record";
+  static constexpr std::array data_keys{data_key};
   // Of the last key, which is a write's record, only the expiry is compared. The simulation encodes it in its own way.
   static constexpr std::string_view dump_script = R"lua(
     local all = {}
@@ -199,34 +201,56 @@ class RedisModel {
       case 7: return encode_release(out_, kind, retention, {.key = key, .token = token, .fence = fence});
       case 8:
       case 9: return encode_release(out_, kind, retention, {key, token, ReleaseKind::release, min_hold, entry});
-      case 10:
-        return encode_release(out_, ScriptKind::queue, retention,
-                              {.key = key, .token = channel, .write_record = record_key});
-      case 11: return encode_touch(out_, record_key, {});
+      case 10: return encode_touch(out_, record_key, {});
+      case 11: return encode_read(dice, token);
       case 12:
       case 13:
-      case 14: return encode_guarded(dice, token);
-      default: return encode_acquire(out_, kind, retention, request, deadline, queue);
+      case 14: return encode_write(dice, {key, token, ReleaseKind::hand_over, min_hold});
+      default: break;
     }
+    ReadWithAcquire read{read_of_data(dice)};
+    if (dice.chance(30)) request.read = &read;
+    encode_acquire(out_, kind, retention, request, deadline, queue);
   }
 
-  // Encodes a read or a write, for a Client or as if_held() does. All writes share one record, so some are repeats.
-  void encode_guarded(Dice& dice, std::string_view token) {
-    const std::string deadline = std::to_string(simulated_.now / 1'000 + pick(dice, {-1, 0, 50, 30'000}));
-    if (dice.chance(20)) {
-      // An application sends no request ID, which Encoder::script() would add.
-      return out_.command({"EVAL", Scripts::if_held.source(), "4", key, names_.meta(), data_key, record_key, deadline,
-                           "any", "1", token, "none", "3", "APPEND", data_key, "1"});
-    }
-    const bool reads = dice.chance(40);
-    const std::array<std::string_view, 4> keys{key, names_.meta(), data_key, reads ? "absent" : record_key};
-    std::vector<std::string_view> arguments{reads ? "read" : std::string_view(deadline),
-                                            pick(dice, {"40", "999", "999"})};
-    const auto add = [&](std::initializer_list<std::string_view> words) { arguments.append_range(words); };
-    // A random token seldom holds the lease, so half of the requests check none, and always get to their commands.
-    dice.chance(50) ? add({"0"}) : add({"1", token, pick(dice, {"none", "none", "5"})});
-    reads ? add({"2", "GET", data_key}) : add({"3", "APPEND", data_key, pick(dice, {"1", "x"}), "2", "INCR", data_key});
-    out_.script(Scripts::if_held, keys, arguments);
+  static GuardedRequest read_of_data(Dice& dice) {
+    static constexpr std::array<std::string_view, 3> get{"2", "GET", data_key}, get_hash{"2", "HGETALL", data_key};
+    return {.keys = data_keys,
+            .words = dice.chance(80) ? get : get_hash,
+            .command_count = 1,
+            .watched_count = dice.one_of(2),
+            .own_key = "absent"};
+  }
+
+  static GuardedLease lease_of(Dice& dice, std::string_view token) {
+    return {key, token, FencingToken{dice.chance(70) ? 0U : 5U}};
+  }
+
+  // A random token seldom holds the lease, so half of the reads and writes check none, and get to their commands.
+  void encode_read(Dice& dice, std::string_view token) {
+    const GuardedLease lease = lease_of(dice, token);
+    GuardedRequest request = read_of_data(dice);
+    request.leases = {&lease, dice.one_of(2)};
+    encode_guarded(out_, request, retention);
+  }
+
+  // All writes share one record, so some are repeats.
+  void encode_write(Dice& dice, const ReleaseRequest& release) {
+    const GuardedLease lease = lease_of(dice, release.token);
+    // The reply to the last command may be too large for the connection.
+    const std::string value = dice.chance(3) ? std::string(min_bulk_size, 'x') : pick(dice, {"1", "x"});
+    const std::array<std::string_view, 7> words{"3",     "APPEND", data_key, value, "2", pick(dice, {"INCR", "GET"}),
+                                                data_key};
+    GuardedWrite write{.deadline = Millis(simulated_.now / 1'000 + pick(dice, {-1, 0, 50, 30'000}))};
+    const GuardedRequest request{.leases = {&lease, dice.one_of(2)},
+                                 .keys = data_keys,
+                                 .words = words,
+                                 .command_count = 2,
+                                 .watched_count = dice.chance(20) ? 1U : 0U,
+                                 .own_key = record_key,
+                                 .write = &write};
+    if (!request.leases.empty() && dice.chance(70)) write.releases = {&release};
+    encode_guarded(out_, request, retention);
   }
 
   // Encodes a random plain command. It uses the lease's own keys, so that later scripts also find foreign values and
@@ -263,8 +287,8 @@ class RedisModel {
 
 TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
   ServerComparison<RedisModel>().run(
-      600, {"['busy'", "['done'", "['touched'", "['write_pending'", "['gone'", "['granted'", "['late'", "['queued'",
-            "['released'", "['taken'", "OK", "error", "nil", "refused"});
+      600, {"['busy'", "['done'", "['touched'", "['not_read'", "['too_old'", "['expired'", "['failed'", "['gone'",
+            "['granted'", "['late'", "['queued'", "['released'", "['taken'", "OK", "error", "nil", "refused"});
 }
 
 }  // namespace
