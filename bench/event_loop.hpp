@@ -9,7 +9,7 @@
 
 namespace bench {
 
-// The least that an AsyncClient needs: a queue of functions, which the thread in run_for() calls.
+// The least that an AsyncClient needs: a queue of functions, which one thread calls.
 class EventLoop {
  public:
   redlease::AsyncClient::Post post() {
@@ -23,13 +23,12 @@ class EventLoop {
 
   void run_for(redlease::Millis time) {
     const auto end = std::chrono::steady_clock::now() + time;
-    for (std::vector<std::function<void()>> batch; std::chrono::steady_clock::now() < end; batch.clear()) {
-      std::unique_lock lock(mutex_);
-      posted_.wait_until(lock, end, [this] { return !queue_.empty(); });
-      batch.swap(queue_);
-      lock.unlock();
-      for (const auto& function : batch) function();
-    }
+    while (std::chrono::steady_clock::now() < end) run_batch(end);
+  }
+
+  // Only the posted functions may change the condition.
+  void run_while(const std::function<bool()>& condition) {
+    while (condition()) run_batch(std::chrono::steady_clock::now() + std::chrono::seconds(1));
   }
 
   void run_until(const std::stop_token& stop) {
@@ -37,9 +36,19 @@ class EventLoop {
   }
 
  private:
+  void run_batch(std::chrono::steady_clock::time_point end) {
+    std::unique_lock lock(mutex_);
+    posted_.wait_until(lock, end, [this] { return !queue_.empty(); });
+    batch_.swap(queue_);
+    lock.unlock();
+    for (const auto& function : batch_) function();
+    batch_.clear();
+  }
+
   std::mutex mutex_;
   std::condition_variable posted_;
   std::vector<std::function<void()>> queue_;
+  std::vector<std::function<void()>> batch_;  // a member, so that its memory is reused
 };
 
 }  // namespace bench

@@ -57,15 +57,19 @@ inline Numbers count_cycles(std::size_t threads, std::int64_t end, const std::fu
   return {completed.load()};
 }
 
-// The arguments of the line `updates`.
+// The arguments of the lines `updates` and `async_updates`.
 struct Updates {
   explicit Updates(std::istream& words) { words >> threads >> accounts >> end; }
 
-  // Carries out the line. `add_one` gets the number of its thread and the key of its account.
+  std::string account_of(const std::string& key, std::size_t thread) const {
+    return key + ":account:" + std::to_string(thread % accounts);
+  }
+
+  // Carries out the line `updates`. `add_one` gets the number of its thread and the key of its account.
   Numbers count(const std::string& key, const std::function<void(std::size_t, const std::string&)>& add_one) const {
     std::vector<std::atomic<std::int64_t>> done(accounts);
     count_cycles(threads, end, [&](std::size_t thread) {
-      add_one(thread, key + ":account:" + std::to_string(thread % accounts));
+      add_one(thread, account_of(key, thread));
       ++done[thread % accounts];
     });
     return {done.begin(), done.end()};

@@ -46,6 +46,13 @@ void run(const std::string& port, const std::string& key) {
     const std::string ping = bench::encode({"PING"});
     return bench::time_each(maximum, [&] { connection.round_trip(ping); });
   };
+  const auto reads = [&](std::istream& words) {
+    std::size_t maximum = 0;
+    words >> maximum;
+    const std::string get = bench::encode({"GET", key});
+    return bench::time_each(
+        maximum, [&] { bench::require(connection.round_trip(get)->type == REDIS_REPLY_STRING, "the key is missing"); });
+  };
   const auto turns = [&](std::istream& words) {
     return bench::take_turns(
         words, [&] { connection.round_trip(bench::pop_token); }, [&] { connection.round_trip(bench::push_token); });
@@ -59,7 +66,7 @@ void run(const std::string& port, const std::string& key) {
     });
   };
   bench::drive(fmt::format("hiredis {}.{}.{}", HIREDIS_MAJOR, HIREDIS_MINOR, HIREDIS_PATCH),
-               {{"cycles", cycles}, {"pings", pings}, {"turns", turns}, {"updates", updates}});
+               {{"cycles", cycles}, {"pings", pings}, {"reads", reads}, {"turns", turns}, {"updates", updates}});
 }
 
 }  // namespace

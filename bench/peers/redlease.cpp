@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #include <exception>
+#include <functional>
 #include <optional>
 #include <random>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
 
+#include "../event_loop.hpp"
 #include "driver.hpp"
 
 namespace {
@@ -110,6 +112,43 @@ void be_inside(const std::string& file) {
   log.report("out", now_ns());
 }
 
+redlease::Commands read_balance(const std::string& account) { return {{"HGET", account, "balance"}}; }
+
+auto add_one_to(const std::string& account) {
+  return [account](const redlease::Replies& old) -> redlease::Commands {
+    return {{"HSET", account, "balance", old[0].integer_or(0) + 1}};
+  };
+}
+
+redlease::LeaseOptions options_for(const bench::Updates& line, redlease::LeaseOptions options) {
+  if (line.accounts < line.threads) options.wait = redlease::forever;
+  return options;
+}
+
+// Each caller stands for a thread of the line `updates`, and starts its next update from the handler of its last one.
+bench::Numbers update_asynchronously(const redlease::Client& client, const std::string& key, const bench::Updates& line,
+                                     const redlease::LeaseOptions& options) {
+  bench::EventLoop loop;
+  const redlease::AsyncClient async(client, loop.post());
+  bench::Numbers done(line.accounts);
+  std::size_t in_flight = 0;
+  std::function<void(std::size_t)> start = [&](std::size_t caller) {
+    const auto on_end = [&, caller](std::exception_ptr exception, redlease::Result<redlease::Replies> result) {
+      if (exception) std::rethrow_exception(exception);
+      result.value();
+      --in_flight;
+      ++done[caller % line.accounts];
+      if (now_ns() < line.end) start(caller);
+    };
+    const std::string account = line.account_of(key, caller);
+    ++in_flight;
+    async.update(account + ":lock", read_balance(account), add_one_to(account), options, on_end);
+  };
+  for (std::size_t caller = 0; caller < line.threads; ++caller) start(caller);
+  loop.run_while([&] { return in_flight > 0; });
+  return done;
+}
+
 // The measurements use a LeaseGuard, because RedMutex and redis-semaphore also pay for renewing in the background.
 void run(const std::string& port, const redlease::LeaseKey& key, const redlease::LeaseOptions& options) {
   redlease::Client client("redis://127.0.0.1:" + port);
@@ -136,13 +175,20 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
   };
   const auto updates = [&](std::istream& words) {
     const bench::Updates line(words);
-    redlease::LeaseOptions own = options;
-    if (line.accounts < line.threads) own.wait = redlease::forever;
+    const redlease::LeaseOptions own = options_for(line, options);
     return line.count(key.str(), [&](std::size_t, const std::string& account) {
-      const auto add_one = [&](const redlease::Replies& old) -> redlease::Commands {
-        return {{"HSET", account, "balance", old[0].integer_or(0) + 1}};
-      };
-      client.update(account + ":lock", {{"HGET", account, "balance"}}, add_one, own).value();
+      client.update(account + ":lock", read_balance(account), add_one_to(account), own).value();
+    });
+  };
+  const auto async_updates = [&](std::istream& words) {
+    const bench::Updates line(words);
+    return update_asynchronously(client, key.str(), line, options_for(line, options));
+  };
+  const auto reads = [&](std::istream& words) {
+    std::size_t maximum = 0;
+    words >> maximum;
+    return bench::time_each(maximum, [&] {
+      if (client.read({{"GET", key.str()}}).value()[0].is_nil()) throw std::runtime_error("the key is missing");
     });
   };
   const auto contend = [&](std::istream& words) -> bench::Numbers {
@@ -156,8 +202,13 @@ void run(const std::string& port, const redlease::LeaseKey& key, const redlease:
   std::string name = "redlease " + version;
   if (!options.fenced) name += ", no fence";
   if (!options.await_release) name += ", `await_release = false`";
-  bench::drive(
-      name, {{"cycles", cycles}, {"threads", threads}, {"turns", turns}, {"updates", updates}, {"contend", contend}});
+  bench::drive(name, {{"cycles", cycles},
+                      {"threads", threads},
+                      {"turns", turns},
+                      {"updates", updates},
+                      {"async_updates", async_updates},
+                      {"reads", reads},
+                      {"contend", contend}});
 }
 
 }  // namespace
