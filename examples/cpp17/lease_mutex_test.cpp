@@ -25,9 +25,9 @@ bool throws(const auto& function) {
   return false;
 }
 
-// Runs a command under a lease that no mutex of this test has.
-redlease::CommandReply run(const redlease::Client& redis, const redlease::Commands& command) {
-  return redis.write(redis.acquire("lock:test", {.wait = 1min}), command).value().at(0);
+// Damages the key of a mutex. A write may not touch the key of its own lease, so it needs another one.
+void tamper(const redlease::Client& redis, const redlease::Commands& commands) {
+  redis.write(redis.acquire("lock:test", {.wait = 1min}), commands).value();
 }
 
 bool another_thread_can_lock(LeaseMutex& mutex) {
@@ -68,7 +68,8 @@ void check_transfers(const redlease::Client& redis) {
     threads.emplace_back(transfer, "a", "a");
   }
   threads.clear();
-  expect(run(redis, {{"GET", "transfers"}}) == "300", "transfers in both directions neither deadlock nor overlap");
+  expect(redis.read({{"GET", "transfers"}}).value()[0] == 300,
+         "transfers in both directions neither deadlock nor overlap");
 }
 
 }  // namespace
@@ -83,7 +84,7 @@ int main() {
   expect(!rival.try_lock_for(0ms) && !rival.try_lock_for(20ms), "a held lease is busy");
   mutex.write({{"SET", "x", "in time"}});
 
-  run(redis, {{"DEL", "lock:x"}});
+  tamper(redis, {{"DEL", "lock:x"}});
   expect(!another_thread_can_lock(mutex), "threads still exclude each other after a loss");
   std::unique_lock rival_lock{rival, 0ms};
   expect(rival_lock && rival.fencing_token("lock:x") > first_fence, "the next holder has a higher fence");
@@ -98,10 +99,10 @@ int main() {
   rival_lock.unlock();
   expect(waiter.get(), "a waiter gets the lease");
 
-  run(redis, {{"RPUSH", "lock:x", "not a lease"}});
+  tamper(redis, {{"RPUSH", "lock:x", "not a lease"}});
   expect(throws([&] { mutex.lock(); }) && throws([&] { mutex.try_lock_for(0ms); }),
          "a failure is not reported as busy");
-  run(redis, {{"DEL", "lock:x"}});
+  tamper(redis, {{"DEL", "lock:x"}});
   expect(another_thread_can_lock(mutex), "a failure leaves the mutex unlocked");
 
   check_longest_wait<std::chrono::milliseconds>(redis);

@@ -59,9 +59,12 @@ TEST_F(Bank, BadArgumentsMoveNothing) {
 }
 
 struct BankAtAServer : testing::Test {
-  void SetUp() override { run({{"SET", "balance:a", 100}}); }
-  redlease::CommandReply run(const redlease::Commands& commands) const {
-    return redis.write(redis.acquire("lock:test", {.wait = 10s}), commands).value().at(0);
+  void SetUp() override { fill("a", 100); }
+  void fill(const std::string& account, int amount) const {
+    redis.write(redis.acquire("lock:" + account, {.wait = 10s}), {{"SET", "balance:" + account, amount}}).value();
+  }
+  redlease::CommandReply balance(const std::string& account) const {
+    return redis.read({{"GET", "balance:" + account}}).value().at(0);
   }
 
   // The server is declared first, so that it outlives its clients.
@@ -75,26 +78,26 @@ TEST_F(BankAtAServer, WriteRunsOnceIfItsReplyIsLost) {
   const auto lease = unreliable.acquire("lock:a", {.wait = 10s});
   proxy.withhold_replies();                                                          // on the connections that are open
   EXPECT_EQ(unreliable.write(lease, {{"INCRBY", "balance:a", 5}}).value()[0], 105);  // times out, and is repeated
-  EXPECT_EQ(run({{"GET", "balance:a"}}), "105");
+  EXPECT_EQ(balance("a"), 105);
 }
 
 TEST_F(BankAtAServer, TransfersInOppositeDirectionsLoseNoMoney) {
-  run({{"SET", "balance:b", 100}});
+  fill("b", 100);
   const auto repeat = [this](const std::string& from, const std::string& to, int amount) {
     for (int i = 0; i < 20; ++i) EXPECT_TRUE(transfer(redis, from + std::to_string(i), from, to, amount));
   };
   std::jthread forth{repeat, "a", "b", 3};
   repeat("b", "a", 1);
   forth.join();
-  EXPECT_EQ(run({{"GET", "balance:a"}}), "60");
-  EXPECT_EQ(run({{"GET", "balance:b"}}), "140");
+  EXPECT_EQ(balance("a"), 60);
+  EXPECT_EQ(balance("b"), 140);
 }
 
 TEST_F(BankAtAServer, RefusedWriteMovesNothingAndCanBeRepeated) {
   const redlease::Client clerk{std::format("redis://clerk:secret@127.0.0.1:{}", server.port())};
   EXPECT_FALSE(transfer(clerk, "t1", "a", "b", 101));  // This user may do everything but the write.
   EXPECT_THROW(transfer(clerk, "t1", "a", "b", 30), std::system_error);
-  EXPECT_EQ(run({{"GET", "balance:a"}}), "100");
+  EXPECT_EQ(balance("a"), 100);
   EXPECT_TRUE(transfer(redis, "t1", "a", "b", 30));
-  EXPECT_EQ(run({{"GET", "balance:a"}}), "70");
+  EXPECT_EQ(balance("a"), 70);
 }
