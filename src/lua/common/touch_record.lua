@@ -6,7 +6,7 @@ local record_key = KEYS[1]
 local request_id = ARGV[1]
 
 local record = redis.call('GET', record_key)
-local word = record and cmsgpack.unpack(record)[1]
+local word = record and record ~= '' and cmsgpack.unpack(record)[1]
 local has_run = word == 'done' or word == 'too_large' or word == 'failed'
 local remaining_ms = redis.call('PTTL', record_key)
 if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end

@@ -2,35 +2,33 @@
 --
 -- The keys and arguments are those of one of the two included scripts, followed by those that lib/guarded.lua
 -- describes. The leases there are the other names of a multi_lease. The last argument before the request's ID is the
--- number of the included script's keys. That script's reply is the LEASES of this one's, whose WORD is 'not_read' if
--- the reads have not run.
-local function acquire_uncontended()
+-- number of the included script's keys. If the reads are 'done' or 'large', the reply is that outcome, followed by the
+-- fence and the time of the grant. Otherwise it is that of the included script.
+local first_key, first_argument = ARGV[#ARGV - 1] + 1, 7
+local acquire
+if first_key == 4 then
+  function acquire()
 -- include acquire.lua
-end
-
-local function acquire_in_queue()
+  end
+else
+  first_argument = 13
+  function acquire()
 -- include queue/acquire.lua
+  end
 end
-
-local function read_and_reply(keys, args, grant)
--- include lib/guarded.lua
--- include lib/command_checks.lua
--- include lib/exact_replies.lua
--- include lib/commands.lua
--- include lib/read.lua
-  return reply_with(read(), grant)
-end
-
-local key_count = ARGV[#ARGV - 1] + 0
-local acquire, argument_count = acquire_uncontended, 6
-if key_count > 3 then acquire, argument_count = acquire_in_queue, 12 end
 
 local answer = acquire()
-answer[#answer] = nil  -- the included script has taken an argument of the reads for the request's ID
-if answer[1] == 'granted' then
-  -- An error would tell the client that nothing was granted. It gets to see the error when it sends the reads alone.
-  local keys, args = {unpack(KEYS, key_count + 1)}, {unpack(ARGV, argument_count + 1)}
-  local has_read, reply = pcall(read_and_reply, keys, args, answer)
-  if has_read then return reply end
+answer[#answer] = ARGV[#ARGV]  -- the included script has taken an argument of the reads for the request's ID
+if answer[1] ~= 'granted' then return answer end
+
+local function read(keys, args)
+  local last_word = #args - 2
+-- include lib/guarded.lua
+-- include lib/read.lua
 end
-return {'not_read', '', 0, answer, ARGV[#ARGV]}
+
+-- An error would tell the client that nothing was granted. It gets to see any failure when it sends the reads alone.
+local has_read, reply = pcall(read, KEYS, ARGV)
+if not has_read or reply[1] ~= 'done' and reply[1] ~= 'large' then return answer end
+for i = 2, #answer do reply[#reply + 1] = answer[i] end
+return reply

@@ -1,13 +1,20 @@
--- A read under leases. The TEXT of its outcome 'done' has a 1 for each watched key that exists, and a 0 for the others.
+-- The rest of a function that reads. The note of its outcome 'done' has the positions of the watched keys that do not
+-- exist, with spaces between them.
 
-local function read()
-  local refusal = find_lost_lease() or find_mistake(false)
-  if refusal then return refusal end
+local is_write = false
+-- include lib/lease_checks.lua
+-- include lib/command_checks.lua
+-- include lib/exact_replies.lua
+-- include lib/commands.lua
 
-  local result = run_commands(redis.pcall)
-  if result[1] ~= 'done' or watched_count == 0 then return result end
-  local found = {}
-  for i = 1, watched_count do found[i] = redis.call('PTTL', keys[2 * lease_count + i]) == -2 and '0' or '1' end
-  result[2] = table.concat(found)
-  return result
+local outcome, size = run_commands(redis.pcall)
+if size > max_size then return {'large', ''} end
+local missing
+for i = 1, watched_count do
+  if redis.call('PTTL', keys[first_data_key + i - 1]) == -2 then
+    missing = missing or {}
+    missing[#missing + 1] = string.format('%d', i)
+  end
 end
+if missing then outcome[2] = table.concat(missing, ' ') end
+return outcome

@@ -25,7 +25,7 @@ class AtMostOnce : public ::testing::Test {
   // Returns the position of the command that has failed, or else 0.
   long long failed_command(const RawWrite& write) {
     const RawReply reply = reply_to(write);
-    return summary_of(reply) == "failed" ? reply.elements.at(2).integer : 0;
+    return summary_of(reply) == "failed" ? reply.elements.at(3).integer : 0;
   }
   Lease adopt(const Lease& lease) {
     Lease adopted = client.adopt("lock", lease.token(), patient);
@@ -80,7 +80,7 @@ TEST_F(AtMostOnce, RecordKeepsEachKindOfReply) {
                                       {"INCR", "large"},
                                       {"BITFIELD", "bits", "INCRBY", "i64", "0", "100000000000000003"}});
   const RawReply first = reply_to(write), repeat = reply_to(write);
-  EXPECT_EQ(first.elements.at(4 + 5).integer, -9'007'199'254'740'991);
+  EXPECT_EQ(first.elements.at(2 + 5).integer, -9'007'199'254'740'991);
   EXPECT_EQ(to_string(repeat), to_string(first));
   ASSERT_EQ(repeat.elements.size(), first.elements.size());
   for (std::size_t i = 0; i < first.elements.size(); ++i) EXPECT_EQ(repeat.elements[i].kind, first.elements[i].kind);
@@ -92,7 +92,7 @@ TEST_F(AtMostOnce, LargeRepliesAreKeptToo) {
   const std::string job(60'000, 'a');
   data.command({"RPUSH", "jobs", job, "last"});
   const RawWrite pop(lease, {{"LPOP", "jobs"}});
-  for (int i = 0; i < 2; ++i) EXPECT_TRUE(reply_to(pop).elements.at(4).text == job);
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(reply_to(pop).elements.at(2).text == job);
   EXPECT_EQ(data.command({"LLEN", "jobs"}).integer, 1);
 }
 

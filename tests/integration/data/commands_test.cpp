@@ -31,8 +31,7 @@ static_assert(!MakesCommandsWithOnePairOfBraces<const char*>);
 
 template <class Text>
 concept TakesOnePairOfBracesTooMany = requires(Text word, Commands list) { list.push_back({{word, word}}); } ||
-                                      requires(Text word) { Commands({{{word, word}}, {{word, word}}}); } ||
-                                      requires(Text word, const Lease& lease) { if_held(lease, {{{word, word}}}); };
+                                      requires(Text word) { Commands({{{word, word}}, {{word, word}}}); };
 static_assert(!TakesOnePairOfBracesTooMany<const char*>);
 
 TEST(CommandWords, MayBeStringsViewsAndIntegers) {

@@ -243,7 +243,7 @@ TEST_F(GuardedCommands, FailedCommandEndsTheScriptAndUndoesNothing) {
   const auto lease = client.acquire("lock", patient);
   const RawWrite write(lease, {{"INCR", "a"}, {"RPUSH", "a", "x"}, {"SET", "b", "2"}});
   const RawReply reply = data.command(write.words);
-  EXPECT_TRUE(reply.elements.at(1).text.starts_with("WRONGTYPE ")) << to_string(reply);
+  EXPECT_TRUE(reply.elements.at(2).text.starts_with("WRONGTYPE ")) << to_string(reply);
   send(data, increment(lease));
   EXPECT_EQ(to_string(data.command(write.words)), to_string(reply)) << "a repeat must not be told that it is done";
   EXPECT_EQ(data.get("a"), "1");

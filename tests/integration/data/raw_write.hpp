@@ -41,7 +41,7 @@ struct RawWrite {
 inline std::string summary_of(RawReply reply) {
   if (reply.kind != RawReply::Kind::array) return reply.text.substr(0, reply.text.find(' '));
   if (reply.elements.at(0).text != "done") return reply.elements.at(0).text;
-  reply.elements.erase(reply.elements.begin(), reply.elements.begin() + 4);
+  reply.elements.erase(reply.elements.begin(), reply.elements.begin() + 2);
   reply.elements.pop_back();
   return to_string(reply);
 }

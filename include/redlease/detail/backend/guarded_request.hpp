@@ -67,8 +67,8 @@ struct GuardedReply {
 
   Outcome outcome{Outcome::no_answer};
   Replies replies{};
-  // For a read that is `done`, a '1' for each watched key that exists, and a '0' for each other. For `failed` and
-  // `refused`, the server's explanation.
+  // For a read that is `done`, the positions of the watched keys that are missing, with spaces between them. For
+  // `failed` and `refused`, the server's explanation.
   std::string text{};
   std::int64_t number{0};
   std::vector<Released> released{};  // the results of GuardedWrite::releases, if the script has got that far

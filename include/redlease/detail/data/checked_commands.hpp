@@ -41,7 +41,7 @@ class CheckedCommands {
   void use_bulk_connection() noexcept { is_bulk_ = true; }
   bool is_bulk() const noexcept { return is_bulk_; }
   GuardedRequest request() const noexcept {
-    return {leases_, keys_, words_, counts_.size(), watched_count_, own_key_, is_bulk_};
+    return {leases_, keys_, words_, command_count_, watched_count_, own_key_, is_bulk_};
   }
   // For the read of an update, returns the keys that exist according to its reply. They are sorted, and are views of
   // the commands' words.
@@ -57,8 +57,9 @@ class CheckedCommands {
   Core& core_;
   const Use use_;
   const std::span<const GuardedLease> leases_;
+  const std::size_t command_count_;
   std::vector<std::string_view> keys_, words_;
-  std::vector<std::string> counts_;  // the word in front of each command. It never grows, so the words never move
+  std::vector<std::string> own_words_;  // those in front of each command. It never grows, so the words never move
   std::size_t watched_count_{0};
   std::string own_key_;
   bool is_bulk_{false};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "redlease/detail/base/key_names.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/data/command_check.hpp"
 #include "redlease/detail/data/expiry_watch.hpp"
@@ -15,7 +16,7 @@
 namespace redlease::inline v0::detail {
 
 CheckedCommands::CheckedCommands(Core& core, Use use, std::span<const GuardedLease> leases, CommandList commands)
-    : core_(core), use_(use), leases_(leases) {
+    : core_(core), use_(use), leases_(leases), command_count_(commands.size()) {
   const Backend& backend = core.backend();
   if (const std::string_view why = backend.why_guarded_calls_unsupported(); !why.empty()) refuse(why);
   if (backend.is_in_process() && !core.store)
@@ -27,7 +28,7 @@ CheckedCommands::CheckedCommands(Core& core, Use use, std::span<const GuardedLea
   }
   check_size(commands);
 
-  counts_.reserve(commands.size());
+  own_words_.reserve(2 * commands.size());
   ExpiryWatch watch(use.found_keys);
   for (const std::vector<std::string>& command : commands) {
     const std::size_t keys_before = keys_.size();
@@ -81,8 +82,11 @@ void CheckedCommands::add_command(const std::vector<std::string>& command) {
   // A read that fails halfway does no harm, so the server need only be asked whether its commands may write.
   const bool asks_server =
       use_.is_write ? !checked.question.empty() : checked.effect == CheckedCommand::Effect::unknown;
-  words_.emplace_back(counts_.emplace_back(asks_server ? fmt::format("{} {}", command.size(), checked.question)
-                                                       : std::to_string(command.size())));
+  if (asks_server) {
+    words_.emplace_back("?");
+    words_.emplace_back(own_words_.emplace_back(checked.question));
+  }
+  words_.emplace_back(own_words_.emplace_back(std::to_string(command.size())));
   words_.append_range(command);
 }
 
@@ -117,8 +121,14 @@ void CheckedCommands::check_slots() const {
 
 std::vector<std::string_view> CheckedCommands::found_keys(const GuardedReply& reply) const {
   std::vector<std::string_view> found;
-  for (std::size_t i = 0; i < std::min(watched_count_, reply.text.size()); ++i) {
-    if (reply.text[i] == '1') found.push_back(keys_[i]);
+  std::string_view missing = reply.text;
+  for (std::size_t i = 0; i < watched_count_; ++i) {
+    const std::string_view next = missing.substr(0, missing.find(' '));
+    if (number_in<std::size_t>(next) == i + 1) {
+      missing.remove_prefix(std::min(next.size() + 1, missing.size()));
+    } else {
+      found.push_back(keys_[i]);
+    }
   }
   return found;
 }

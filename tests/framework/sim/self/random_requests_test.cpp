@@ -287,8 +287,8 @@ class RedisModel {
 
 TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
   ServerComparison<RedisModel>().run(
-      600, {"['busy'", "['done'", "['touched'", "['not_read'", "['too_old'", "['expired'", "['failed'", "['gone'",
-            "['granted'", "['late'", "['queued'", "['released'", "['taken'", "OK", "error", "nil", "refused"});
+      600, {"['busy'", "['done'", "['touched'", "['too_old'", "['expired'", "['failed'", "['gone'", "['granted'",
+            "['late'", "['queued'", "['released'", "['taken'", "OK", "error", "nil", "refused"});
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,9 +34,9 @@ class ScriptWords {
 
   // Appends all that src/lua/lib/guarded.lua describes.
   void add(const GuardedRequest& request) {
-    for (const std::size_t number : {request.is_bulk ? max_value_size : min_bulk_size, request.leases.size(),
-                                     request.watched_count, request.command_count})
-      add_number(static_cast<std::int64_t>(number));
+    add_number(std::ssize(request.leases));
+    add_number(static_cast<std::int64_t>(request.watched_count));
+    arguments.emplace_back(request.is_bulk ? "bulk" : "");
     for (const GuardedLease& lease : request.leases) {
       keys.push_back(lease.key);
       add_helper_key(lease.key, meta_suffix);
@@ -81,6 +82,10 @@ void add_releases(ScriptWords& words, std::span<const ReleaseRequest* const> rel
   words.add_number(retention);
 }
 
+std::span<Reply> elements_in(Reply& reply) noexcept {
+  return {reply.items.data(), reply.kind == Reply::Kind::array ? reply.elements : 0};
+}
+
 Replies take_replies(std::span<Reply> elements);
 
 CommandReply take_reply(Reply& reply) {
@@ -89,7 +94,7 @@ CommandReply take_reply(Reply& reply) {
     case Reply::Kind::text:
     case Reply::Kind::status: return std::move(reply.text);
     case Reply::Kind::error: return CommandReply::from_error(std::move(reply.text));
-    case Reply::Kind::array: return CommandReply::from_array(take_replies({reply.items.data(), reply.elements}));
+    case Reply::Kind::array: return CommandReply::from_array(take_replies(elements_in(reply)));
     case Reply::Kind::nil: break;
   }
   return {};
@@ -102,30 +107,39 @@ Replies take_replies(std::span<Reply> elements) {
   return replies;
 }
 
-// The positions in a reply.
-constexpr std::size_t word_at = 0, text_at = 1, number_at = 2, leases_at = 3, replies_at = 4;
+// An outcome begins with its word and its note.
+constexpr std::size_t word_at = 0, note_at = 1, values_at = 2;
 
-bool has_guarded_form(const Reply& reply) noexcept {
-  return reply.kind == Reply::Kind::array && reply.elements >= replies_at;
-}
-
-// The outcome is `no_answer` if the reply does not have the form of one.
-GuardedReply take_outcome(Reply& reply, std::size_t command_count) {
+// The result is `no_answer` if the elements do not have the form of an outcome.
+GuardedReply take_outcome(std::span<Reply> elements, std::size_t command_count) {
   using enum GuardedReply::Outcome;
-  constexpr std::pair<std::string_view, GuardedReply::Outcome> outcomes[]{
-      {"done", done}, {"large", large}, {"too_large", too_large}, {"failed", failed},   {"refused", refused},
-      {"gone", gone}, {"taken", taken}, {"expired", expired},     {"too_old", too_old}, {"started", started}};
-  if (!has_guarded_form(reply)) return {};
-  const std::span<Reply> elements(reply.items.data(), reply.elements);
-  const auto* const found =
-      std::ranges::find_if(outcomes, [&](const auto& each) { return each.first == elements[word_at].text; });
-  if (found == std::ranges::end(outcomes)) return {};
-  const GuardedReply::Outcome outcome = found->second;
-  if (elements.size() != replies_at + (outcome == done ? command_count : 0)) return {};
-  return {.outcome = outcome,
-          .replies = take_replies(elements.subspan(replies_at)),
-          .text = outcome == done ? std::move(elements[text_at].text) : error_for_messages(elements[text_at].text),
-          .number = elements[number_at].integer};
+  struct Form {
+    std::string_view word;
+    GuardedReply::Outcome outcome;
+    bool has_text{false}, has_number{false};  // its values, in this order
+  };
+  static constexpr Form forms[]{{"done", done},
+                                {"large", large},
+                                {"too_large", too_large},
+                                {"started", started},
+                                {"failed", failed, true, true},
+                                {"refused", refused, true, false},
+                                {"gone", gone, false, true},
+                                {"taken", taken, false, true},
+                                {"expired", expired, false, true},
+                                {"too_old", too_old, false, true}};
+  if (elements.size() < values_at) return {};
+  const Form* const form = std::ranges::find(forms, elements[word_at].text, &Form::word);
+  if (form == std::ranges::end(forms)) return {};
+  const std::span<Reply> values = elements.subspan(values_at);
+  if (form->outcome == done) {
+    if (values.size() != command_count) return {};
+    return {.outcome = done, .replies = take_replies(values), .text = elements[note_at].text};
+  }
+  if (values.size() != std::size_t{form->has_text} + std::size_t{form->has_number}) return {};
+  return {.outcome = form->outcome,
+          .text = form->has_text ? error_for_messages(values.front().text) : "",
+          .number = form->has_number ? values.back().integer : 0};
 }
 
 std::string quoted_keys(std::span<const std::string_view> keys) {
@@ -193,32 +207,40 @@ void encode_read_after_set(Encoder& out, const AcquireRequest& acquire) {
 }
 
 GuardedReply decode_guarded(Response& response, const GuardedRequest& request) {
-  GuardedReply answer = take_outcome(response.reply, request.command_count);
+  GuardedReply answer = take_outcome(elements_in(response.reply), request.command_count);
   if (answer.outcome == GuardedReply::Outcome::no_answer) {
     reject_reply(response);
     explain_refused_keys(response, request);
     return {.error = std::move(response.error), .is_in_doubt = response.delivery == Delivery::in_doubt};
   }
   answer.is_in_doubt = response.resent;
-  const Reply& releases = response.reply.items[leases_at];
-  if (releases.kind == Reply::Kind::array && releases.elements == request.leases.size()) {
-    for (const Reply& word : elements_of(releases)) answer.released.push_back(released_by_word(word.text));
+  if (request.write == nullptr) return answer;
+
+  for (const auto word : std::views::split(response.reply.items[note_at].text, ' ')) {
+    if (!word.empty()) answer.released.push_back(released_by_word(std::string_view(word)));
   }
+  if (answer.released.size() != request.leases.size()) answer.released.clear();
   return answer;
 }
 
 GuardedReply take_read_of_acquire(Response& response, const GuardedRequest& read) {
-  Reply& reply = response.reply;
-  if (!has_guarded_form(reply)) return {};
-  GuardedReply answer = take_outcome(reply, read.command_count);
-  Reply of_acquire = std::move(reply.items[leases_at]);
-  reply = std::move(of_acquire);
+  constexpr std::size_t values_of_grant = 2;
+  const std::span<Reply> elements = elements_in(response.reply);
+  if (elements.size() < values_at + values_of_grant) return {};
+  const std::span<Reply> of_read = elements.first(elements.size() - values_of_grant);
+  if (of_read[word_at].text != "done" && of_read[word_at].text != "large") return {};
+  GuardedReply answer = take_outcome(of_read, read.command_count);
+  if (answer.outcome == GuardedReply::Outcome::no_answer) return {};
+
+  elements[word_at].text = "granted";
+  std::ranges::move(elements.last(values_of_grant), elements.begin() + 1);
+  response.reply.elements = 1 + values_of_grant;
   return answer;
 }
 
 GuardedReply take_read_after_set(Response& response, const AcquireRequest& acquire) {
   using enum GuardedReply::Outcome;
-  GuardedReply answer = take_outcome(response.reply, acquire.read->request.command_count);
+  GuardedReply answer = take_outcome(elements_in(response.reply), acquire.read->request.command_count);
   if (answer.outcome == no_answer) return {};
   const bool lacks_token = (answer.outcome == gone || answer.outcome == taken) && answer.number == 1;
   response.reply = {};

@@ -287,7 +287,7 @@ local record_key = KEYS[1]
 local request_id = ARGV[1]
 
 local record = redis.call('GET', record_key)
-local word = record and cmsgpack.unpack(record)[1]
+local word = record and record ~= '' and cmsgpack.unpack(record)[1]
 local has_run = word == 'done' or word == 'too_large' or word == 'failed'
 local remaining_ms = redis.call('PTTL', record_key)
 if not has_run or remaining_ms <= 0 then return {'not_held', request_id} end
@@ -299,109 +299,118 @@ return {'touched', remaining_ms, request_id}
 --
 -- The keys and arguments are those of one of the two included scripts, followed by those that lib/guarded.lua
 -- describes. The leases there are the other names of a multi_lease. The last argument before the request's ID is the
--- number of the included script's keys. That script's reply is the LEASES of this one's, whose WORD is 'not_read' if
--- the reads have not run.
-local function acquire_uncontended()
+-- number of the included script's keys. If the reads are 'done' or 'large', the reply is that outcome, followed by the
+-- fence and the time of the grant. Otherwise it is that of the included script.
+local first_key, first_argument = ARGV[#ARGV - 1] + 1, 7
+local acquire
+if first_key == 4 then
+  function acquire()
 )lua" REDLEASE_LUA_ACQUIRE R"lua(
-end
-
-local function acquire_in_queue()
+  end
+else
+  first_argument = 13
+  function acquire()
 )lua" REDLEASE_LUA_QUEUE_ACQUIRE R"lua(
+  end
 end
-
-local function read_and_reply(keys, args, grant)
-)lua" REDLEASE_LUA_LIB_GUARDED R"lua(
-)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
-)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
-)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
-)lua" REDLEASE_LUA_LIB_READ R"lua(
-  return reply_with(read(), grant)
-end
-
-local key_count = ARGV[#ARGV - 1] + 0
-local acquire, argument_count = acquire_uncontended, 6
-if key_count > 3 then acquire, argument_count = acquire_in_queue, 12 end
 
 local answer = acquire()
-answer[#answer] = nil  -- the included script has taken an argument of the reads for the request's ID
-if answer[1] == 'granted' then
-  -- An error would tell the client that nothing was granted. It gets to see the error when it sends the reads alone.
-  local keys, args = {unpack(KEYS, key_count + 1)}, {unpack(ARGV, argument_count + 1)}
-  local has_read, reply = pcall(read_and_reply, keys, args, answer)
-  if has_read then return reply end
+answer[#answer] = ARGV[#ARGV]  -- the included script has taken an argument of the reads for the request's ID
+if answer[1] ~= 'granted' then return answer end
+
+local function read(keys, args)
+  local last_word = #args - 2
+)lua" REDLEASE_LUA_LIB_GUARDED R"lua(
+)lua" REDLEASE_LUA_LIB_READ R"lua(
 end
-return {'not_read', '', 0, answer, ARGV[#ARGV]}
+
+-- An error would tell the client that nothing was granted. It gets to see any failure when it sends the reads alone.
+local has_read, reply = pcall(read, KEYS, ARGV)
+if not has_read or reply[1] ~= 'done' and reply[1] ~= 'large' then return answer end
+for i = 2, #answer do reply[#reply + 1] = answer[i] end
+return reply
 )lua"
 
 #define REDLEASE_LUA_DATA_READ R"lua(-- Runs an application's commands that only read, and only if it still holds its leases. There may be none.
 --
 -- lib/guarded.lua describes the keys, the arguments and the reply. The last key never exists.
-local keys, args = KEYS, ARGV
-local absent_key = keys[#keys]
-
+local function read(keys, args)
+  local first_key, first_argument, last_word = 1, 1, #args - 1
 )lua" REDLEASE_LUA_LIB_GUARDED R"lua(
-)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
-)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
-)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
 )lua" REDLEASE_LUA_LIB_READ R"lua(
+end
 
 -- A replica may lack the latest writes. It gives itself away by refusing this command, which changes nothing. Other
 -- refusals must not fail a read, so only that one is repeated by redis.call, which ends the script with it.
+local absent_key = KEYS[#KEYS]
 local probe = redis.pcall('PEXPIRE', absent_key, '1')
 if type(probe) == 'table' and string.find(probe.err, 'READONLY You') then redis.call('PEXPIRE', absent_key, '1') end
 
-return reply_with(read(), '')
+local reply = read(KEYS, ARGV)
+reply[#reply + 1] = ARGV[#ARGV]
+return reply
 )lua"
 
 #define REDLEASE_LUA_DATA_WRITE R"lua(-- Runs an application's commands at most once, and only if it still holds its leases. For Client::update, it then
 -- releases them. Redis runs one script at a time, so no lease can pass to somebody else in between.
 --
--- lib/guarded.lua describes the keys, the arguments and the reply. The last key is that of the write's record. It is
--- missing until the write has run, so a cluster refuses the whole script while its slot migrates. It would otherwise
--- refuse a command in the middle, if the one before has deleted its key.
-local keys, args = KEYS, ARGV
+-- lib/guarded.lua describes the keys, the arguments and the reply, and lib/release_after_write.lua those that follow.
+-- The last key is that of the write's record. It is missing until the write has run, so a cluster refuses the whole
+-- script while its slot migrates. It would otherwise refuse a command whose key the one before has deleted.
+local keys, args, first_key, first_argument = KEYS, ARGV, 1, 1
 local write_record = keys[#keys]
 local deadline_ms = args[#args - 1] + 0  -- the Unix time after which the write is refused. Each repeat has the same
-
 )lua" REDLEASE_LUA_LIB_GUARDED R"lua(
+local releases = args[#args - 2] ~= 'keep'
+local last_word = releases and #args - 4 - 2 * lease_count or #args - 3
+
+local function find_refusal()
+  local is_write = true
+)lua" REDLEASE_LUA_LIB_LEASE_CHECKS R"lua(
 )lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
+  for i = 1, watched_count do
+    if redis.call('PTTL', keys[first_data_key + i - 1]) == -2 then return {'expired', '', i} end
+  end
+end
+
+-- Returns the outcome, the size of its replies, and whether this run has found the leases held.
+local function write()
+)lua" REDLEASE_LUA_LIB_WRITE_RECORD R"lua(
 )lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
 )lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
-)lua" REDLEASE_LUA_LIB_WRITE_RECORD R"lua(
 
-local function write()
   -- 1. A repeat gets the outcome of the first attempt.
   local recorded = redis.call('GET', write_record)
+  if recorded == STARTED then return {'started', ''}, 0 end
   if recorded then return cmsgpack.unpack(recorded) end
 
   -- 2. The record outlasts the deadline, unless the client knows that no repeat can come. So this write is new.
   local time = redis.call('TIME')
-  local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
-  if now_ms > deadline_ms then return outcome('too_old', '', now_ms) end
+  local now_ms = time[1] * 1000 + time[2] / 1000
+  if now_ms > deadline_ms then return {'too_old', '', now_ms}, 0 end
   local MARGIN_MS = 60000  -- the slot may move to a node with a slower clock
   local ttl_ms = string.format('%d', deadline_ms - now_ms + MARGIN_MS)
 
   -- 3. A refusal is recorded too, so that no late copy of the write can run after its sender has been told otherwise.
-  local refusal = find_lost_lease() or find_mistake(true) or find_missing_key()
-  if refusal then
-    record_first(refusal, ttl_ms)
-    return refusal
-  end
+  local refusal = find_refusal()
+  local has_room = record_first(refusal and cmsgpack.pack(refusal, 0) or STARTED, ttl_ms)
+  if refusal then return refusal, 0 end
 
-  -- 4. The commands run. If the script dies halfway, 'started' remains.
-  local has_room = record_first(outcome('started'), ttl_ms)
-  local result = has_room and run_commands(redis.pcall) or run_commands_at_full_server(ttl_ms)
+  -- 4. The commands run. If the script dies halfway, the record remains STARTED.
+  local outcome, size = run_commands(has_room and redis.pcall or call_at_full_server(ttl_ms))
 
-  -- 5. The record gets the replies. From here on, nothing may end the script with an error, which means "not run".
-  record(result, ttl_ms)
-  return result
+  -- 5. From here on, nothing may end the script with an error, which the client would take for "not run".
+  redis.pcall('SET', write_record, cmsgpack.pack(outcome, size), 'PX', ttl_ms)
+  return outcome, size, true
 end
 
+local reply, size, are_held = write()
+if size > max_size then reply = {'large', ''} end
+if releases and reply[1] ~= 'too_old' then  -- after 'too_old', the client may try again under the same leases
 )lua" REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE R"lua(
-
-local result = write()
-if result[1] == 'too_old' then return reply_with(result, '') end  -- the client may try again under the same leases
-return reply_with(result, release_leases())
+end
+reply[#reply + 1] = args[#args]
+return reply
 )lua"
 
 #define REDLEASE_LUA_EXCLUSIVE_ADOPT R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
@@ -636,58 +645,55 @@ local function not_granted_because(reason)
 end
 )lua"
 
-#define REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(-- Refusing an application's commands before any of them runs, if MULTI would refuse one, or if a read may write.
+#define REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(-- Part of a function, from which it returns 'refused' with a reason if MULTI would refuse one of the application's
+-- commands, or if that of a read may write.
 --
--- The client checks the commands that it knows. If it is not sure about one, it sends "COUNT ARITY FULL_NAME" for its
--- number of words. Then the server is asked, and ARITY counts only if this user may not ask.
+-- The client checks the commands that it knows. If it is not sure about one, it puts '?' and "ARITY FULL_NAME" in front
+-- of its number of words. Then the server is asked, and ARITY counts only if this user may not ask.
+local at, follows_write = first_command, false  -- only a failure behind a write would leave something half done
+while at <= last_word do
+  local arity, full_name = -1, nil
+  if args[at] == '?' then at, arity, full_name = at + 2, args[at + 1]:match('(%S+) (.*)') end
+  local count, name = args[at] + 0, args[at + 1]
+  local may_run = (full_name or follows_write) and redis.acl_check_cmd  -- Redis 6 lacks this
 
--- Returns 'refused' with the reason, or else nil.
-local function find_mistake(is_write)
-  local may_run = redis.acl_check_cmd  -- Redis 6 lacks this
-  local at = first_command
-  for position = 1, command_count do
-    local count, arity, name, full_name = tonumber(args[at]), -1, args[at + 1], nil
-    if not count then count, arity, full_name = string.match(args[at], '(%d+) (%S+) (.*)') end
-    -- Only a failure behind a write would leave something half done.
-    local follows_write = is_write and position > 1
-
-    if full_name or follows_write and not may_run then
-      local info, flags = redis.pcall('COMMAND', 'INFO', may_run and full_name or name)[1], {}
-      if info == false then return outcome('refused', 'ERR unknown command ' .. name) end
-      for _, flag in ipairs(info and info[3] or {}) do flags[flag.ok or flag] = true end
-      count, arity = count + 0, info and info[2] or arity + 0
-      local has_arity = count == arity or arity < 0 and count >= -arity
-      if not has_arity then return outcome('refused', 'ERR wrong number of words for ' .. name) end
-      if flags.noscript then return outcome('refused', 'ERR a script may not run ' .. name) end
-      if not (is_write or flags.readonly) then return outcome('refused', 'ERR not known to be read-only: ' .. name) end
-    end
-    if follows_write and may_run then
-      local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
-      if not is_known then return outcome('refused', 'ERR unknown command ' .. name) end
-      if not is_allowed then return outcome('refused', 'NOPERM this user may not run this ' .. name) end
-    end
-    at = at + count + 1
+  if full_name or follows_write and not may_run then
+    local info, flags = redis.pcall('COMMAND', 'INFO', may_run and full_name or name)[1], {}
+    if info == false then return {'refused', '', 'ERR unknown command ' .. name} end
+    for _, flag in ipairs(info and info[3] or {}) do flags[flag.ok or flag] = true end
+    arity = info and info[2] or arity + 0
+    local has_arity = count == arity or arity < 0 and count >= -arity
+    if not has_arity then return {'refused', '', 'ERR wrong number of words for ' .. name} end
+    if flags.noscript then return {'refused', '', 'ERR a script may not run ' .. name} end
+    if not (is_write or flags.readonly) then return {'refused', '', 'ERR not known to be read-only: ' .. name} end
   end
+  if follows_write and may_run then
+    local is_known, is_allowed = pcall(may_run, unpack(args, at + 1, at + count))
+    if not is_known then return {'refused', '', 'ERR unknown command ' .. name} end
+    if not is_allowed then return {'refused', '', 'NOPERM this user may not run this ' .. name} end
+  end
+  at, follows_write = at + count + 1, is_write
 end
 )lua"
 
 #define REDLEASE_LUA_LIB_COMMANDS R"lua(-- Running an application's commands, up to the first that fails.
 
--- `call` runs one command, as redis.pcall does. The outcome is 'done' with the size of the replies and those replies,
--- 'failed' with the error and the position of its command, or 'too_large' if no connection could take the replies.
+-- `call` runs one command, as redis.pcall does. The outcome is 'done' with the replies, 'failed' with an error and the
+-- position of its command, or 'too_large' if no connection could take the replies. With 'done', their size follows.
 local function run_commands(call)
   local MAX_SIZE = 15 * 2^20
-  local result, size, at = outcome('done'), 0, first_command
-  for position = 1, command_count do
-    local last = at + (tonumber(args[at]) or string.match(args[at], '%d+'))
-    local reply = call(unpack(args, at + 1, last))
-    if type(reply) == 'table' and reply.err then return outcome('failed', reply.err, position) end
-    local exact, reply_size = exact_reply(reply, at + 1, 1)
-    result[4 + position], size, at = exact, size + reply_size, last + 1
+  local size, start = 0, first_command
+  local outcome = {'done', '', nil, nil, nil, nil, nil, nil}  -- with room to spare, since growing a table is slow
+  while start <= last_word do
+    if args[start] == '?' then start = start + 2 end  -- see lib/command_checks.lua
+    local last = start + args[start]
+    local reply = call(unpack(args, start + 1, last))
+    if type(reply) == 'table' and reply.err then return {'failed', '', reply.err, #outcome - 1}, 0 end
+    local exact, reply_size = exact_reply(reply, start + 1, 1)
+    outcome[#outcome + 1], size, start = exact, size + reply_size, last + 1
   end
-  if size > MAX_SIZE then return outcome('too_large') end
-  result[3] = size
-  return result
+  if size > MAX_SIZE then return {'too_large', ''}, 0 end
+  return outcome, size
 end
 )lua"
 
@@ -888,53 +894,17 @@ local function shared_by(totals, first_token, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_LIB_GUARDED R"lua(-- The request and the reply of the scripts in ../data, and the check of their leases.
+#define REDLEASE_LUA_LIB_GUARDED R"lua(-- The request and the reply of the scripts in ../data.
 --
--- `keys` begins with the key and the meta key of each lease, and the keys of the commands. `args` begins with the four
--- values below, the owner token and the fence of each lease, and each command as its number of words and those words.
--- The reply is "WORD, TEXT, NUMBER, LEASES, REPLY..., request_id". LEASES tells of an acquire or of releases.
-local max_size = args[1] + 0       -- the largest replies that the client's connection takes
-local lease_count = args[2] + 0
-local watched_count = args[3] + 0  -- how many of the commands' keys a read looks up, or a write needs to exist
-local command_count = args[4] + 0
-local first_command = 5 + 2 * lease_count
-
-local function outcome(word, text, number)
-  return {word, text or '', number or 0, ''}
-end
-
--- Returns 'gone' or 'taken' with the position of the first lease that is not held, or else nil.
-local function find_lost_lease()
-  for i = 1, lease_count do
-    local token, fence = args[2 * i + 3], args[2 * i + 4]
-    -- The key is a hash if readers or a semaphore have the name now, and its GET then fails.
-    local stored_token = redis.pcall('GET', keys[2 * i - 1])
-    if type(stored_token) == 'table' and not string.find(stored_token.err, 'WRONGTYPE ') then
-      redis.call('GET', keys[2 * i - 1])  -- any other refusal ends the script, since it shows no loss
-    end
-    if stored_token ~= token then return outcome(stored_token and 'taken' or 'gone', '', i) end
-
-    -- A delayed acquire can bring a token back after another holder, but meta then has another fence. Meta is "v1 FENCE
-    -- OWNER_TOKEN TIME HOLDER", with a "-" in place of the last space if the key only remains after its release.
-    local meta = fence ~= '0' and redis.call('GET', keys[2 * i])
-    if meta and string.match(meta, '^v1 (%d+) [^ ]+ %d+ ') ~= fence then return outcome('taken', '', i) end
-  end
-end
-
--- Returns 'expired' with the position of the first watched key that does not exist, or else nil.
-local function find_missing_key()
-  for i = 1, watched_count do
-    if redis.call('PTTL', keys[2 * lease_count + i]) == -2 then return outcome('expired', '', i) end
-  end
-end
-
--- If the replies do not fit this connection, the client asks again on its connection for large values.
-local function reply_with(result, leases)
-  if result[1] == 'done' and result[3] > max_size then result = outcome('large') end
-  result[4] = leases
-  result[#result + 1] = args[#args]
-  return result
-end
+-- From first_key on, KEYS has the key and the meta key of each lease, and the keys of the commands. From first_argument
+-- on, ARGV has the number of leases, the number of watched keys, 'bulk' or '', the owner token and the fence of each
+-- lease, and each command as its number of words and those words. The watched keys are the first of the commands'.
+--
+-- An outcome is an array of a word, a note, and values that depend on the word. The note is empty in a record.
+local lease_count, watched_count = args[first_argument] + 0, args[first_argument + 1] + 0
+local first_data_key, first_command = first_key + 2 * lease_count, first_argument + 3 + 2 * lease_count
+-- Larger replies must not travel on the connection that all calls share. The client then asks on another one.
+local max_size = args[first_argument + 2] == 'bulk' and math.huge or 65536
 )lua"
 
 #define REDLEASE_LUA_LIB_HAND_OVER R"lua(-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
@@ -1120,6 +1090,25 @@ end
 -- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
 local function shortened(owner)
   return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+)lua"
+
+#define REDLEASE_LUA_LIB_LEASE_CHECKS R"lua(-- Part of a function, from which it returns 'gone' or 'taken' with the position of the first lease that is not held.
+for i = 1, lease_count do
+  local key, meta_key = keys[first_key + 2 * i - 2], keys[first_key + 2 * i - 1]
+  local token, fence = args[first_argument + 2 * i + 1], args[first_argument + 2 * i + 2]
+  local stored_token = redis.pcall('GET', key)
+  if stored_token ~= token then
+    -- The key is a hash if readers or a semaphore have the name now. Any other error shows no loss, so it is raised.
+    if stored_token and stored_token.err and not stored_token.err:find('WRONGTYPE ') then redis.call('GET', key) end
+    return {stored_token and 'taken' or 'gone', '', i}
+  end
+  -- A delayed acquire can bring a token back after another holder, but meta then has another fence. Meta is "v1 FENCE
+  -- OWNER_TOKEN TIME HOLDER", with a "-" in place of the last space if the key only remains after its release.
+  local meta, grant = fence ~= '0' and redis.call('GET', meta_key), 'v1 ' .. fence .. ' '
+  if meta and not (meta:sub(1, #grant) == grant and meta:find('^%d+ ', #grant + #token + 2)) then
+    return {'taken', '', i}
+  end
 end
 )lua"
 
@@ -1381,55 +1370,52 @@ local function wake_first_waiters(count)
 end
 )lua"
 
-#define REDLEASE_LUA_LIB_READ R"lua(-- A read under leases. The TEXT of its outcome 'done' has a 1 for each watched key that exists, and a 0 for the others.
+#define REDLEASE_LUA_LIB_READ R"lua(-- The rest of a function that reads. The note of its outcome 'done' has the positions of the watched keys that do not
+-- exist, with spaces between them.
 
-local function read()
-  local refusal = find_lost_lease() or find_mistake(false)
-  if refusal then return refusal end
+local is_write = false
+)lua" REDLEASE_LUA_LIB_LEASE_CHECKS R"lua(
+)lua" REDLEASE_LUA_LIB_COMMAND_CHECKS R"lua(
+)lua" REDLEASE_LUA_LIB_EXACT_REPLIES R"lua(
+)lua" REDLEASE_LUA_LIB_COMMANDS R"lua(
 
-  local result = run_commands(redis.pcall)
-  if result[1] ~= 'done' or watched_count == 0 then return result end
-  local found = {}
-  for i = 1, watched_count do found[i] = redis.call('PTTL', keys[2 * lease_count + i]) == -2 and '0' or '1' end
-  result[2] = table.concat(found)
-  return result
+local outcome, size = run_commands(redis.pcall)
+if size > max_size then return {'large', ''} end
+local missing
+for i = 1, watched_count do
+  if redis.call('PTTL', keys[first_data_key + i - 1]) == -2 then
+    missing = missing or {}
+    missing[#missing + 1] = string.format('%d', i)
+  end
 end
+if missing then outcome[2] = table.concat(missing, ' ') end
+return outcome
 )lua"
 
-#define REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE R"lua(-- Releasing the leases of Client::update in the script of its write.
+#define REDLEASE_LUA_LIB_RELEASE_AFTER_WRITE R"lua(-- Releasing the leases of Client::update in the script of its write. A repeat releases again, which is harmless.
 --
--- The record's key then follows the keys `queue` and `seen` of each lease. The deadline follows meta_expiry_ms and
--- 'brief' or '' for each lease, min_hold_ms, and retention_ms. Without a release, it follows only the word 'keep'.
-
-local function release_uncontended(KEYS, ARGV)
-)lua" REDLEASE_LUA_RELEASE R"lua(
-end
-
-local function release_in_queue(KEYS, ARGV)
+-- The commands' keys are followed by the keys `queue` and `seen` of each lease. The commands are followed by
+-- meta_expiry_ms and 'brief' or '' for each lease, min_hold_ms, and retention_ms, or without a release only by 'keep'.
+-- The reply's note gets the first word of each release's reply, each followed by a space. After 'not_exclusive' or
+-- 'failed', the lease is unchanged, and the client releases it by a request of its own.
+local min_hold_ms, retention_ms = args[#args - 3], args[#args - 2]
+for i = 1, lease_count do
+  local key, meta_key, queue_at = keys[2 * i - 1], keys[2 * i], #keys - 2 * (lease_count - i + 1)
+  local meta_expiry_ms, hold = args[last_word + 2 * i - 1], args[last_word + 2 * i]
+  -- If nobody waits, this ends as ../release.lua does. The write has just compared the token, and cannot have changed
+  -- it, except by deleting all keys.
+  local is_simple = are_held and min_hold_ms == 'none' and redis.pcall('EXISTS', keys[queue_at]) == 0
+  if is_simple and redis.pcall('DEL', key) == 1 then
+    if meta_expiry_ms ~= 'keep' then redis.pcall('PEXPIREAT', meta_key, meta_expiry_ms) end
+    reply[2] = reply[2] .. 'released '
+  else
+    local function release_in_queue(KEYS, ARGV)
 )lua" REDLEASE_LUA_QUEUE_RELEASE R"lua(
-end
-
--- Returns the first word of each release's reply. After 'not_exclusive' or 'failed', the lease is unchanged, and the
--- client releases it by a request of its own. A repeat releases again, which is harmless.
-local function release_leases()
-  local min_hold_ms, retention_ms = args[#args - 3], args[#args - 2]
-  if retention_ms == 'keep' then return '' end
-  local key_offset, argument_offset = #keys - 1 - 2 * lease_count, #args - 4 - 2 * lease_count
-  local words = {}
-  for i = 1, lease_count do
-    local own_keys = {keys[2 * i - 1], keys[2 * i], keys[key_offset + 2 * i - 1], keys[key_offset + 2 * i]}
-    local token = args[2 * i + 3]
-    local meta_expiry_ms, hold = args[argument_offset + 2 * i - 1], args[argument_offset + 2 * i]
-    local has_ended, reply = false, nil
-    if min_hold_ms == 'none' and hold == '' then
-      has_ended, reply = pcall(release_uncontended, own_keys, {token, meta_expiry_ms, ''})
     end
-    if not has_ended or reply[1] == 'waiters' then
-      has_ended, reply = pcall(release_in_queue, own_keys, {token, retention_ms, '', min_hold_ms, hold, ''})
-    end
-    words[i] = has_ended and reply[1] or 'failed'
+    local has_ended, answer = pcall(release_in_queue, {key, meta_key, keys[queue_at], keys[queue_at + 1]},
+      {args[2 * i + 2], retention_ms, '', min_hold_ms, hold, ''})
+    reply[2] = reply[2] .. (has_ended and answer[1] or 'failed') .. ' '
   end
-  return words
 end
 )lua"
 
@@ -1694,37 +1680,32 @@ local function pass_on(lease, token, retention_ms, now_us)
 end
 )lua"
 
-#define REDLEASE_LUA_LIB_WRITE_RECORD R"lua(-- Storing the record of a write, also at a server whose memory is full. Such a server refuses only a script's first
--- write, and none that frees memory.
+#define REDLEASE_LUA_LIB_WRITE_RECORD R"lua(-- Storing the record of a write before its commands run, also at a server whose memory is full. Such a server refuses
+-- only a script's first write, and none that frees memory.
+local STARTED = ''
 
--- Stores an outcome. Returns the server's refusal, if any.
-local function record(result, ttl_ms)
-  return redis.pcall('SET', write_record, cmsgpack.pack(result), 'PX', ttl_ms).err
+-- Returns false if the server is full. Any other refusal is repeated by redis.call, which ends the script with it.
+local function record_first(value, ttl_ms)
+  local refusal = redis.pcall('SET', write_record, value, 'PX', ttl_ms).err
+  if refusal and refusal:find('OOM command') then return false end
+  return not refusal or redis.call('SET', write_record, value, 'PX', ttl_ms)
 end
 
--- Stores an outcome before anything has been written, and returns false if the server is full. Any other refusal is
--- repeated by redis.call, which ends the script with it.
-local function record_first(result, ttl_ms)
-  local refusal = record(result, ttl_ms)
-  if refusal and string.find(refusal, 'OOM command') then return false end
-  if refusal then redis.call('SET', write_record, cmsgpack.pack(result), 'PX', ttl_ms) end
-  return true
-end
-
--- Commands that free memory can still run, and the record is stored as soon as one of them has. Until then a repeat
--- does no harm. But no message may be sent without a record, and no failure be reported, so those end the script.
-local function run_commands_at_full_server(ttl_ms)
-  local started, is_recorded = outcome('started'), false
+-- Returns what stands in for redis.pcall at a full server. Commands that free memory can still run, and the record is
+-- stored as soon as one of them has. Until then a repeat does no harm. But no message may be sent without a record, and
+-- no failure be reported, so those end the script with the server's refusal.
+local function call_at_full_server(ttl_ms)
+  local has_record = false
   local function insist_on_record()
-    is_recorded = is_recorded or redis.call('SET', write_record, cmsgpack.pack(started), 'PX', ttl_ms)
+    has_record = has_record or redis.call('SET', write_record, STARTED, 'PX', ttl_ms)
   end
-  return run_commands(function(name, ...)
-    if string.find(string.upper(name), '^S?PUBLISH$') then insist_on_record() end
+  return function(name, ...)
+    if name:upper():find('^S?PUBLISH$') then insist_on_record() end
     local reply = redis.pcall(name, ...)
-    is_recorded = is_recorded or not record(started, ttl_ms)
+    has_record = has_record or redis.pcall('SET', write_record, STARTED, 'PX', ttl_ms).ok
     if type(reply) == 'table' and reply.err then insist_on_record() end
     return reply
-  end)
+  end
 end
 )lua"
 
@@ -2399,16 +2380,16 @@ inline constexpr std::string_view common_time_script = REDLEASE_LUA_COMMON_TIME;
 inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
 
 inline constexpr std::string_view common_touch_record_script = REDLEASE_LUA_COMMON_TOUCH_RECORD;
-inline constexpr std::string_view common_touch_record_sha = "d4e3cfb97a64904d209efa71bdbd2f104ecdd505";
+inline constexpr std::string_view common_touch_record_sha = "a4e96088d692808faad42115e5fe868ff0429e3c";
 
 inline constexpr std::string_view data_acquire_script = REDLEASE_LUA_DATA_ACQUIRE;
-inline constexpr std::string_view data_acquire_sha = "3495df8c405ece342afa7d5f965870059912070c";
+inline constexpr std::string_view data_acquire_sha = "db72359daecc4b1cf94b145f2e5fa14ac6416e85";
 
 inline constexpr std::string_view data_read_script = REDLEASE_LUA_DATA_READ;
-inline constexpr std::string_view data_read_sha = "4803e3cf21629fac6663a9f295b2ed7bdb6141e3";
+inline constexpr std::string_view data_read_sha = "ae16bd7dd7ac8989f4e2b6d57b4e83a69c455653";
 
 inline constexpr std::string_view data_write_script = REDLEASE_LUA_DATA_WRITE;
-inline constexpr std::string_view data_write_sha = "4e042df88b6ed99a98e4a99a0cfd30ecf0879e4d";
+inline constexpr std::string_view data_write_sha = "e6c39ce569dd0f3dc0cd2368446939dfe034524e";
 
 inline constexpr std::string_view exclusive_adopt_script = REDLEASE_LUA_EXCLUSIVE_ADOPT;
 inline constexpr std::string_view exclusive_adopt_sha = "f69ecef5a2977a607eb78addff34a8a4d39320fc";
@@ -2504,6 +2485,7 @@ inline constexpr std::string_view shares_touch_sha = "2b1a0ff25af8c3ad2ef96e05fe
 #undef REDLEASE_LUA_LIB_HAND_OVER
 #undef REDLEASE_LUA_LIB_JOIN
 #undef REDLEASE_LUA_LIB_LEASE
+#undef REDLEASE_LUA_LIB_LEASE_CHECKS
 #undef REDLEASE_LUA_LIB_LOCK_DELAY
 #undef REDLEASE_LUA_LIB_META
 #undef REDLEASE_LUA_LIB_NOTIFY
