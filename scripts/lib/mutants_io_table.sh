@@ -122,52 +122,56 @@ mutant 'a waiter holds no name behind the one that it waits for' lease/guard_bui
   guards_virtual_test SeveralNames.WaiterHoldsNoNameBehindTheBusyOne/server
 mutant 'a wait goes on after a grant that has expired' lease/wait.ipp 's/if (!grant_had_expired || /if (true || /' \
   leases_virtual_test LateLeaseReply.WaitGoesOnAfterItsGrantHasExpiredInAPause
-script 'if_held compares the token' if_held 's/not (has_token and has_fence)/not has_fence/' \
-  data_test IfHeld.NothingIsWrittenOnceTheKeyIsGoneOrTaken
-script 'if_held compares the fence' if_held 's/not (has_token and has_fence)/not has_token/' \
-  data_test IfHeld.TokenThatReturnsAfterAnotherHolderCannotWrite
-script 'if_held checks each lease' if_held 's/for i = 1, lease_count/for i = 1, 1/' \
-  data_test IfHeld.EachOfSeveralNamesMustBeHeld
-script 'a repeat gets the first outcome' if_held 's/^  if record then/  if nil then/' \
+script 'a write compares the token' lib/lease_checks 's/if stored_token ~= token then/if nil then/' \
+  data_test GuardedCommands.NothingIsWrittenOnceTheKeyIsGoneOrTaken
+script 'a write compares the fence' lib/lease_checks 's/if meta and not /if nil and not /' \
+  data_test GuardedCommands.TokenThatReturnsAfterAnotherHolderCannotWrite
+script 'a write checks each lease' lib/lease_checks 's/for i = 1, lease_count/for i = 1, math.min(1, lease_count)/' \
+  data_test GuardedCommands.EachOfSeveralNamesMustBeHeld
+script 'a repeat gets the first outcome' data/write 's/^  if recorded then/  if nil then/' \
   data_test AtMostOnce.RepeatGetsTheSameReplyEvenAfterALaterHolderHasWritten
-script 'a write is refused after its deadline' if_held 's/elseif now_ms > deadline_ms then/elseif nil then/' \
+script 'a write is refused after its deadline' data/write 's/if now_ms > deadline_ms then/if nil then/' \
   data_test WriteDeadline.WriteIsTooOldAfterItsDeadlineAndNeverRunsAgain
-script 'a record outlasts the deadline' if_held 's/, 0) + MARGIN_MS)/, 1))/' \
+script 'a record outlasts the deadline' data/write 's/ + MARGIN_MS)/ + 1)/' \
   data_test AtMostOnce.RecordLastsAMinuteLongerThanOneTtlWithinLimits
-script 'a refusal is recorded' if_held 's/= store(record_ttl_ms, word or \(.started.\).*/= not word and store(record_ttl_ms, \1)/' \
+script 'a refusal is recorded' data/write 's/local has_room = record_first/local has_room = refusal or record_first/' \
   data_test AtMostOnce.RefusedWriteNeverRunsEvenIfItsTokenReturns
-script 'a script that dies halfway leaves a record' if_held 's/= store(record_ttl_ms, word or .started./= word and store(record_ttl_ms, word/' \
+script 'a script that dies halfway leaves a record' data/write 's/local has_room = record_first/local has_room = not refusal or record_first/' \
   data_test AtMostOnce.ScriptThatDiesHalfwayDoesNotLookDone
-script 'large replies are not kept' if_held 's/if must_be_fetched then/if true then/' \
-  data_test AtMostOnce.LargeRepliesAreNotKept
-script 'large replies wait for their Client' if_held 's/if must_be_fetched then/if nil then/' \
+script 'the outcome of a write is recorded' data/write "/^  redis.pcall('SET', write_record, cmsgpack/d" \
+  data_test GuardedCommands.FailedCommandEndsTheScriptAndUndoesNothing
+script 'large replies wait for their own connection' data/write '/^if size > max_size then/d' \
   data_test ReadWrite.LargeValuesUseAConnectionOfTheirOwn
-script 'a replica does not answer a read' if_held '/probe.err:find/d' \
+script 'a write does not build on a key that has expired' data/write "/return {'expired'/d" \
+  data_test ExpiredKey.WriteThatBuildsOnItIsRefusedWhole
+script 'a read tells which keys are missing' lib/read '/^if missing then/d' \
+  data_test ExpiredKey.OnlyKeysThatWereFoundAndAreUsedCount
+script 'a refused contender reads nothing' data/acquire "/^if answer.1. ~= 'granted'/d" \
+  data_test Update.IsTwoScriptsAndARefusedOneReadsNothing
+script 'an update hands its lease over' lib/release_after_write "s/ and redis.pcall('EXISTS', keys.queue_at.) == 0//" \
+  data_test Update.HandsOverToAReader
+script 'an update keeps its min_hold' lib/release_after_write "s/ and min_hold_ms == 'none'//" \
+  data_test Update.HonoursTheOptionsOfItsLease
+script 'a replica does not answer a read' data/read '/READONLY You/d' \
   data_test ReadWrite.ReadLeavesAFormerPrimary
-script 'a read runs no unknown command that may write' if_held '/flags.readonly/d' \
+script 'a read runs no unknown command that may write' lib/command_checks '/flags.readonly/d' \
   data_test ReadWrite.ServerDecidesWhetherAnUnknownCommandOnlyReads
-script 'a full server stores the record as soon as it can' if_held '/^    if unrecorded then unrecorded = store/d' \
+script 'a full server stores the record as soon as it can' lib/write_record '/has_record = has_record or redis.pcall/d' \
   data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'a full server publishes nothing that it cannot record' if_held '/PUBLISH/d' \
+script 'a full server publishes nothing that it cannot record' lib/write_record '/PUBLISH/d' \
   data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
-script 'nothing runs if the record cannot be stored' if_held 's/^  if unrecorded and not/  if nil and not/' \
-  data_test IfHeld.MissingPermissionIsNotTakenForALoss
-script 'a failed write is recorded' if_held "s/(word == 'failed' or word/(word/" \
-  data_test IfHeld.FailedCommandEndsTheScriptAndUndoesNothing
-script 'a failure that is not recorded is a refusal' if_held '/^      if unrecorded then word/d' \
+script 'nothing runs if the record cannot be stored' lib/write_record 's/return not refusal or .*/return true/' \
+  data_test GuardedCommands.MissingPermissionIsNotTakenForALoss
+script 'a failure that is not recorded is a refusal' lib/write_record '/reply.err then insist_on_record/d' \
   data_test AtMostOnce.FullServerReportsAFailureOnlyIfItHasRecordedThat
-mutant 'the release of an update waits for its write' lua/queue/release.lua "/return {'write_pending'/d" \
-  data_test Update.ReleaseDoesNotOvertakeAWriteThatMustBeRepeated
-mutant 'an early read counts only under the same fence' data/update.ipp 's/if (!has_fence || token/if ((has_fence \&\& false) || token/' \
-  data_test Update.ReadUnderAnEarlierGrantIsNotUsed
-script 'if_held checks the number of words first' if_held 's/ or arity > 0 and count ~= arity//' \
-  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
-script 'if_held finds an unknown command first' if_held '/if not is_known/d' \
-  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
-script 'if_held finds a forbidden command first' if_held '/if not is_allowed/d' \
-  data_test IfHeld.WhatMultiRefusesLeavesNothingBehind
-script 'if_held returns no rounded integer' if_held '/INEXACT this/d' \
-  data_test IfHeld.NoIntegerIsRounded
+script 'a write checks the number of words first' lib/command_checks '/if not has_arity/d' \
+  data_test GuardedCommands.WhatMultiRefusesLeavesNothingBehind
+script 'a write finds an unknown command first' lib/command_checks '/unknown command/d' \
+  data_test GuardedCommands.WhatMultiRefusesLeavesNothingBehind 2
+script 'a write finds a forbidden command first' lib/command_checks '/if not is_allowed/d' \
+  data_test GuardedCommands.WhatMultiRefusesLeavesNothingBehind
+script 'a write returns no rounded integer' lib/exact_replies '/INEXACT this/d' \
+  data_test GuardedCommands.NoIntegerIsRounded
 script 'a late break does nothing' common/break "/return {'late'/d" \
   scripts_test ScriptRules.LateBreakDoesNothing
 script 'a late break does nothing at a quorum' quorum/break "/return {'late'/d" \
@@ -774,10 +778,6 @@ early() { mutant "early renewals: $1" "$2" "$3" renewal_virtual_test "$4"; }
 in_outage=EarlyRenewalInOutage
 early 'an interval reaches the plan' lease/guard_state.ipp 's/options.renew_interval/std::nullopt/' \
   EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
-early 'an interval is converted to AsyncOptions' lease/async_acquire.ipp '/.renew_interval = renew_interval/d' \
-  EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
-early 'an interval reaches an asynchronous guard' lease/async_acquire.ipp '/.renew_interval = options.renew_interval/d' \
-  EarlyRenewalCost.IntervalOfAThirdOfTheTtlTurnsThemOff
 early 'many guards with an interval do not bring each other forward without end' plan/renewal_plan.ipp \
   's/LeaseClock::duration(Millis(interval_)) \/ 20/ttl()/' EarlyRenewalCost.ManyGuardsWithAnIntervalRenewOnceInEach
 early 'they keep to the budget' plan/early_renewals.ipp '/budget_.on_sent(now)/d' EarlyRenewalCost.ClientSendsAtMostTwentyASecond
@@ -1350,16 +1350,13 @@ script 'shares: none is written without an expiry' lib/grant_share "s/^  redis.c
 
 # --- The other rules that docs/internals/verification.md lists as simulated. Each begins with the name of its check ---
 simulated() { mutant "$1" "$2" "$3" simulate ci "${@:4}"; }
-simulated 'if_held: a former holder cannot write' lua/if_held.lua 's/if not (has_token and has_fence) then/if false then/'
-simulated 'if_held: a holder can write' lua/if_held.lua "s/ == fence$/ ~= fence/"
-simulated 'write: a repeat does not run again' lua/if_held.lua 's/^  if record then/  if false then/'
-simulated 'write: a record expires' lua/if_held.lua "s/'PX', ttl_ms/'KEEPTTL'/"
-simulated 'write: one without an answer is in doubt' data/guarded_call.ipp '/if (is_write_ && reply.is_in_doubt)/d'
+simulated 'write: a former holder cannot write' lua/lib/lease_checks.lua 's/^for i = 1, lease_count do/for i = 1, 0 do/'
+simulated 'write: a holder can write' lua/lib/lease_checks.lua 's/if meta and not (/if meta and (/'
+simulated 'write: a repeat does not run again' lua/data/write.lua 's/^  if recorded then/  if false then/'
+simulated 'write: a record expires' lua/data/write.lua "s/cmsgpack.pack(outcome, size), 'PX', ttl_ms/cmsgpack.pack(outcome, size)/"
+simulated 'write: a record stays while a copy may arrive' data/write_status.hpp 's/ && !has_stray_copy_; }/; }/'
 simulated 'write: an unknown outcome gives the lease up' data/guarded_call.ipp '/^  leases_->give_up();/d'
 simulated 'write: it needs its acks' backend/redis/redis_guarded.ipp 's/if (config_.acks > 0 && /if (false \&\& /'
-simulated 'loss: the release of update does not overtake its write' lua/queue/release.lua "/return {'write_pending'/d"
-simulated 'release: update repeats a release that came before its write' data/update.ipp \
-  's/co_return co_await release.send();/co_return Unit{};/'
 simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'
 simulated 'fenced_set: an accepted write is stored' lua/fenced/set.lua 's/if last_sequence > /if last_sequence ~= /'
 simulated 'exclusion: a held lease is not granted' lua/acquire.lua "s/'EXISTS', key, queue_key/'EXISTS', queue_key/; s/'NX', //" 2
@@ -1392,7 +1389,6 @@ simulated 'fence: the other grants respect the floor' lua/lib/meta.lua 's/fence_
 simulated "fence: a hand-over respects the waiter's floor" lua/lib/queue.lua 's/tonumber(fence_floor)/0/'
 simulated 'fence: a share respects the floor' lua/shares/acquire_uncontended.lua 's/tonumber(fence_floor)/0/'
 simulated 'fence: a quorum respects the floor' lua/quorum/acquire.lua 's/tonumber(fence_floor)/0/'
-simulated 'fence: an asynchronous call respects the floor' lease/async_acquire.ipp '/fence_floor = options.fence_floor/d'
 simulated 'fence: a waiter is told the stored fence' lua/lib/hand_over.lua 's/= digits(fence)$/= digits(fence - 1)/'
 simulated 'fence: an adopter is told the stored fence' lua/exclusive/adopt.lua "s/'adopted', fence,/'adopted', fence + 1,/"
 simulated 'fence: a majority stores the fence' plan/quorum_round.ipp 's/ && fence <= nodes_\[j\].stored//'
@@ -1420,7 +1416,6 @@ simulated 'deadline: a release ends within op_timeout' lease/lease_state.ipp 's/
 simulated 'deadline: other calls end within call_timeout' lease/core.ipp 's/call_timeout(options.call_timeout/& * 5 \/ 4/'
 simulated 'deadline: a stop request ends a wait' lease/wait.ipp 's/next.until), stop_)/next.until), std::stop_token())/'
 simulated 'deadline: a stop request ends a wait for several names' lease/guard_builder.ipp 's/on_stop(caller, /on_stop(std::stop_token(), /'
-simulated 'wait: an asynchronous wait does not end early' lease/async_acquire.ipp 's/\.wait = options.wait/& * 3 \/ 4/'
 simulated 'wait: a wait for a second name does not end early' lease/guard_builder.ipp 's/key(), limit, /key(), limit \/ 2, /'
 simulated 'outcome: a release does not fail' lua/release.lua "s/return {'released'/return {'gone'/"
 simulated 'outcome: the release of a share does not fail' lua/shares/release_uncontended.lua "s/was_held and 'released' or //"
