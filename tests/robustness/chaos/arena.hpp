@@ -42,7 +42,7 @@ struct Arena {
     revived,             ///< renewals that succeeded although a client had received a newer grant
     stale_writes,        ///< late writes that the resource server accepted although it had seen a higher fence
     updates,             ///< updates of the Counter that the server accepted
-    refused_updates,     ///< updates that the server refused with LEASELOST
+    refused_updates,     ///< updates that the server refused because their lease had ended
     lost_updates,        ///< updates that were accepted although another holder had raised the Counter since the read
     lost,                ///< leases that ended while their holder still used them
     latest_signal,       ///< the longest delay from a guard's held() turning false to the stop of its token, in ms

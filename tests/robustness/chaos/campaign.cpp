@@ -168,7 +168,7 @@ class Round {
     if (lossy_ && total().overlaps == 0) {
       broken("no overlap was seen though leases were lost: the campaign is blind");
     }
-    if (!lossy_ && has_counters() && sum(Arena::updates) == 0) broken("if_held has accepted no update of a counter");
+    if (!lossy_ && has_counters() && sum(Arena::updates) == 0) broken("no update of a counter was accepted");
   }
 
   void judge_writes(const std::vector<AofCommand>& commands) {
@@ -203,7 +203,7 @@ class Round {
       excess = std::max(excess, arena->state.count(ContestState::longest_excess));
     }
     if (has_counters()) {
-      fmt::print("updates with if_held: {} accepted, {} refused, {} lost\n", sum(Arena::updates),
+      fmt::print("guarded updates: {} accepted, {} refused, {} lost\n", sum(Arena::updates),
                  sum(Arena::refused_updates), sum(Arena::lost_updates));
     }
     fmt::print("late writes refused: {}; calls ended at most {} ms late, losses were signalled at most {} ms late\n\n",

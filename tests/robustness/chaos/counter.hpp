@@ -1,14 +1,17 @@
 #pragma once
-// Provides a counter that is stored on a lease's server, and that the lease's holders increment with if_held(). The
-// chaos run checks that no holder ever overwrites the update of another.
+// Provides a counter that is stored on a lease's server, and that the lease's holders increment with the requests of
+// Client::read and Client::write. They send these themselves, so that a write can arrive long after its lease has
+// ended. The chaos run checks that no holder ever overwrites the update of another.
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "framework/clients/guarded_request.hpp"
 #include "framework/servers/raw_client.hpp"
-#include "redlease/if_held.hpp"
 
 namespace redlease::inline v0 {
 
@@ -23,12 +26,12 @@ class Counter {
   /// A write that adds 1 to the value that was read.
   struct Update {
     std::int64_t read;
-    GuardedCommand write;
+    testing_support::GuardedWords write;
   };
   enum class Outcome : std::uint8_t {
     accepted,
-    refused,    ///< the server replied LEASELOST
-    failed,     ///< the server replied with another error, or not at all
+    refused,    ///< the server found that the lease had ended
+    failed,     ///< the server replied with an error, or not at all
     overwrote,  ///< it was accepted, although somebody else had raised the counter since the read
   };
 
@@ -38,20 +41,22 @@ class Counter {
   /// Reads the counter, and prepares its update. Returns nothing if the lease is lost or no server has it. The read is
   /// guarded too, so that it cannot be answered by a replica or a former primary that lacks this grant.
   template <class Holder>
-  std::optional<Update> prepare(const Holder& holder) try {
+  std::optional<Update> prepare(const Holder& holder) {
     if (servers_.empty()) return std::nullopt;
-    const std::optional<std::int64_t> value = read(if_held(holder, {{"GET", key_}}));
+    const auto get = testing_support::guarded_request(holder, {{"GET", key_}});
+    const std::optional<std::int64_t> value = get ? read(*get) : std::nullopt;
     if (!value) return std::nullopt;
-    return Update{*value, if_held(holder, {{"GETSET", key_, std::to_string(*value + 1)}})};
-  } catch (const LeaseLost&) {
-    return std::nullopt;
+    const auto deadline = std::chrono::floor<Millis>(std::chrono::system_clock::now() + std::chrono::seconds(30));
+    auto set = testing_support::guarded_request(holder, {{"GETSET", key_, *value + 1}}, deadline.time_since_epoch());
+    if (!set) return std::nullopt;
+    return Update{*value, *std::move(set)};
   }
 
   Outcome write(const Update&);
 
  private:
-  std::optional<std::int64_t> read(const GuardedCommand&);
-  RawReply send(const GuardedCommand&);
+  std::optional<std::int64_t> read(const testing_support::GuardedWords&);
+  RawReply send(const testing_support::GuardedWords&);
   void turn_to_next_server();
 
   const std::vector<std::string> servers_;

@@ -22,7 +22,7 @@ constexpr int writers = 4;
 // The time between a writer's last check of its lease and its write.
 constexpr Millis work_time{2};
 
-enum class Way : std::uint8_t { unguarded, fenced_write, fenced_read_and_write, if_held };
+enum class Way : std::uint8_t { unguarded, fenced_write, fenced_read_and_write, guarded_write };
 enum class Harm : std::uint8_t { pause, deletion };
 
 struct Servers {
@@ -81,28 +81,26 @@ class Trial {
   }
 
   // Returns whether the write was accepted.
-  bool add_one(const Client& client, RawClient& data, const LeaseGuard& lease, int id) try {
+  bool add_one(const Client& client, RawClient& data, const LeaseGuard& lease, int id) {
     const std::optional<std::int64_t> value = read(client, data, lease);
     if (!value || !lease.held()) return false;
     const std::string next = std::to_string(*value + 1);
-    std::optional<GuardedCommand> guarded;
-    if (way_ == Way::if_held) guarded = if_held(lease, {{"SET", counter, next}});
 
     state_.still_inside(id, Deadline::max());
     std::this_thread::sleep_for(work_time);
     state_.leave(id);
 
-    if (guarded) return data.command({guarded->begin(), guarded->end()}).kind == RawReply::Kind::array;
-    if (is_fenced()) {
-      const Result<Unit> written = fenced_set(client, counter, next, lease.fencing_token());
-      if (!written.has_value() && written.error().code == Errc::lost) return false;
-      (void)written.value();  // throws any other error
-      return true;
-    }
+    if (way_ == Way::guarded_write) return is_accepted(client.write(lease, {{"SET", counter, next}}));
+    if (is_fenced()) return is_accepted(fenced_set(client, counter, next, lease.fencing_token()));
     data.set(counter, next);
     return true;
-  } catch (const LeaseLost&) {
-    return false;
+  }
+
+  template <class T>
+  static bool is_accepted(const Result<T>& written) {
+    if (!written.has_value() && written.error().code == Errc::lost) return false;
+    (void)written.value();  // throws any other error
+    return true;
   }
 
   // Returns nothing if the read was refused.
@@ -163,7 +161,7 @@ bool compare_ways(const Servers& servers, int faults) {
       {{Way::unguarded, "`held()`, then `SET`"},
        {Way::fenced_write, "`fenced_get` without a fence, then `fenced_set`"},
        {Way::fenced_read_and_write, "`fenced_get` with the fence, then `fenced_set`"},
-       {Way::if_held, "`if_held`"}}};
+       {Way::guarded_write, "`write`"}}};
   bool is_as_promised = true;
   for (const auto& [way, name] : ways) {
     std::string row = fmt::format("| {} | {} |", servers.name, name);
@@ -172,7 +170,7 @@ bool compare_ways(const Servers& servers, int faults) {
       trial.inflict(faults);
       const auto [lost, accepted] = trial.finish();
       row += fmt::format(" {} of {} |", lost, accepted);
-      const bool is_safe = way == Way::fenced_read_and_write || way == Way::if_held;
+      const bool is_safe = way == Way::fenced_read_and_write || way == Way::guarded_write;
       if (is_safe && lost != 0) is_as_promised = false;
       if (way == Way::unguarded && lost == 0) is_as_promised = false;
     }

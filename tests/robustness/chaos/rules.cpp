@@ -19,7 +19,7 @@ std::vector<std::string> Arena::violations(const Guarantees& promised, Millis ag
   };
   at_most(0, (*this)[stale_fences], "grants whose fence was not higher than one before");
   at_most(0, (*this)[stale_writes], "late writes that the resource server took");
-  at_most(0, (*this)[lost_updates], "updates of the counter that were lost despite if_held");
+  at_most(0, (*this)[lost_updates], "updates of the counter that were lost despite their guarded writes");
   at_most(0, (*this)[unsupported_errors], "acquires that ended because something is not supported");
   if (promised.no_revival) {
     at_most(0, (*this)[revived], "leases that were renewed although a newer one had been granted");
