@@ -246,7 +246,7 @@ class RedisModel {
                                  .keys = data_keys,
                                  .words = words,
                                  .command_count = 2,
-                                 .watched_count = dice.chance(20) ? 1U : 0U,
+                                 .watched_count = dice.chance(35) ? 1U : 0U,
                                  .own_key = record_key,
                                  .write = &write};
     if (!request.leases.empty() && dice.chance(70)) write.releases = {&release};
