@@ -48,7 +48,16 @@ void write_under_guard(const redlease::Client& client, int count) {
   for (int i = 0; i < count; ++i) client.write(guard, {{"HSET", "account:42", "balance", i}}).value();
 }
 
-void update_balance(const redlease::Client& client, int count) {
+// The records of these updates are deleted in the background, and the Client's destructor waits for that.
+void update_string(const redlease::Client& client, int count) {
+  const auto add_one = [](const redlease::Replies& old) -> redlease::Commands {
+    return {{"SET", "balance:42", old[0].integer_or(0) + 1}};
+  };
+  for (int i = 0; i < count; ++i) client.update("order:42", {{"GET", "balance:42"}}, add_one, patient).value();
+}
+
+// Unlike SET, HSET would revive an expired key, so this update also has to check that its key still exists.
+void update_hash(const redlease::Client& client, int count) {
   const auto add_one = [](const redlease::Replies& old) -> redlease::Commands {
     return {{"HSET", "account:42", "balance", old[0].integer_or(0) + 1}};
   };
@@ -90,13 +99,16 @@ int main(int argc, char** argv) {
     renew_lease(client, count);
   } else if (kind == "write") {
     write_under_guard(client, count);
-  } else if (kind == "update") {
-    update_balance(client, count);
+  } else if (kind == "update:string") {
+    update_string(client, count);
+  } else if (kind == "update:hash") {
+    update_hash(client, count);
   } else if (kind == "hand-over") {
     hand_over(client, count);
   } else if (kind.starts_with("semaphore:")) {
     take_permits(client, std::stoi(kind.substr(kind.find(':') + 1)), count);
   } else {
+    bench::require(kind == "lease" || kind == "unfenced", "there is no such kind of work");
     take_leases(client, kind == "lease", count);
   }
 }
