@@ -112,6 +112,7 @@ class DataWork {
       return commands_of(*write);
     };
     const bool is_async = one_in(3);
+    bool has_awaited_release = !is_async;
     try {
       const Outcome outcome = is_async
                                   ? update_on_loop(target, decide, stop)
@@ -129,13 +130,12 @@ class DataWork {
       if (write != nullptr) end_write(*write, result, is_stopped, deadline);
       if (write != nullptr && result.has_value()) ++(is_async ? summary().async_updates : summary().updates);
       if (write == nullptr && !result.has_value()) report("update has failed, although it had nothing to write");
-      // An asynchronous update waits for its release only if that travels with a write which it waits for.
-      if (is_async && (write == nullptr || is_stopped)) return;
+      // A stop request ends the wait for the write and its release. An asynchronous update waits for no other release.
+      has_awaited_release = write != nullptr ? !is_stopped : !is_async;
     } catch (const Abandoned&) {
       call().record("is abandoned by the function of update");
-      if (is_async) return;
     }
-    if (LeaseClock::now() < deadline) check_released(grants);
+    if (LeaseClock::now() < deadline) check_released(grants, has_awaited_release);
   }
 
   // Runs AsyncClient::update, and throws what `decide` has thrown. Sometimes it cancels the update by destroying the
@@ -167,14 +167,20 @@ class DataWork {
     return outcome;
   }
 
-  void check_released(const std::vector<Guard::Grant>& grants) const {
-    if (options_.min_hold || !options_.await_release || !is_undisturbed()) return;
-    for (const Guard::Grant& grant : grants) {
-      const std::string& name = grant.key.str();
-      const Entry* const lease = world_.servers.primary(world_.servers.shard_of(name)).redis().find(name);
-      if (lease != nullptr && lease->text == grant.token.str())
-        report_violation("release", name, fmt::format("of {} remains after its update", call().actor));
-    }
+  // A release that the update has not awaited must follow soon, unless a fault comes first.
+  void check_released(const std::vector<Guard::Grant>& grants, bool was_awaited) const {
+    if (options_.min_hold || !is_undisturbed()) return;
+    const auto check = [&world = world_, grants, actor = call().actor, begin = call().begin] {
+      if (world.checker.availability.applies_since(begin)) return;
+      for (const Guard::Grant& grant : grants) {
+        const std::string& name = grant.key.str();
+        const Entry* const lease = world.servers.primary(world.servers.shard_of(name)).redis().find(name);
+        if (lease != nullptr && lease->text == grant.token.str())
+          report_violation("release", name, fmt::format("of {} remains after its update", actor));
+      }
+    };
+    if (was_awaited && options_.await_release) return check();
+    after(world_.scenario.min_timeout, check);
   }
 
   void hold_guard(const auto& target) {
