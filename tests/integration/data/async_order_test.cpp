@@ -1,4 +1,5 @@
 // Tests in virtual time that the asynchronous calls of one holder run in their order, and its release after them.
+#include <exception>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -60,6 +61,24 @@ TEST_F(AsyncOrder, SmallCallsDoNotOvertakeALargeWrite) {
   caller.leases->read(guard, {{"GET", "state"}}, into(read));
   EXPECT_TRUE(caller.loop.await(read).value() == Replies{"final"});
   expect_final_state();
+}
+
+TEST_F(AsyncOrder, WriteOfAnUpdateFollowsThoseOfItsFunction) {
+  const auto decide = [this](const Replies&, const LeaseGuard& guard) -> Commands {
+    start_write(guard, std::string(70'000, 'd'));
+    start_write(guard, "draft");
+    return {{"SET", "state", "final"}};
+  };
+  client.update("lock", {}, decide).value();
+  expect_final_state();
+  EXPECT_FALSE(data.exists("lock"));
+
+  std::optional<Result<Replies>> result;
+  caller.leases->update("lock", {}, decide, {},
+                        [&](const std::exception_ptr&, Result<Replies> replies) { result = std::move(replies); });
+  caller.loop.await(result).value();
+  expect_final_state();
+  EXPECT_TRUE(becomes_free());
 }
 
 TEST_F(AsyncOrder, WriteDoesNotOvertakeOneThatMustBeRepeated) {

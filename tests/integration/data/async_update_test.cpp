@@ -11,6 +11,7 @@
 
 #include "data_fixture.hpp"
 #include "framework/clients/event_loop.hpp"
+#include "redlease/detail/lease/core.hpp"
 
 namespace redlease {
 namespace {
@@ -44,6 +45,7 @@ class AsyncUpdate : public ::testing::Test {
   RawClient data{server.url()};
   FaultProxy proxy{server.url()};
   std::optional<Client> client{std::in_place, proxy.url()};
+  const std::weak_ptr<detail::Core> core{detail::Core::of(*client)->weak_from_this()};
   AsyncCaller caller{*client};
   std::stop_source stop;
   std::exception_ptr thrown;
@@ -154,6 +156,8 @@ TEST_F(AsyncUpdate, EndOfItsClientDuringTheAcquireIsNoUnknownWrite) {
   start(never);
   std::this_thread::sleep_for(10ms);
   caller.leases.reset();
+  client.reset();
+  EXPECT_TRUE(core.expired()) << "the loop's pending function must not keep the Client's threads running";
   EXPECT_EQ(code_of(await()), Errc::cancelled);
   proxy.heal();
 }
@@ -167,10 +171,21 @@ TEST_F(AsyncUpdate, EndOfItsClientDuringTheWriteMakesThatUnknown) {
   std::this_thread::sleep_for(10ms);
   caller.leases.reset();
   client.reset();
+  EXPECT_TRUE(core.expired());
   const Error error = await().error();
   EXPECT_EQ(error.code, Errc::unknown_outcome);
   EXPECT_TRUE(error.is_final());
   EXPECT_FALSE(caller.loop.has_work());
+}
+
+TEST_F(AsyncUpdate, EndOfItsClientBetweenTheHalvesReleasesTheLease) {
+  start(never);
+  ASSERT_TRUE(caller.loop.has_work(1s));
+  caller.leases.reset();
+  client.reset();
+  EXPECT_TRUE(core.expired());
+  EXPECT_FALSE(data.exists("lock"));
+  EXPECT_EQ(code_of(await()), Errc::cancelled);
 }
 
 TEST_F(AsyncUpdate, FunctionMayDestroyItsClient) {

@@ -84,6 +84,7 @@ TEST_P(PlainReadInEachTopology, FindsWhatAnUpdateHasWritten) {
   }
   if (!cluster_) return;
   EXPECT_TRUE(contains(mistake_in([&] { return client.read({{"MGET", "a", "b"}}); }), "hash tag"));
+  EXPECT_TRUE(contains(mistake_in([&] { return client.read({{"GET", "a}b"}}); }), "braces are empty or unmatched"));
 }
 
 INSTANTIATE_TEST_SUITE_P(, PlainReadInEachTopology, ::testing::Values("single", "sentinel", "cluster"));

@@ -71,6 +71,34 @@ TEST_F(SlowLink, ConnectionThatDiesAfterALargeWriteIsReplacedInTime) {
   EXPECT_EQ(client.write(lease, append).value(), Replies{8'000'000});
 }
 
+TEST_F(SlowLink, FurtherLargeWritesDoNotKeepADeadConnectionAlive) {
+  const auto lease = client.acquire("lock");
+  const Commands append{{"APPEND", "value", std::string(100'000, 'a')}};
+  client.write(lease, append).value();
+  proxy.on_newest({.down = {.withhold = true}});
+  std::vector<std::jthread> threads;
+  threads.reserve(20);
+  for (int i = 0; i < 20; ++i) {
+    threads.emplace_back([&] {
+      const Stopwatch watch;
+      EXPECT_EQ(code_of(client.write(lease, append)), std::error_code());
+      EXPECT_LT(watch.elapsed(), 10s);
+    });
+    std::this_thread::sleep_for(2s);
+  }
+  threads.clear();
+  EXPECT_EQ(client.write(lease, {{"APPEND", "value", ""}}).value(), Replies{2'100'000});
+}
+
+TEST_F(SlowLink, ReadOfAnUpdateMayTakeLongerThanAnOpTimeout) {
+  data.set("value", std::string(60'000, 'a'));
+  limit_to(40'000);
+  const auto count = [](const Replies& old) -> Commands { return {{"SET", "size", old[0].text().size()}}; };
+  EXPECT_EQ(code_of(client.update("lock", {{"GET", "value"}}, count)), std::error_code());
+  EXPECT_EQ(data.get("size"), "60000");
+  EXPECT_LT(bytes_moved(), 100'000U);
+}
+
 TEST_F(SlowLink, RepeatGetsRepliesOfAnySize) {
   for (const std::size_t size : {100U, 9'000U, 70'000U, 1'000'000U}) {
     const std::string value(size, 'a');

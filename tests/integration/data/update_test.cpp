@@ -217,6 +217,20 @@ TEST_F(Update, ReadUnderAnEarlierGrantIsNotUsed) {
   EXPECT_EQ(data.get("count"), "3");
 }
 
+TEST_F(Update, ReadThatIsSlowerThanAnOpTimeoutIsSentAlone) {
+  add_one().value();
+  RawClient upstream(server.unix_url());
+  const ScriptedServer proxy([&](const ScriptedServer::Command& command) -> std::string {
+    if (command[0] == "SUBSCRIBE") return "-ERR unknown command 'SUBSCRIBE'\r\n";
+    const detail::Script& with_read = detail::Scripts::data_acquire;
+    const RawReply reply = upstream.command(command);
+    const bool reads = command.size() > 1 && (command[1] == with_read.sha() || command[1] == with_read.source());
+    return reads ? "" : relayed(command, reply);
+  });
+  Client(proxy.url()).update("lock", read_count, add_one_to_count, {.wait = 30s}).value();
+  EXPECT_EQ(data.get("count"), "2");
+}
+
 class FakeStore : public ::testing::Test {
  protected:
   CommandReply run(const std::vector<std::string>& command) {

@@ -18,18 +18,26 @@
 
 namespace redlease::inline v0::detail {
 
-struct UpdateState {
-  UpdateState(Core& of, AsyncRequest wanted, Commands given)
-      : core(of.shared_from_this()),
-        request(std::move(wanted)),
-        reads(std::move(given)),
-        read(of, view_of(request.target), reads, stop.get_token(), old) {}
+// What both halves share. The program's event loop may keep it for any time, so it must not own the Core.
+struct UpdateData {
+  explicit UpdateData(Commands given) : reads(std::move(given)) {}
 
-  const std::shared_ptr<Core> core;  // a plain pointer, since a handle would keep the Client from shutting down
-  AsyncRequest request;
   const Commands reads;
   std::stop_source stop;
   ReadResult old;
+};
+
+// The first half. Once it has started, only its acquire owns it.
+struct UpdateState {
+  UpdateState(Core& of, AsyncRequest wanted, Commands reads)
+      : core(of.shared_from_this()),
+        request(std::move(wanted)),
+        data(std::make_shared<UpdateData>(std::move(reads))),
+        read(of, view_of(request.target), data->reads, data->stop.get_token(), data->old) {}
+
+  const std::shared_ptr<Core> core;  // a plain pointer, since a handle would keep the Client from shutting down
+  AsyncRequest request;
+  const std::shared_ptr<UpdateData> data;
   UpdateRead read;
 };
 
@@ -37,8 +45,9 @@ namespace {
 
 // The second half, as a CallOperation runs it.
 struct LastWrite {
-  LastWrite(std::shared_ptr<const UpdateState> of, Guard held, Commands given)
-      : update(std::move(of)),
+  LastWrite(std::shared_ptr<const UpdateData> of, Guard held, Commands given)
+      : core(GuardState::of(held)->lease.core().shared_from_this()),
+        update(std::move(of)),
         guard(std::move(held)),
         commands(std::move(given)),
         write(guard, commands, update->old.found_keys) {}
@@ -48,7 +57,8 @@ struct LastWrite {
   Error abort(std::string_view why) const { return write.abort(why); }
   void end() noexcept { const Guard ended(std::move(guard)); }
 
-  const std::shared_ptr<const UpdateState> update;
+  const std::shared_ptr<Core> core;  // a plain pointer too
+  const std::shared_ptr<const UpdateData> update;
   Guard guard;
   const Commands commands;
   UpdateWrite write;
@@ -59,14 +69,16 @@ class AsyncUpdate final : public Receiver<GuardResult>,
                           public Receiver<Result<Replies>>,
                           public std::enable_shared_from_this<AsyncUpdate> {
  public:
-  AsyncUpdate(std::shared_ptr<UpdateState> state, const std::stop_token& by_operation, const std::stop_token& by_caller,
+  AsyncUpdate(UpdateState& state, const std::stop_token& by_operation, const std::stop_token& by_caller,
               std::stop_token aborted, UpdateContinuation next)
-      : state_(std::move(state)),
-        on_lost_armed_(disarm_on_lost(state_->request.options)),
+      : data_(state.data),
+        name_(state.request.target.keys().front().str()),
+        server_(state.core->server),
+        on_lost_armed_(disarm_on_lost(state.request.options)),
         aborted_(std::move(aborted)),
         next_(std::move(next)),
-        on_operation_stop_(by_operation, [this] { state_->stop.request_stop(); }),
-        on_caller_stop_(by_caller, [this] { state_->stop.request_stop(); }) {}
+        on_operation_stop_(by_operation, [this] { data_->stop.request_stop(); }),
+        on_caller_stop_(by_caller, [this] { data_->stop.request_stop(); }) {}
 
   void complete(GuardResult&& acquired) override {
     std::optional<Result<Replies>> result;
@@ -81,20 +93,20 @@ class AsyncUpdate final : public Receiver<GuardResult>,
   // Returns the result, or nothing if the write has been started.
   std::optional<Result<Replies>> decide_and_write(GuardResult acquired) {
     const auto decide = std::exchange(next_.decide, nullptr);  // so that it is destroyed on the program's loop
-    if (aborted_.stop_requested()) state_->stop.request_stop();
-    if (!acquired) return state_->read.as_result(acquired.error());
+    if (aborted_.stop_requested()) data_->stop.request_stop();
+    if (!acquired) return UpdateRead::as_result(acquired.error(), data_->stop.get_token());
     Guard guard = *std::move(acquired);
     // What the function refers to may be gone after a cancellation, such as the frame of a destroyed coroutine.
-    if (state_->stop.stop_requested()) {
+    if (data_->stop.stop_requested()) {
       waive_min_hold(guard);
       return ended_early("it was cancelled before its function was called");
     }
     arm_on_lost(true);
-    Commands writes = decide(state_->old.replies, guard);
+    Commands writes = decide(data_->old.replies, guard);
     arm_on_lost(false);  // the result tells of a later loss, and may have been delivered before on_lost would run
     if (writes.empty()) return Replies();
     if (aborted_.stop_requested()) return ended_early("its AsyncClient or AsioClient was destroyed");
-    start_write(std::make_shared<LastWrite>(state_, std::move(guard), std::move(writes)));
+    start_write(std::make_shared<LastWrite>(data_, std::move(guard), std::move(writes)));
     return std::nullopt;
   }
 
@@ -102,13 +114,13 @@ class AsyncUpdate final : public Receiver<GuardResult>,
     GuardState& first = *GuardState::of(last->guard);
     // An operation must not own a handle (see Core). If this is the last one, its destruction waits for the write.
     const std::shared_ptr<Core> handle = first.lease.context.core;
-    for (GuardState* name = &first; name != nullptr; name = name->next.get()) name->lease.context.core = state_->core;
+    for (GuardState* name = &first; name != nullptr; name = name->next.get()) name->lease.context.core = last->core;
     if (last->write.releases()) {
       const GuardEnd end(first);
       last->write.begin_release();
     }
     std::unique_ptr<Dispatcher::Operation> operation =
-        std::make_unique<CallOperation<LastWrite>>(std::move(last), state_->stop, std::stop_token(), aborted_,
+        std::make_unique<CallOperation<LastWrite>>(std::move(last), data_->stop, std::stop_token(), aborted_,
                                                    Continuation<Result<Replies>>{next_.scheduler, shared_from_this()});
     try {
       handle->services.get().dispatcher.submit(operation);
@@ -122,16 +134,15 @@ class AsyncUpdate final : public Receiver<GuardResult>,
   }
 
   Error ended_early(std::string_view why) const {
-    return named("update", name_,
-                 {Errc::cancelled, fmt::format("{}, so nothing was written at {}", why, state_->core->server)});
+    return named("update", name_, {Errc::cancelled, fmt::format("{}, so nothing was written at {}", why, server_)});
   }
 
-  const std::shared_ptr<UpdateState> state_;
-  const std::string name_{state_->request.target.keys().front().str()};
+  const std::shared_ptr<UpdateData> data_;
+  const std::string name_, server_;
   const std::shared_ptr<std::atomic<bool>> on_lost_armed_;
   const std::stop_token aborted_;
   UpdateContinuation next_;
-  const StopCallback on_operation_stop_, on_caller_stop_;  // declared last, because the callbacks use `state_`
+  const StopCallback on_operation_stop_, on_caller_stop_;  // declared last, because the callbacks use `data_`
 };
 
 }  // namespace
@@ -145,11 +156,11 @@ void AsyncScope::update(PreparedUpdate update, const std::stop_source& source, c
                         UpdateContinuation next) const {
   const std::shared_ptr<UpdateState> state = std::move(update.state);
   std::shared_ptr<Scheduler> scheduler = next.scheduler;
-  auto receiver = std::make_shared<AsyncUpdate>(state, source.get_token(), token, state_->destroyed.get().get_token(),
+  auto receiver = std::make_shared<AsyncUpdate>(*state, source.get_token(), token, state_->destroyed.get().get_token(),
                                                 std::move(next));
   AsyncRequest request = std::move(state->request);
   request.read = {state, &state->read};
-  start_acquire(std::move(request), state->stop, {}, {std::move(scheduler), std::move(receiver)});
+  start_acquire(std::move(request), state->data->stop, {}, {std::move(scheduler), std::move(receiver)});
 }
 
 }  // namespace redlease::inline v0::detail

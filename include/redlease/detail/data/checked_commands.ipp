@@ -116,7 +116,12 @@ void CheckedCommands::check_slots() const {
   };
   for (const GuardedLease& lease : leases_) check(lease.key);
   for (const std::string_view key : keys_) check(key);
-  if (leases_.empty()) check(own_key_);
+  if (leases_.empty() && slot_of(own_key_) != slot_of(first)) {
+    refuse(
+        fmt::format("in a cluster, the key {} cannot be read, since its braces are empty or unmatched. Leave them "
+                    "out, or write one pair with text in it",
+                    in_quotes(first)));
+  }
 }
 
 std::vector<std::string_view> CheckedCommands::found_keys(const GuardedReply& reply) const {

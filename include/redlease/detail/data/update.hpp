@@ -1,6 +1,7 @@
 #pragma once
 // The two halves of an update, which Client::update() and the asynchronous update share. The program's function runs
 // between them. Each half normally takes one script: src/lua/data/acquire.lua and write.lua.
+#include <memory>
 #include <optional>
 #include <span>
 #include <stop_token>
@@ -10,6 +11,7 @@
 
 #include "redlease/detail/data/guarded_call.hpp"
 #include "redlease/detail/lease/first_read.hpp"
+#include "redlease/detail/lease/lease_calls.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -26,7 +28,7 @@ class UpdateRead final : public FirstRead {
   std::optional<Error> finish() override;
 
   // Returns the result of an update whose GuardBuilder has failed with this error.
-  Error as_result(Error) const;
+  static Error as_result(Error, const std::stop_token&);
 
  private:
   Core& core_;
@@ -47,9 +49,10 @@ class UpdateWrite {
   // The guard's state, the commands and the found keys must outlive this object. Throws as GuardedCall does.
   UpdateWrite(const Guard&, const Commands&, std::span<const std::string_view> found_keys);
 
-  // Returns whether the leases are to be released with the write. Large commands may travel for longer than the ttl, so
-  // their guard is renewed until the write has ended, and the caller then ends it as usual.
-  bool releases() noexcept { return write_.leases() != nullptr && !write_.is_bulk(); }
+  // Returns whether the leases are to be released with the write. Large commands, or a wait for the guard's earlier
+  // calls, may take longer than the ttl. So then the guard is renewed until the write has ended, and the caller ends it
+  // as usual.
+  bool releases() noexcept { return write_.leases() != nullptr && !write_.is_bulk() && !calls_; }
   // If releases(), call this before run(), while a GuardEnd exists. It ends the renewals, since one that came after the
   // release would report a loss.
   void begin_release();
@@ -61,6 +64,9 @@ class UpdateWrite {
  private:
   GuardState& first_;
   GuardedCall write_;
+  // These are set if the write has to follow asynchronous calls of its guard.
+  std::shared_ptr<LeaseCalls> calls_;
+  std::optional<CallQueue::Place> place_;
   std::optional<GuardRelease> release_;
 };
 

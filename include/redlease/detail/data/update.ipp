@@ -91,14 +91,18 @@ std::optional<Error> UpdateRead::finish() {
 }
 
 // To the caller of an update, `unknown_outcome` is about the write. An acquire in doubt has written nothing.
-Error UpdateRead::as_result(Error error) const {
-  if (error.code == Errc::unknown_outcome) error.code = stop_.stop_requested() ? Errc::cancelled : Errc::timed_out;
+Error UpdateRead::as_result(Error error, const std::stop_token& stop) {
+  if (error.code == Errc::unknown_outcome) error.code = stop.stop_requested() ? Errc::cancelled : Errc::timed_out;
   return as_error_of_update(std::move(error));
 }
 
 UpdateWrite::UpdateWrite(const Guard& guard, const Commands& commands, std::span<const std::string_view> found_keys)
     : first_(*GuardState::of(guard)),
-      write_(first_.lease.core(), {.is_write = true, .is_update = true, .found_keys = found_keys}, guard, commands) {}
+      write_(first_.lease.core(), {.is_write = true, .is_update = true, .found_keys = found_keys}, guard, commands) {
+  if (!first_.lease.calls.are_pending()) return;
+  calls_ = first_.lease.calls.share();
+  place_.emplace(calls_->queue);
+}
 
 void UpdateWrite::begin_release() {
   HeldLeases& leases = *write_.leases();
@@ -114,7 +118,12 @@ void UpdateWrite::begin_release() {
 // What the script has not released is released by requests of its own. But if the write has got no reply, the caller
 // has waited long enough, and that is left to the background.
 Task<Unit> UpdateWrite::run(const std::stop_token& stop) {
+  if (place_) {
+    const Cancellation cancellation{Deadline::max(), stop};
+    co_await place_->await_turn(first_.lease.core().backend().loop(), cancellation);
+  }
   co_await write_.run(stop);
+  place_.reset();
   if (!release_) co_return Unit{};
   std::vector<Released> released = write_.take_released();
   for (std::size_t i = 0; i < release_->pending.size(); ++i) {
@@ -161,7 +170,7 @@ BasicAcquireResult<Guard> Client::acquire_and_read(TargetView target, const Comm
       GuardBuilder(core, target, options, wait_limit(options), stop, GuardBuilder::Front::blocking, Need::work, &read)
           .block();
   if (guard) return guard;
-  return Unavailable{read.as_result(guard.error())};
+  return Unavailable{UpdateRead::as_result(guard.error(), stop)};
 }
 
 Result<Replies> Client::write_and_release(const Guard& guard, const Commands& writes, const ReadResult& old,

@@ -56,7 +56,8 @@ class Request : public ListHook<Request> {
   bool is_pending() const noexcept { return in_flight() || in_backlog(); }
   // Tells the connection that has this request in flight that the request has passed its deadline.
   void on_overdue() const noexcept;
-  // Returns when the connection that has this request in flight has last made progress. That may lie in the future.
+  // Returns when the connection that has this request in flight has last made progress, or received a part of a reply.
+  // That may lie in the future.
   Deadline progress_at() const noexcept;
 
   // If this function is set, it gets the reply to each command. The Response keeps only the reply to the last one.
@@ -232,12 +233,12 @@ class Connection final : public Pollable {
   std::string output_;
   std::size_t output_sent_{0};  // how many bytes at the start of output_ the socket has already taken
   std::uint64_t bytes_sent_{0};
-  std::uint64_t bytes_answered_{0};  // with large values, how many of those belong to commands that have a reply
+  std::uint64_t bytes_answered_{0};  // how many of those belong to commands that have a reply
   Fifo<InFlight> in_flight_;
   std::uint64_t completed_{0};        // how many requests have got all their replies
   std::uint64_t next_reply_;          // the number of the command that the next reply answers
   std::uint32_t texts_in_flight_{0};  // the Script::bit() of each script whose text is in a request in flight
-  Deadline read_at_{}, replied_at_{};
+  Deadline read_at_{}, received_at_{}, replied_at_{};  // when the socket was last read, had bytes, and had a reply
   // When the latest reply came, or when a request was last sent on the idle connection, whichever is later. With
   // large values, it is also when bytes last came, or when those that were sent should have arrived.
   Deadline progress_at_{};

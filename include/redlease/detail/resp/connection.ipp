@@ -218,9 +218,10 @@ void Connection::write() noexcept {
       on_broken(sent);
       return;
     }
+    const bool is_progress = has_large_values_ && !is_idle() && bytes_sent_ < in_flight_.front().in_doubt_from;
     output_sent_ += sent.bytes;
     bytes_sent_ += sent.bytes;
-    if (has_large_values_) progress_at_ = sent_bytes_due();
+    if (is_progress) progress_at_ = sent_bytes_due();
   }
   if (output_sent_ >= output_.size() / 2) {
     output_.erase(0, output_sent_);
@@ -230,10 +231,12 @@ void Connection::write() noexcept {
   watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
 }
 
-// Megabytes can wait unseen in the buffers of the kernel and of proxies. So the bytes that no reply has confirmed yet
+// Megabytes can wait unseen in the buffers of the kernel and of proxies. So the bytes of the oldest request in flight
 // count as progress for as long as they take at 1 MB/s. A slower network has smaller buffers, and gets a few seconds.
+// Later requests do not count, since the kernel takes them from a dead connection too.
 Deadline Connection::sent_bytes_due() const noexcept {
-  const std::chrono::microseconds at_1_mb_per_second(static_cast<std::int64_t>(bytes_sent_ - bytes_answered_));
+  const std::uint64_t bytes = std::min(bytes_sent_, in_flight_.front().in_doubt_from) - bytes_answered_;
+  const std::chrono::microseconds at_1_mb_per_second(static_cast<std::int64_t>(bytes));
   const auto for_slower_network = std::min<LeaseClock::duration>(30 * at_1_mb_per_second, std::chrono::seconds(5));
   return loop().cached_now() + at_1_mb_per_second + for_slower_network;
 }
@@ -258,6 +261,7 @@ void Connection::read() noexcept {
       on_broken(received);
       return;
     }
+    received_at_ = read_at_;
     if (has_large_values_) progress_at_ = std::max(progress_at_, read_at_);
     parse({buffer.data(), received.bytes});
     const bool may_have_more = abandoned || buffered || received.bytes == buffer.size();
@@ -355,10 +359,6 @@ void Connection::on_reply(Reply& reply) {
   if (reply.is_error()) on_error_reply(entry, reply.text);
   if (!is_open()) return;
   progress_at_ = replied_at_ = read_at_;
-  if (has_large_values_) {
-    bytes_answered_ = std::min(entry.in_doubt_from, bytes_sent_);
-    progress_at_ = sent_bytes_due();
-  }
   if (request != nullptr && request->on_reply) request->on_reply(reply);
   REDLEASE_ASSERT(entry.replies > 0);
   --entry.replies;
@@ -366,8 +366,10 @@ void Connection::on_reply(Reply& reply) {
 
   latency_.on_reply(read_at_ - entry.sent_at, entry.depth, read_at_);
   texts_in_flight_ &= ~entry.texts;
+  bytes_answered_ = std::min(entry.in_doubt_from, bytes_sent_);
   in_flight_.pop_front();
   ++completed_;
+  if (has_large_values_ && !is_idle()) progress_at_ = sent_bytes_due();
   overdue_at_ = is_idle() ? Deadline::max() : in_flight_.front().deadline;
   if (request == nullptr) return;
   Response& response = request->response_;

@@ -1,6 +1,8 @@
 // This file defines the members of Request, and no_reply(). Both are declared in connection.hpp.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/resp/connection.hpp"
 
@@ -23,7 +25,7 @@ void Request::on_overdue() const noexcept {
 
 Deadline Request::progress_at() const noexcept {
   REDLEASE_ASSERT(in_flight());
-  return connection_->progress_at_;
+  return std::max(connection_->progress_at_, connection_->received_at_);
 }
 
 void Request::leave_backlog() noexcept {

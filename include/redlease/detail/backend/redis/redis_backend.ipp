@@ -74,6 +74,8 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, AcquireRequest& request,
     };
     if (attempt.is_plain) command.on_reply = on_plain_reply;
     command.expires = !plain;
+    // An op_timeout is chosen for a short reply, but that of a read may take longer over a slow network.
+    command.patient_until = request.read != nullptr ? loop().cached_now() + request.ttl / 2 : Deadline::min();
     co_await execute(*router_, command, cancellation, execution);
     if (ReadWithAcquire* const read = request.read) {
       read->reply = {};
@@ -88,6 +90,8 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, AcquireRequest& request,
       } else if (attempt.script != ScriptKind::shares) {
         read->reply = take_read_of_acquire(execution, read->request);
       }
+      // The read may have been too slow. When it is sent alone, it gets more time with each attempt.
+      if (execution.delivery == Delivery::in_doubt) request.read = nullptr;
     }
     if (plain) {
       plain = false;
