@@ -115,7 +115,11 @@ end
 local function bless_key()
   if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end
   local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
-  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+  if is_known and is_allowed then
+    redis.set_repl(redis.REPL_NONE)  -- a replica that does not know BLESS would drop the whole grant, yet confirm it
+    redis.pcall('BLESS', 'SET', key, 'NO-EVICT')
+    redis.set_repl(redis.REPL_ALL)
+  end
 end
 )lua"
 
@@ -1063,11 +1067,15 @@ if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'rac
 -- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
 if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
   local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
-  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+  if is_known and is_allowed then
+    redis.set_repl(redis.REPL_NONE)  -- a replica that does not know BLESS would drop the whole grant, yet confirm it
+    redis.pcall('BLESS', 'SET', key, 'NO-EVICT')
+    redis.set_repl(redis.REPL_ALL)
+  end
 end
 return {'granted', fence, now_us, request_id}
 )lua";
-inline constexpr std::string_view acquire_sha = "4dd7e32c04a24778454a684c98da03b7116979d7";
+inline constexpr std::string_view acquire_sha = "5f61156e1e550ea7830425f9412e7ab4b4bc6ad1";
 
 inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
 --
@@ -1148,7 +1156,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "76b24261bc62893625777b362c0c4f7b0c5e6ff9";
+inline constexpr std::string_view common_break_sha = "aa77f38f0a83dd04d4214150c78d8123b2b3a5cb";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1676,7 +1684,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "ef14b2e6fe4ec7de69aabf2b13e827a7fc72c72a";
+inline constexpr std::string_view queue_acquire_sha = "abf26e52614f08a9ae1a10b6c9083ad092fcaf96";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
@@ -1756,7 +1764,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "60f2f8b754671bd7ef9149c5d40b1008ae0e99bd";
+inline constexpr std::string_view queue_release_sha = "667bbdf0959d133c3464932292b47b383684d230";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -1810,7 +1818,7 @@ end
 bless_key()
 return {'granted', fence, now_us, fence_time_us, request_id}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "57e75eefb32c071b13e4c7b0cf32dee39ac0466b";
+inline constexpr std::string_view quorum_acquire_sha = "f5d5105e9817ef52935ecfd20b206954d8424f14";
 
 inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
@@ -1966,7 +1974,7 @@ if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'t
 bless_key()
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "ed49add93d7fa930c2f1fb43ddbeff33aa4fd247";
+inline constexpr std::string_view quorum_renew_sha = "4cdb69d96b9f194684e8c56f4e05ca7ceb72c64e";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
@@ -2117,7 +2125,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "eeb6a8b4a7037621d8a54a505ba9e55c63e4b2c6";
+inline constexpr std::string_view shares_acquire_sha = "52ddbb7456739e7e2030dcf3fc7c00f005a2ff2c";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -2154,7 +2162,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "41d968de59e733b336647c61d3e2da292c501fb4";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "aaa50c62fb406fae994715c029dda36f57b47717";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the free permits with its next request.
@@ -2220,7 +2228,7 @@ local outcome = release()
 if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "5912926db419c15615ccad74383cdeee6950a229";
+inline constexpr std::string_view shares_release_sha = "0596ad0f6ec04c79b4584f2d8b5e1b0ccd61212f";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
