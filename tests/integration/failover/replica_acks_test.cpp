@@ -1,9 +1,13 @@
 // Tests ClientOptions::acks, with which an acquire or a renewal succeeds only once enough replicas have confirmed it.
 #include <algorithm>
+#include <array>
 #include <stdexcept>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "framework/fixtures/renewal.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
 
 namespace redlease {
 namespace {
@@ -37,6 +41,37 @@ TEST_F(Acks, AReplicaHasTheLeaseWhenTheCallReturns) {
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_GE(at_replica.pttl(name), 15'000);
   }
+}
+
+// Few servers have BLESS yet, so the scripts are told that this one has, and call SADD in its place. The second replica
+// does not know SADD, as an older one does not know BLESS.
+TEST_F(Acks, ReplicaThatLacksBlessGetsTheGrant) {
+  const RedisServer older({"replicaof 127.0.0.1 " + std::to_string(server.port()), "rename-command sadd ''"});
+  RawClient at_older(older.unix_url());
+  ASSERT_TRUE(eventually([&] { return at_older.info("master_link_status") == "up"; }, 20s));
+  const std::string with_bless = R"(
+    local real = redis
+    local redis = setmetatable({REDIS_VERSION_NUM = 0x080c00, acl_check_cmd = function() return true end,
+      pcall = function(name, ...)
+        if name == 'BLESS' then return real.call('SADD', 'blessed', KEYS[1]) end
+        return real.pcall(name, ...)
+      end}, {__index = real})
+  )";
+  const std::string never = "9000000000000000";
+  const auto expect_replicated = [&](const detail::Script& script, const std::string& name,
+                                     const std::vector<std::string>& rest) {
+    std::vector<std::string> words{"EVAL", with_bless + std::string(script.source()), "4", name};
+    words.append_range(std::array{name + ":meta", name + ":queue", name + ":seen"});
+    words.append_range(std::array<std::string, 6>{"token", "600000", "holder", "0", never, "700000"});
+    words.append_range(rest);
+    const RawReply reply = raw.run_script(words);
+    EXPECT_EQ(raw.command({"SISMEMBER", "blessed", name}).integer, 1) << to_string(reply);
+    raw.set(name + ":after", "1");
+    ASSERT_TRUE(eventually([&] { return at_older.exists(name + ":after"); }, 20s));
+    EXPECT_TRUE(at_older.exists(name));
+  };
+  expect_replicated(detail::Scripts::acquire, "free", {});
+  expect_replicated(detail::Scripts::queue_acquire, "queued", {"try", "", "0", "0", "", "0"});
 }
 
 TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
