@@ -6,12 +6,11 @@ local key, record_key = unpack(KEYS)
 local expected, desired, retention_ms, token, request_id = unpack(ARGV)
 
 local FOREVER_MS = 9223372036854  -- redlease::forever
-local is_permanent = tonumber(retention_ms) == FOREVER_MS
 
 local function store(text)
   -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
   redis.pcall('PEXPIRE', record_key, retention_ms)
-  if is_permanent then
+  if tonumber(retention_ms) == FOREVER_MS then
     redis.call('SET', record_key, text)
   else
     redis.call('SET', record_key, text, 'PX', retention_ms)
@@ -32,9 +31,10 @@ if record == expected and record ~= desired and (token == '' or token == owner) 
     store(desired)
   end
   record = desired
-elseif is_permanent and string.match(record, '^v1 ') and redis.call('PTTL', record_key) > 0 then
-  -- The caller must learn of the record even from a server that refuses writes just now.
-  pcall(store, record)
+elseif expected == desired and string.match(record, '^v1 ') then
+  -- A read extends the record. The caller must learn of it even from a server that refuses writes just now.
+  local remaining_ms = redis.call('PTTL', record_key)
+  if remaining_ms > 0 and remaining_ms < tonumber(retention_ms) then pcall(store, record) end
 end
 
 local run_token = string.match(record, '^v%d ([^ ]+)')

@@ -62,6 +62,25 @@ TEST_P(Jobs, RecordIsKeptForEverIfAnyCallerSaysSo) {
   EXPECT_TRUE(validate(OnceOptions{.period = 1h, .retention = forever})) << "periods of a length come and go";
 }
 
+TEST_P(Jobs, SkippedCallRenewsTheRecordOfAnId) {
+  const OnceOptions migration{.period_id = "schema-v2", .retention = 1min};
+  const OnceOptions earlier{.period_id = "schema-v1", .retention = 1min};
+  EXPECT_EQ(run_once(client, "job", migration, succeed).outcome, succeeded);
+  for (int i = 0; i < 2; ++i) {
+    sleep_for(40s);
+    EXPECT_EQ(run_once(client, "job", migration, succeed).outcome, succeeded_earlier);
+    sleep_for(40s);
+    EXPECT_EQ(run_once(client, "job", earlier, succeed).outcome, superseded);
+  }
+
+  // A shorter retention takes nothing away, and merely looking at the record adds nothing.
+  EXPECT_EQ(run_once(client, "job", {.period_id = "schema-v2", .retention = 1s}, succeed).outcome, succeeded_earlier);
+  sleep_for(40s);
+  EXPECT_TRUE(last_run(client, "job").value());
+  sleep_for(40s);
+  EXPECT_FALSE(last_run(client, "job").value());
+}
+
 TEST_P(Jobs, OverrunThatEndsDuringTheWaitIsNone) {
   auto slow = start_run(other, today);
   auto waiter =

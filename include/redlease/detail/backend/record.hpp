@@ -19,7 +19,7 @@ using ServerTime = std::chrono::sys_time<Millis>;
 struct RecordRequest {
   std::string_view key;  // the key of the job's lease
   std::string_view expected{}, desired{};
-  // How long the server keeps the new record. With `forever`, a record that is not replaced loses its expiry too.
+  // How long the server keeps the new record. A read makes the existing record last for at least this long.
   Millis retention{};
   std::string_view token{};  // if not empty, the record is replaced only while this owner token holds the lease
 };

@@ -42,6 +42,8 @@ std::optional<JobRecord> decode_record(const RecordReply&);
 
 // How long the server is to keep the record of this run.
 Millis retention_of(const std::optional<StoredRun>&, const OnceOptions&);
+// How long the server is to keep a record at least, counted from when a caller of the job has read it.
+Millis retention_after_read(const OnceOptions&);
 
 // Returns which attempt the period's next run would be, counted from 1. The period and that of `last` must be
 // comparable: either both are named by an id, or neither is.

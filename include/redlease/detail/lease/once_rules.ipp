@@ -187,6 +187,12 @@ Millis retention_of(const std::optional<StoredRun>& run, const OnceOptions& opti
   return may_hang ? std::max(result_retention(options), long_retention) : result_retention(options);
 }
 
+// An id may stay in a start script for years, and its job must not run again while callers still ask for it. A period
+// of a length ends before its record does. Extending that record would only prolong the harm of a clock that was ahead.
+Millis retention_after_read(const OnceOptions& options) {
+  return options.period_id ? result_retention(options) : Millis(0);
+}
+
 // A record consists of the format's version, then "cancelled=FENCE " if a run was cancelled, and then the last run if
 // there is one.
 std::string encode_record(const JobRecord& record) {

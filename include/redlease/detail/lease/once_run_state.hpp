@@ -28,7 +28,7 @@ struct OnceRun::State {
 
  private:
   Result<RecordReply> swap(const RecordRequest&, const Cancellation& retries, const OnWait& = {});
-  RecordRequest reading() const { return {.key = key_, .retention = options_.retention.value_or(Millis(0))}; }
+  RecordRequest reading() const { return {.key = key_, .retention = retention_after_read(options_)}; }
   Cancellation few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
   // These return whether the period's next run may still start. If not, they have set the result.
   bool read_record(const Cancellation& retries, const OnWait& = {});

@@ -236,7 +236,8 @@ Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& reques
     entry.record = request.desired;
     entry.record_expires = entry.record.empty() ? now : deadline_after(now, request.retention);
   }
-  if (request.retention == forever && !entry.record.empty()) entry.record_expires = Deadline::max();
+  if (request.expected == request.desired && !entry.record.empty())
+    entry.record_expires = std::max(entry.record_expires, deadline_after(now, request.retention));
   const ServerTime time = &table_.clock == &Clock::real()
                               ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
                               : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));

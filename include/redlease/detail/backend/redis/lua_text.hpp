@@ -1256,12 +1256,11 @@ local key, record_key = unpack(KEYS)
 local expected, desired, retention_ms, token, request_id = unpack(ARGV)
 
 local FOREVER_MS = 9223372036854  -- redlease::forever
-local is_permanent = tonumber(retention_ms) == FOREVER_MS
 
 local function store(text)
   -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
   redis.pcall('PEXPIRE', record_key, retention_ms)
-  if is_permanent then
+  if tonumber(retention_ms) == FOREVER_MS then
     redis.call('SET', record_key, text)
   else
     redis.call('SET', record_key, text, 'PX', retention_ms)
@@ -1282,15 +1281,16 @@ if record == expected and record ~= desired and (token == '' or token == owner) 
     store(desired)
   end
   record = desired
-elseif is_permanent and string.match(record, '^v1 ') and redis.call('PTTL', record_key) > 0 then
-  -- The caller must learn of the record even from a server that refuses writes just now.
-  pcall(store, record)
+elseif expected == desired and string.match(record, '^v1 ') then
+  -- A read extends the record. The caller must learn of it even from a server that refuses writes just now.
+  local remaining_ms = redis.call('PTTL', record_key)
+  if remaining_ms > 0 and remaining_ms < tonumber(retention_ms) then pcall(store, record) end
 end
 
 local run_token = string.match(record, '^v%d ([^ ]+)')
 return {'record', record, owner == run_token and 'running' or 'not_running', now_ms, request_id}
 )lua";
-inline constexpr std::string_view common_record_sha = "7046fab8daa0342c7bd9f76b39a2401d592680a4";
+inline constexpr std::string_view common_record_sha = "ab59c26aca6dce74f7df36dfccb179674864189d";
 
 inline constexpr std::string_view common_time_script = R"lua(-- Tells the server's time. It is a script because some proxies do not let TIME through. It uses no key, but may be
 -- given one, by which a proxy finds the server.
