@@ -5,7 +5,7 @@ set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # need tmux or zsh
 string(JOIN "|" label_long
   "^Safety(AmongProcesses|OnABadNetwork)\\." "^PowerCuts\\." "^HungLeader\\." "^(Quorum|Sentinel)Contention\\."
-  "^ExactlyOnce\\."
+  "^ExactlyOnce\\." "^SentinelFailoverInProgress\\.Announcement"
   "^GuardEndStress\\." "^Quorum(RandomRegions|RegionsWithSeveralNames)\\."
   "^ServerConformance\\." "^SimulatedReplies\\." "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
   "^WithdrawalQueueTest\\.FullQueue" "^QueuedReleaseFarAway\\.Thousands"

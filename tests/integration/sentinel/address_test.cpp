@@ -1,5 +1,9 @@
 // Tests that a Client finds the right primary even if the address of a sentinel or of the primary now leads to a
 // different server, as can happen behind a load balancer or when an IP address is reused.
+#include <optional>
+#include <string>
+#include <vector>
+
 #include "framework/contains.hpp"
 #include "framework/outcome.hpp"
 #include "framework/servers/lone_sentinel.hpp"
@@ -115,27 +119,64 @@ TEST(SentinelMajority, MajorityLowersEpochAfterReconfiguration) {
   EXPECT_TRUE(eventually([&] { return acquires_at(client, primary); }));
 }
 
-TEST(SentinelFailoverInProgress, AnotherServerAtTheNamedAddressGrantsNothing) {
-  RedisServer server({"repl-diskless-sync-delay 0"});
-  // The replica refuses to be promoted, so the failover stays in progress and the sentinel keeps naming the old
-  // primary's address.
-  const RedisServer replica({fmt::format("replicaof 127.0.0.1 {}", server.port())});
-  RawClient(replica.unix_url()).command({"ACL", "SETUSER", "default", "-slaveof", "-replicaof"});
-  ASSERT_TRUE(eventually([&] { return RawClient(replica.unix_url()).info("master_link_status") == "up"; }, 60s));
-  const LoneSentinel sentinel(server);
-  Client client(sentinel_url(sentinel.port())), newcomer(sentinel_url(sentinel.port()));
+// The replica refuses to be promoted, so the failover stays in progress and the sentinel keeps naming the old primary's
+// address.
+class SentinelFailoverInProgress : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    RawClient at_replica(replica.unix_url());
+    at_replica.command({"ACL", "SETUSER", "default", "-slaveof", "-replicaof"});
+    ASSERT_TRUE(eventually([&] { return at_replica.info("master_link_status") == "up"; }, 60s));
+    sentinel.emplace(server);
+  }
+
+  // Returns a Client whose user at the sentinel may do everything that these ACL rules do not forbid.
+  Client client_with(const std::string& user, const std::vector<std::string>& rules) {
+    std::vector<std::string> words{"ACL", "SETUSER", user, "on", ">word", "+@all", "allchannels"};
+    words.append_range(rules);
+    EXPECT_EQ(RawClient(sentinel->unix_url()).command(words).text, "OK");
+    return Client(fmt::format("{}?sentinel_user={}&sentinel_password=word", sentinel_url(sentinel->port()), user));
+  }
+  Client client_without_selections() { return client_with("deaf", {"resetchannels", "&+switch-master"}); }
+
+  bool begin_failover() {
+    RawClient raw(sentinel->unix_url());
+    const auto has_selected = [&] {
+      raw.command({"SENTINEL", "FAILOVER", "mymaster"});
+      return contains(sentinel->log(), "+selected-slave");
+    };
+    return eventually(has_selected, 60s);
+  }
+
+  RedisServer server{{"repl-diskless-sync-delay 0"}};
+  const RedisServer replica{{fmt::format("replicaof 127.0.0.1 {}", server.port())}};
+  std::optional<LoneSentinel> sentinel;
+};
+
+// These Clients are not suspended, which would hide whether they accept the server.
+TEST_F(SentinelFailoverInProgress, AnotherServerAtTheNamedAddressGrantsNothing) {
+  Client client = client_without_selections();
+  Client newcomer = client_without_selections();
   ASSERT_TRUE(acquires_at(client, server));
-  RawClient raw(sentinel.unix_url());
-  ASSERT_TRUE(eventually(
-      [&] {
-        raw.command({"SENTINEL", "FAILOVER", "mymaster"});
-        return contains(sentinel.log(), "+selected-slave");
-      },
-      60s));
+  ASSERT_TRUE(begin_failover());
+  EXPECT_TRUE(acquires_at(client, server));
   server.restart();
   // The timeout of 2 s gives the sentinel time to connect to the restarted server.
   EXPECT_FALSE(acquires_at(client, server, 2s));
   EXPECT_FALSE(acquires_at(newcomer, server, 500ms));
+}
+
+TEST_F(SentinelFailoverInProgress, AnnouncementAndReportEachSuspendThePrimary) {
+  const auto is_suspended = [](const Client& client) {
+    const auto result = client.ping();
+    return !result.has_value() && contains(result.error().detail, "replacing");
+  };
+  Client listener = client_with("listener", {"-sentinel", "+sentinel|get-master-addr-by-name"});
+  ASSERT_TRUE(acquires_at(listener, server));
+  ASSERT_TRUE(begin_failover());
+  EXPECT_TRUE(eventually([&] { return is_suspended(listener); }, 20s));
+  EXPECT_TRUE(eventually([&] { return is_suspended(client_with("newcomer", {})); }, 20s));
+  EXPECT_TRUE(acquires_at(listener, server, 20s));
 }
 
 class SentinelPrimaryAddress : public ::testing::Test {

@@ -153,6 +153,42 @@ void stale_sentinel(Fault& fault) {
   fault.servers.inform_all();
 }
 
+// A sentinel replaces a primary that works, as after SENTINEL FAILOVER, or gets stuck after selecting a replica. The
+// former primary goes on accepting writes. No confirmed one may be lost if the clients hear that sentinel in time.
+void announced_failover(Fault& fault) {
+  if (!fault.claim_shard(0)) return;
+  Node& primary = fault.servers.primary();
+  Node& replica = *pick(fault.servers.replicas());
+  Node& leader = pick(fault.servers.sentinels());
+  if (!fault.claim(&leader)) return;
+  fault.strike(fmt::format("the sentinel {} selects {}", leader.host().ip, replica.host().ip));
+  const Duration begin = now();
+  fault.servers.select(leader, replica);
+  if (one_in(4)) {
+    fault.sleep_for_duration();
+    fault.servers.inform(leader);
+    return;
+  }
+
+  sleep_for(100ms);
+  promote(fault, replica, replica.is_synced());
+  // A guard that cannot wait for the successor is renewed at the former primary, and the successor lets it expire.
+  if (fault.scenario.acks == 0) fault.waive(fault.checker.exclusion.of_all());
+  const auto excuse_clients_that_may_not_hear = [&](Duration time) {
+    for (const Duration end = now() + time; now() < end; sleep_for(1ms)) {
+      if (!fault.state.discovery.applies_since(begin - 1min)) continue;
+      fault.checker.cleanup.of_all().extend(2ms);
+      fault.checker.rollback.of_all().extend(2ms);
+    }
+  };
+  excuse_clients_that_may_not_hear(between(10ms, 2s));
+  for (Node* const node : fault.world.nodes) {
+    if (node != &primary) fault.servers.inform(*node);
+  }
+  excuse_clients_that_may_not_hear(fault.duration);
+  fault.servers.inform(primary);
+}
+
 void move_slot(Fault& fault) {
   Deployment& servers = fault.servers;
   const std::string keys[]{fault.world.shared_key(), World::order_key(), "convoy"};
@@ -176,7 +212,8 @@ std::vector<FaultKind> topology_faults(const Scenario& scenario) {
   if (!scenario.is_replicated()) return {};
   std::vector<FaultKind> kinds{lag_replica, crash_primary, crash_primary, switch_primary};
   if (scenario.lossy || scenario.acks > 0) kinds.push_back(split_brain);
-  if (scenario.is(Topology::sentinel)) kinds.insert(kinds.end(), 2, stale_sentinel);
+  if (scenario.is(Topology::sentinel))
+    kinds.insert(kinds.end(), {stale_sentinel, stale_sentinel, announced_failover, announced_failover});
   if (scenario.is(Topology::cluster)) kinds.insert(kinds.end(), 3, move_slot);
   return kinds;
 }

@@ -25,6 +25,8 @@ Error not_sent(std::string_view server, bool stopped);
 // Returns the error of a fenced_get or fenced_set whose fence is below the highest that the value has seen.
 Error stale_fence(std::string_view server, FencingToken highest);
 
+class Suspension;
+
 // Identifies one of a backend's servers, for as long as the backend exists.
 using ServerId = const void*;
 
@@ -43,6 +45,10 @@ class Backend {
 
   Loop& loop() const noexcept { return loop_; }
   const std::string& server() const noexcept { return server_; }
+  // Returns the state by which a failover holds this backend's requests back. It is null unless this is the renewal
+  // loop's backend for Sentinel.
+  Suspension* suspension() const noexcept { return suspension_; }
+  void set_suspension(Suspension& suspension) noexcept { suspension_ = &suspension; }
 
   // Sends one request for the waiter's lease. If the lease is busy, the QueueMode says whether the waiter joins the
   // queue. The server drops it from the queue again unless it sends another request within `lifetime`.
@@ -119,6 +125,7 @@ class Backend {
   };
   Loop& loop_;
   const std::string server_;
+  Suspension* suspension_{nullptr};
   std::map<ServerId, Silence> silent_servers_;  // the servers at which a release has just failed slowly
 };
 

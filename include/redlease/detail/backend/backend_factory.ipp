@@ -82,6 +82,7 @@ BackendFactory redis_factory(const ServerConfig& server, const NodeConfig& confi
     engine.calls = std::make_unique<RedisBackend>(router(engine.call_loop, config), server.display);
     engine.renewals =
         std::make_unique<RedisBackend>(router(engine.renewal_loop, config.for_renewals()), server.display);
+    if (sentinels) engine.renewals->set_suspension(sentinels->suspension());
   };
   return {server.display, add_backends};
 }

@@ -15,6 +15,7 @@
 #include "redlease/detail/background/renewer.hpp"
 #include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/io/future.hpp"
+#include "redlease/detail/route/sentinel/suspension.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -200,6 +201,8 @@ Task<void> Renewer::renew(RenewalEntry& entry, RenewalKind kind, Deadline now) {
   early_.schedule(entry.slot);  // This renewal takes the place of an early one that is about due.
   // The other half of the time remains for finding a new primary.
   request.may_wait_until = loop_.cached_now() + std::min(left, time_left(entry.plan.signal().at, now)) / 2;
+  std::optional<Suspension::Limit> suspension_limit;
+  if (backend_.suspension() != nullptr) suspension_limit.emplace(*backend_.suspension(), *request.may_wait_until);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_as_fallback(request, cancellation) : backend_.renew(request, cancellation);
@@ -335,19 +338,22 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   } catch (const std::system_error& error) {
     co_return Renewal{.error = {Errc::not_ready, error.what()}};
   }
-  const Cancellation late{request.late_until, {}};
+  const Cancellation late{request.late_until, cancellation.stop};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
   if (!renewal) co_return unanswered();
   co_return *std::move(renewal);
 }
 
-// Sends the renewal on the connection of the program's calls. If that would first need a TLS handshake, it uses the
-// connection of the renewals again instead.
+// Sends the renewal on the connection of the program's calls. If that would first need a TLS handshake, or a failover
+// suspends the calls, it uses the connection of the renewals again instead.
 Task<Renewal> Renewer::renew_as_fallback(const RenewRequest& request, const Cancellation& cancellation) {
   RenewRequest fallback = request;
   fallback.is_fallback = true;
-  Renewal renewal = co_await renew_on_call_loop(fallback, cancellation);
-  if (renewal.lacks_connection) renewal = co_await backend_.renew(request, cancellation);
+  Cancellation until_suspended = cancellation;
+  if (backend_.suspension() != nullptr) until_suspended.stop = backend_.suspension()->stop_token(loop_.cached_now());
+  Renewal renewal = co_await renew_on_call_loop(fallback, until_suspended);
+  if (renewal.lacks_connection || until_suspended.stop.stop_requested())
+    renewal = co_await backend_.renew(request, cancellation);
   co_return std::move(renewal);
 }
 

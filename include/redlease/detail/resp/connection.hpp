@@ -153,7 +153,7 @@ class Connection final : public Pollable {
   // Arranges that a stop request on this token shuts the socket down. Any thread may request the stop.
   void close_on(const std::stop_token&);
   // Sets the stop source that all connections to the same primary share. After a failover, a stop is requested on that
-  // source, which closes all those connections.
+  // source, which closes all those connections, and discards the replies that they have not read yet.
   void set_primary(std::stop_source);
   // Call this when the server has answered as a replica. It keeps new requests off this connection, and closes all
   // connections that share its stop source from set_primary(). New connections will prefer the other addresses of the

@@ -249,6 +249,11 @@ void Connection::read() noexcept {
       on_broken(received);
       return;
     }
+    // A socket that was shut down still returns what it had received, but a failover may undo what those replies say.
+    if (primary_.stop_requested()) {
+      close({Errc::connection_closed, fmt::format("{} is being replaced as the primary", server_)});
+      return;
+    }
     parse({buffer.data(), received.bytes});
     const bool may_have_more = abandoned || buffered || received.bytes == buffer.size();
     if (may_have_more && reads < max_reads_per_turn) continue;

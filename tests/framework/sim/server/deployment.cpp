@@ -61,6 +61,11 @@ std::size_t Deployment::shard_with(const Node& node) const {
   return shard;
 }
 
+void Deployment::select(Node& sentinel, const Node& replica) {
+  views_[&sentinel].selected = Peer{replica.host().ip, replica.port(), {}};
+  install_view(sentinel);
+}
+
 void Deployment::promote(Node& replica) {
   const std::size_t shard = shard_with(replica);
   std::iter_swap(shards_[shard].begin(), std::find(shards_[shard].begin(), shards_[shard].end(), &replica));
@@ -88,6 +93,7 @@ void Deployment::inform(Node& node) {
   if (const std::size_t shard = shard_with(node); shard == shards()) {
     if (std::exchange(view.primary, &primary()) != &primary()) view.run_id.clear();
     view.epoch = epoch_;
+    view.selected.reset();
   } else if (Node* const leader = &node == &primary(shard) ? nullptr : &primary(shard); node.primary() != leader) {
     node.follow(leader);
     // Sentinels disconnect the clients of each server that they reconfigure.
@@ -122,7 +128,8 @@ void Deployment::install_view(Node& node) {
                                      .primary = {watched.host().ip, watched.port(), view.run_id},
                                      .epoch = view.epoch,
                                      .other_sentinels = sentinels_.size() - 1,
-                                     .flags = watched.is_up() ? "master" : "master,disconnected"});
+                                     .flags = watched.is_up() ? "master" : "master,disconnected",
+                                     .selected = view.selected});
 }
 
 void Deployment::set_cluster_down(Node& node, bool down) {

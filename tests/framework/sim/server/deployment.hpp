@@ -40,6 +40,8 @@ class Deployment {
   Node& primary(std::size_t shard = 0) const { return *shards_[shard].front(); }
   std::span<Node* const> replicas(std::size_t shard = 0) const { return std::span(shards_[shard]).subspan(1); }
 
+  /// Makes a sentinel announce that it is about to promote this replica. It reports that until it is informed.
+  void select(Node& sentinel, const Node& replica);
   /// Makes a replica the primary, in a new epoch. No other server learns of that until inform() is called, so the
   /// former primary still accepts writes.
   void promote(Node& replica);
@@ -73,6 +75,7 @@ class Deployment {
     std::string id{random_id()};
     ClusterView cluster{};
     Node* primary{nullptr};  // the server that a sentinel considers the primary
+    std::optional<Peer> selected{};
     std::uint64_t epoch{0};
     std::string run_id{};
     std::optional<std::string> host_name{};

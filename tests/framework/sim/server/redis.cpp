@@ -130,9 +130,15 @@ void Redis::set_view(ClusterView view) {
 }
 
 void Redis::set_view(SentinelView view) {
-  const Peer from = std::exchange(state_->sentinel, view).value_or(view).primary, to = view.primary;
-  if (from.ip == to.ip && from.port == to.port) return;
-  state_->deliver("+switch-master", fmt::format("{} {} {} {} {}", view.name, from.ip, from.port, to.ip, to.port));
+  const SentinelView before = std::exchange(state_->sentinel, view).value_or(view);
+  const Peer& from = before.primary;
+  const Peer& to = view.primary;
+  if (view.selected && !before.selected) {
+    state_->deliver("+selected-slave", fmt::format("slave {0}:{1} {0} {1} @ {2} {3} {4}", view.selected->ip,
+                                                   view.selected->port, view.name, to.ip, to.port));
+  }
+  if (from.ip != to.ip || from.port != to.port)
+    state_->deliver("+switch-master", fmt::format("{} {} {} {} {}", view.name, from.ip, from.port, to.ip, to.port));
   state_->flush();
 }
 

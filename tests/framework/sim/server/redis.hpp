@@ -48,6 +48,7 @@ struct SentinelView {
   std::uint64_t epoch{0};
   std::size_t other_sentinels{0};
   std::string flags{"master"};
+  std::optional<Peer> selected{};  ///< the replica that this sentinel is promoting
 };
 
 /// A simulated Redis 7.0 server from its start to its end, as a state machine without I/O. It has one database, and
@@ -113,7 +114,8 @@ class Redis {
   void set_replica_offsets(std::vector<std::uint64_t>);
   /// Makes the server a cluster node with this view.
   void set_view(ClusterView);
-  /// Makes the server a sentinel with this view. It publishes +switch-master if the primary's address has changed.
+  /// Makes the server a sentinel with this view. It publishes +selected-slave if the view has gained a selected
+  /// replica, and +switch-master if the primary's address has changed.
   void set_view(SentinelView);
 
  private:

@@ -166,9 +166,11 @@ std::string sentinel_report(ServerState& server, Session&, Words words) {
   }
   if (!is_word(words[1], "master")) not_simulated(words);
   if (words.back() != view.name) throw CommandError{"ERR No such master with that name"};
-  return resp::bulks({"name", view.name, "ip", view.primary.ip, "port", port, "runid", view.primary.id, "flags",
-                      view.flags, "config-epoch", std::to_string(view.epoch), "num-other-sentinels",
-                      std::to_string(view.other_sentinels)});
+  std::vector<std::string> fields({"name", view.name, "ip", view.primary.ip, "port", port, "runid", view.primary.id,
+                                   "flags", view.flags, "config-epoch", std::to_string(view.epoch),
+                                   "num-other-sentinels", std::to_string(view.other_sentinels)});
+  if (view.selected) fields.insert(fields.end(), {"failover-state", "wait_promotion"});
+  return resp::bulks(fields);
 }
 
 constexpr Command server_table[]{

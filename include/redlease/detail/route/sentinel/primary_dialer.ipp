@@ -66,7 +66,7 @@ Task<void> PrimaryDialer::extend_turn() {
 Task<Opened> PrimaryDialer::open(const Cancellation& cancellation) {
   std::optional<Error> refusal;  // the previous attempt's error, if the server was not ready
   for (;;) {
-    begin_step("no sentinel has named the primary");
+    begin_step("the sentinels have not named the primary, or are replacing it");
     const Result<Primary> found = co_await sentinels_->primary(loop(), cancellation);
     if (!found.has_value()) co_return found.error();
     const Primary& primary = found.value();

@@ -30,6 +30,7 @@ struct SentinelReport {
   // Whether a different sentinel used to reply at this sentinel's address, and no majority has yet named the same
   // primary as this one.
   bool newcomer{false};
+  bool has_selected_replica{false};  // the sentinel is promoting a replica in place of this primary
 };
 
 class PrimaryTracker {

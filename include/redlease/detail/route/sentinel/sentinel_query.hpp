@@ -11,6 +11,10 @@
 
 namespace redlease::inline v0::detail {
 
+// A sentinel announces on these channels that it is about to promote a replica, and that there is a new primary.
+inline constexpr std::string_view selection_channel = "+selected-slave";
+inline constexpr std::string_view switch_channel = "+switch-master";
+
 // Resolves the host name, and returns a ServerConfig for each of its addresses, at least one. It fails if the lookup
 // does.
 Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop&, const ServerConfig&, const Cancellation&);

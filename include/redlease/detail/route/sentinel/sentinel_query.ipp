@@ -26,6 +26,8 @@ void read_primary_state(const Reply& reply, SentinelReport& report) {
   report.run_id = reply.field("runid");
   report.reachable = !flagged("_down") && !flagged("disconnected");
   report.failing_over = flagged("failover_in_progress");
+  const std::string_view step = reply.field("failover-state");
+  report.has_selected_replica = step == "send_slaveof_noone" || step == "wait_promotion";
 }
 
 }  // namespace
@@ -47,21 +49,26 @@ Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const Serv
 }
 
 // The queries and SUBSCRIBE go in one pipeline. If we subscribed only after the reply, we could miss a failover in
-// between. A connection that is subscribed accepts no queries, so a repeat first ends its subscription.
+// between. A connection that is subscribed accepts no queries, so a repeat first ends its subscriptions. Each channel
+// has a command of its own, because the user may be allowed only one of them.
 Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary,
                                             const Cancellation& cancellation, bool is_repeat) {
   const auto encode = [&](Encoder& out) {
-    if (is_repeat) out.command({"UNSUBSCRIBE", "+switch-master"});
+    if (is_repeat) {
+      out.command({"UNSUBSCRIBE", switch_channel});
+      out.command({"UNSUBSCRIBE", selection_channel});
+    }
     out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
     out.command({"SENTINEL", "MASTER", primary});
     out.command({"SENTINEL", "MYID"});
-    out.command({"SUBSCRIBE", "+switch-master"});
+    out.command({"SUBSCRIBE", switch_channel});
+    out.command({"SUBSCRIBE", selection_channel});
   };
   const Deadline requested_at = connection.loop().now();
   const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
-  const std::size_t first = is_repeat ? 1 : 0;
+  const std::size_t first = is_repeat ? 2 : 0;
   const Reply& address = replies.value()[first];
   const Reply& state = replies.value()[first + 1];
   const Reply& id = replies.value()[first + 2];
@@ -90,6 +97,8 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   }
   SentinelReport report{.host = host, .port = *port, .requested_at = requested_at};
   read_primary_state(state, report);
+  // If the user may not hear of selections, its calls should not be suspended in some failovers and not in others.
+  if (replies.value().back().is_error()) report.has_selected_replica = false;
   if (id.kind == Reply::Kind::text) report.sentinel_id = id.text;
   co_return report;
 }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,13 +16,14 @@
 #include "redlease/detail/resp/reconnect_backoff.hpp"
 #include "redlease/detail/route/sentinel/handshake_turns.hpp"
 #include "redlease/detail/route/sentinel/primary_tracker.hpp"
+#include "redlease/detail/route/sentinel/suspension.hpp"
 
 namespace redlease::inline v0::detail {
 
 // The primary that the sentinels watch.
 struct Primary {
   ServerConfig endpoint;
-  // This is stopped when another server has replaced the primary, which closes all connections to the former one.
+  // This is stopped when the primary is suspended or replaced, which closes all connections to it.
   std::stop_source given_up{};
 };
 
@@ -35,10 +37,12 @@ class Sentinels {
 
   const ServerConfig& group() const noexcept { return group_; }
   HandshakeTurns& handshake_turns() noexcept { return handshake_turns_; }
+  Suspension& suspension() noexcept { return suspension_; }
 
   // Returns the primary, as far as it is known. The first call waits until a sentinel has named it, and then spends up
-  // to a quarter of its remaining time waiting for a majority. It fails with `resolve_failed` if no sentinel knows the
-  // primary's name, with `timed_out` or `cancelled`, or with the reason why no sentinel replied.
+  // to a quarter of its remaining time waiting for a majority. Every call waits for the end of a Suspension, and fails
+  // with `not_ready` if that comes too late. It fails with `resolve_failed` if no sentinel knows the primary's name,
+  // with `timed_out` or `cancelled`, or with the reason why no sentinel replied.
   Task<Result<Primary>> primary(Loop&, const Cancellation&);
   // Checks that a new connection has reached the primary, and not a replica or another server at its address.
   Task<std::optional<Error>> verify(const Primary&, Connection&, const Cancellation&);
@@ -60,7 +64,9 @@ class Sentinels {
     bool started{false};
   };
 
-  std::optional<Result<Primary>> discovered_primary(Deadline now, const Cancellation&, Deadline& wait_until);
+  class FailoverListener;
+
+  std::optional<Result<Primary>> discovered_primary(Loop&, const Cancellation&, Deadline& wait_until);
   void start_watchers();
   Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
   bool assign(Watcher&, std::vector<ServerConfig> addresses);
@@ -70,6 +76,8 @@ class Sentinels {
   bool needs_new_connection();
   void on_error(Watcher&, Error);
   void on_report(Watcher&, SentinelReport);
+  void on_replica_selected(std::string_view address);
+  void give_up_primary() noexcept REDLEASE_REQUIRES(mutex_);
   bool is_current(const Primary&) const noexcept REDLEASE_REQUIRES(mutex_);
   std::vector<SentinelReport> reports() const REDLEASE_REQUIRES(mutex_);
   Error why_unknown() const REDLEASE_REQUIRES(mutex_);
@@ -79,6 +87,7 @@ class Sentinels {
   BackgroundTimeout timeout_;
   HandshakeTurns handshake_turns_;
   Broadcast changed_, requery_;
+  Suspension suspension_{changed_};
   Mutex mutex_;
   PrimaryTracker tracker_ REDLEASE_GUARDED_BY(mutex_);
   std::optional<Primary> primary_ REDLEASE_GUARDED_BY(mutex_);

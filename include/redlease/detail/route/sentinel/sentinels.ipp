@@ -11,6 +11,7 @@
 
 #include "redlease/detail/base/address_text.hpp"
 #include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "redlease/detail/route/sentinel/sentinel_query.hpp"
 
@@ -35,29 +36,38 @@ constexpr Millis min_discovery_time{50};
 // must not keep us from learning of a failover.
 constexpr Millis dns_refresh_timeout{1'000};
 constexpr std::size_t max_watchers = 64;
+// The sentinel that leads a failover names the successor long before it announces the switch, for which it waits until
+// all replicas follow. We may hear no other sentinel, so during a Suspension it is asked at this interval.
+constexpr Millis successor_query_interval{250};
 
-// Sets the signal when the sentinel reports a failover of this primary, or closes the connection.
-class FailoverListener final : public Connection::Handler {
+}  // namespace
+
+// Sets the signal when the sentinel reports a step in a failover of this primary, or closes the connection.
+class Sentinels::FailoverListener final : public Connection::Handler {
  public:
-  FailoverListener(Connection& connection, std::string_view primary, Signal& signal)
-      : connection_(connection), primary_(primary), signal_(signal) {
+  FailoverListener(Sentinels& sentinels, Connection& connection, Signal& signal)
+      : sentinels_(sentinels), connection_(connection), signal_(signal) {
     connection.set_handler(*this, /*subscriber=*/true);
   }
   void on_progress() noexcept override {
     if (!connection_.is_open()) signal_.set();
   }
-  void on_message(const Connection&, std::string_view, std::string_view message) override {
-    // A +switch-master message has the primary's name, followed by its former and its new address.
-    if (message.starts_with(primary_) && message.substr(primary_.size()).starts_with(' ')) signal_.set();
+  void on_message(const Connection&, std::string_view channel, std::string_view message) override {
+    // A switch is announced as the primary's name, followed by its former and its new address. A selection names the
+    // replica, and after "@" the primary's name and address.
+    if (channel == selection_channel) {
+      while (!message.empty() && take_word(message) != "@") continue;
+    }
+    if (take_word(message) != sentinels_.group_.primary) return;
+    if (channel == selection_channel) sentinels_.on_replica_selected(message);
+    signal_.set();
   }
 
  private:
+  Sentinels& sentinels_;
   const Connection& connection_;
-  const std::string_view primary_;
   Signal& signal_;
 };
-
-}  // namespace
 
 Sentinels::Sentinels(Loop& home, ServerConfig group)
     : home_(home), group_(std::move(group)), tracker_(group_.sentinels.size()) {
@@ -94,7 +104,7 @@ Task<Result<Primary>> Sentinels::primary(Loop& loop, const Cancellation& cancell
   }
   for (;;) {
     Deadline until{};
-    if (auto result = discovered_primary(loop.now(), cancellation, until)) co_return *std::move(result);
+    if (auto result = discovered_primary(loop, cancellation, until)) co_return *std::move(result);
     co_await changed.wait(until, cancellation.stop);
   }
 }
@@ -102,15 +112,25 @@ Task<Result<Primary>> Sentinels::primary(Loop& loop, const Cancellation& cancell
 // Returns the result of primary(), or nothing if the caller should wait for more reports until `wait_until`. The first
 // report alone is not trusted at once, because it may come from a nearby sentinel that is cut off from the others and
 // still names the former primary.
-std::optional<Result<Primary>> Sentinels::discovered_primary(Deadline now, const Cancellation& cancellation,
+std::optional<Result<Primary>> Sentinels::discovered_primary(Loop& loop, const Cancellation& cancellation,
                                                              Deadline& wait_until) {
   const MutexLock lock(mutex_);
+  const Deadline now = loop.now();
+  const Deadline suspended_until = &loop == &home_ ? suspension_.ends_for_renewals() : suspension_.ends_for_calls();
+  if (now < suspended_until) {
+    wait_until = std::min(cancellation.deadline, suspended_until);
+    const bool is_stopped = cancellation.stop.stop_requested();
+    if (now < cancellation.deadline && !is_stopped) return std::nullopt;
+    return Error{is_stopped ? Errc::cancelled : Errc::not_ready,
+                 fmt::format("the sentinels of {} are replacing the primary {}; nothing was sent", group_.display,
+                             primary_->endpoint.display)};
+  }
   const bool all_tried = std::ranges::all_of(watchers_, &Watcher::tried);
   if (primary_) {
     discovered_ = discovered_ || all_tried || now >= discovery_ends_ || tracker_.has_majority(reports());
     if (discovered_ || now >= cancellation.deadline) {
-      // `given_up` is stopped if the server has turned out to be a replica. But no sentinel has named another primary
-      // yet, so the same server is tried again, with a new stop source.
+      // `given_up` is stopped if the server was suspended, or has turned out to be a replica. But no sentinel has named
+      // another primary yet, so the same server is tried again, with a new stop source.
       if (primary_->given_up.stop_requested()) primary_->given_up = std::stop_source();
       return *primary_;
     }
@@ -240,7 +260,7 @@ Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
     on_error(watcher, opened.error());
     co_return false;
   }
-  FailoverListener listener(*opened.value(), group_.primary, requery);
+  FailoverListener listener(*this, *opened.value(), requery);
   const HandshakeStep step = dialer.handshake_step(*opened.value(), cancellation);
   Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, step.limit);
   if (!report.has_value()) {
@@ -261,7 +281,9 @@ Task<void> Sentinels::repeat_queries(Watcher& watcher, Connection& connection, S
       min_stay_without_majority + home_.random_below(max_stay_without_majority - min_stay_without_majority);
   for (;;) {
     co_await home_.sleep_until(watcher.report->requested_at + min_query_backoff);
-    co_await requery.wait(replace_at);
+    const bool awaits_successor = watcher.report->has_selected_replica && home_.now() < suspension_.ends_for_calls();
+    const Deadline ask_at = awaits_successor ? home_.now() + home_.jittered(successor_query_interval) : Deadline::max();
+    co_await requery.wait(std::min(ask_at, replace_at));
     if (home_.now() >= replace_at || needs_new_connection()) co_return;
     if (!has_majority()) replace_at = std::min(replace_at, home_.now() + stay);
 
@@ -323,14 +345,34 @@ void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
     next.endpoint.host = tracker_.current()->host;
     next.endpoint.port = tracker_.current()->port;
     next.endpoint.display = display_of(next.endpoint);
-    if (primary_) {
-      handshake_turns_.on_failure();
-      primary_->given_up.request_stop();
-    }
+    if (primary_) give_up_primary();
     primary_ = std::move(next);
+    suspension_.reset();
+  }
+  // A new Client, or a new connection, may have missed the announcement. Only the first such report counts, since a
+  // failover that is stuck is reported for minutes.
+  const bool names_primary =
+      primary_ && latest.host == primary_->endpoint.host && latest.port == primary_->endpoint.port;
+  if (latest.has_selected_replica && names_primary && !suspension_.has_begun()) {
+    suspension_.begin(home_.now());
+    give_up_primary();
   }
   watcher.tried = true;
   changed_.notify_all();
+}
+
+// `address` is the host and port of the primary that is to be replaced. If the message is late, we may have left that
+// server already.
+void Sentinels::on_replica_selected(std::string_view address) {
+  const MutexLock lock(mutex_);
+  if (!primary_ || address != fmt::format("{} {}", primary_->endpoint.host, primary_->endpoint.port)) return;
+  suspension_.begin(home_.now());
+  give_up_primary();
+}
+
+void Sentinels::give_up_primary() noexcept {
+  handshake_turns_.on_failure();
+  primary_->given_up.request_stop();
 }
 
 }  // namespace redlease::inline v0::detail
