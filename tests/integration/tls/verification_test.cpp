@@ -124,6 +124,7 @@ TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
     const std::string says = refusal(endpoint(server.url()));
     EXPECT_TRUE(contains(says, "Its names include 'a.example', '*.b.example', 'c.example'. ")) << says;
     EXPECT_TRUE(contains(says, "set TlsOptions::server_name")) << says;
+    EXPECT_TRUE(contains(says, "with a label such as 'redis' in place of the star")) << says;
     EXPECT_TRUE(contains(says, "use TlsOptions::verify_name = false")) << says;
   }
 }

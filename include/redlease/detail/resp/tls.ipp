@@ -127,6 +127,8 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
   if (names.common.empty()) {
     if (!names.dns.empty()) advice = fmt::format(". Its names include '{}'", fmt::join(names.dns, "', '"));
     advice += fmt::format(". If this is the right server, {}", set_name);
+    if (std::ranges::any_of(names.dns, [](const std::string& name) { return name.contains('*'); }))
+      advice += ", with a label such as 'redis' in place of the star";
   } else {
     advice = fmt::format(
         ". It has no DNS name, only the common name '{}', which OpenSSL ignores from version 4.1 on. If this is the "
