@@ -261,6 +261,11 @@ void Connection::read() noexcept {
       on_broken(received);
       return;
     }
+    // A socket that was shut down still returns what it had received, but a failover may undo what those replies say.
+    if (primary_.stop_requested()) {
+      close({Errc::connection_closed, fmt::format("{} is being replaced as the primary", server_)});
+      return;
+    }
     received_at_ = read_at_;
     if (has_large_values_) progress_at_ = std::max(progress_at_, read_at_);
     parse({buffer.data(), received.bytes});

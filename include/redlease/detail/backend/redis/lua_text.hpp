@@ -55,7 +55,11 @@ if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'rac
 -- From Redis 8.12 on, a key can be protected from eviction. The permission is checked, since the server logs refusals.
 if (redis.REDIS_VERSION_NUM or 0) >= 0x080c00 then
   local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
-  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+  if is_known and is_allowed then
+    redis.set_repl(redis.REPL_NONE)  -- a replica that does not know BLESS would drop the whole grant, yet confirm it
+    redis.pcall('BLESS', 'SET', key, 'NO-EVICT')
+    redis.set_repl(redis.REPL_ALL)
+  end
 end
 return {'granted', fence, now_us, request_id}
 )lua"
@@ -236,12 +240,11 @@ local key, record_key = unpack(KEYS)
 local expected, desired, retention_ms, token, request_id = unpack(ARGV)
 
 local FOREVER_MS = 9223372036854  -- redlease::forever
-local is_permanent = tonumber(retention_ms) == FOREVER_MS
 
 local function store(text)
   -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
   redis.pcall('PEXPIRE', record_key, retention_ms)
-  if is_permanent then
+  if tonumber(retention_ms) == FOREVER_MS then
     redis.call('SET', record_key, text)
   else
     redis.call('SET', record_key, text, 'PX', retention_ms)
@@ -262,9 +265,10 @@ if record == expected and record ~= desired and (token == '' or token == owner) 
     store(desired)
   end
   record = desired
-elseif is_permanent and string.match(record, '^v1 ') and redis.call('PTTL', record_key) > 0 then
-  -- The caller must learn of the record even from a server that refuses writes just now.
-  pcall(store, record)
+elseif expected == desired and string.match(record, '^v1 ') then
+  -- A read extends the record. The caller must learn of it even from a server that refuses writes just now.
+  local remaining_ms = redis.call('PTTL', record_key)
+  if remaining_ms > 0 and remaining_ms < tonumber(retention_ms) then pcall(store, record) end
 end
 
 local run_token = string.match(record, '^v%d ([^ ]+)')
@@ -623,7 +627,11 @@ end
 local function bless_key()
   if (redis.REDIS_VERSION_NUM or 0) < 0x080c00 then return end
   local is_known, is_allowed = pcall(redis.acl_check_cmd, 'BLESS', 'SET', key, 'NO-EVICT')
-  if is_known and is_allowed then redis.pcall('BLESS', 'SET', key, 'NO-EVICT') end
+  if is_known and is_allowed then
+    redis.set_repl(redis.REPL_NONE)  -- a replica that does not know BLESS would drop the whole grant, yet confirm it
+    redis.pcall('BLESS', 'SET', key, 'NO-EVICT')
+    redis.set_repl(redis.REPL_ALL)
+  end
 end
 )lua"
 
@@ -2362,10 +2370,10 @@ return {'touched', remaining_ms, request_id}
 )lua"
 
 inline constexpr std::string_view acquire_script = REDLEASE_LUA_ACQUIRE;
-inline constexpr std::string_view acquire_sha = "4dd7e32c04a24778454a684c98da03b7116979d7";
+inline constexpr std::string_view acquire_sha = "5f61156e1e550ea7830425f9412e7ab4b4bc6ad1";
 
 inline constexpr std::string_view common_break_script = REDLEASE_LUA_COMMON_BREAK;
-inline constexpr std::string_view common_break_sha = "76b24261bc62893625777b362c0c4f7b0c5e6ff9";
+inline constexpr std::string_view common_break_sha = "aa77f38f0a83dd04d4214150c78d8123b2b3a5cb";
 
 inline constexpr std::string_view common_inspect_script = REDLEASE_LUA_COMMON_INSPECT;
 inline constexpr std::string_view common_inspect_sha = "d329ba93caba4be9e2ba3494522bedb216beb1b4";
@@ -2374,7 +2382,7 @@ inline constexpr std::string_view common_keep_meta_script = REDLEASE_LUA_COMMON_
 inline constexpr std::string_view common_keep_meta_sha = "77bab8b94cda36c42c912376422551ce0a5f5241";
 
 inline constexpr std::string_view common_record_script = REDLEASE_LUA_COMMON_RECORD;
-inline constexpr std::string_view common_record_sha = "7046fab8daa0342c7bd9f76b39a2401d592680a4";
+inline constexpr std::string_view common_record_sha = "ab59c26aca6dce74f7df36dfccb179674864189d";
 
 inline constexpr std::string_view common_time_script = REDLEASE_LUA_COMMON_TIME;
 inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
@@ -2383,13 +2391,13 @@ inline constexpr std::string_view common_touch_record_script = REDLEASE_LUA_COMM
 inline constexpr std::string_view common_touch_record_sha = "a4e96088d692808faad42115e5fe868ff0429e3c";
 
 inline constexpr std::string_view data_acquire_script = REDLEASE_LUA_DATA_ACQUIRE;
-inline constexpr std::string_view data_acquire_sha = "db72359daecc4b1cf94b145f2e5fa14ac6416e85";
+inline constexpr std::string_view data_acquire_sha = "421e65c7d168db5ca79560327335f4079001bb5e";
 
 inline constexpr std::string_view data_read_script = REDLEASE_LUA_DATA_READ;
 inline constexpr std::string_view data_read_sha = "ae16bd7dd7ac8989f4e2b6d57b4e83a69c455653";
 
 inline constexpr std::string_view data_write_script = REDLEASE_LUA_DATA_WRITE;
-inline constexpr std::string_view data_write_sha = "e6c39ce569dd0f3dc0cd2368446939dfe034524e";
+inline constexpr std::string_view data_write_sha = "a4c18a91597e9c8939e3d5a1e9a03feae567161e";
 
 inline constexpr std::string_view exclusive_adopt_script = REDLEASE_LUA_EXCLUSIVE_ADOPT;
 inline constexpr std::string_view exclusive_adopt_sha = "f69ecef5a2977a607eb78addff34a8a4d39320fc";
@@ -2407,13 +2415,13 @@ inline constexpr std::string_view fenced_set_script = REDLEASE_LUA_FENCED_SET;
 inline constexpr std::string_view fenced_set_sha = "6fffbbaba6b9b83eceeecfbef0569b39eaf26549";
 
 inline constexpr std::string_view queue_acquire_script = REDLEASE_LUA_QUEUE_ACQUIRE;
-inline constexpr std::string_view queue_acquire_sha = "ef14b2e6fe4ec7de69aabf2b13e827a7fc72c72a";
+inline constexpr std::string_view queue_acquire_sha = "abf26e52614f08a9ae1a10b6c9083ad092fcaf96";
 
 inline constexpr std::string_view queue_release_script = REDLEASE_LUA_QUEUE_RELEASE;
-inline constexpr std::string_view queue_release_sha = "3697441c865f393595371a1d4f2e3ab1244598fa";
+inline constexpr std::string_view queue_release_sha = "0ef1ed497902c2bab53fba06408a5f2a3d8f77dc";
 
 inline constexpr std::string_view quorum_acquire_script = REDLEASE_LUA_QUORUM_ACQUIRE;
-inline constexpr std::string_view quorum_acquire_sha = "57e75eefb32c071b13e4c7b0cf32dee39ac0466b";
+inline constexpr std::string_view quorum_acquire_sha = "f5d5105e9817ef52935ecfd20b206954d8424f14";
 
 inline constexpr std::string_view quorum_break_script = REDLEASE_LUA_QUORUM_BREAK;
 inline constexpr std::string_view quorum_break_sha = "f48dde4a2a23546401a8a7e9f95ce7ef468e46a8";
@@ -2425,7 +2433,7 @@ inline constexpr std::string_view quorum_release_script = REDLEASE_LUA_QUORUM_RE
 inline constexpr std::string_view quorum_release_sha = "519ab38467a4e37cffc36f0b6e3a293a7d551762";
 
 inline constexpr std::string_view quorum_renew_script = REDLEASE_LUA_QUORUM_RENEW;
-inline constexpr std::string_view quorum_renew_sha = "ed49add93d7fa930c2f1fb43ddbeff33aa4fd247";
+inline constexpr std::string_view quorum_renew_sha = "4cdb69d96b9f194684e8c56f4e05ca7ceb72c64e";
 
 inline constexpr std::string_view release_script = REDLEASE_LUA_RELEASE;
 inline constexpr std::string_view release_sha = "7c292760ce90394d0c5556059a6d9bbcd70659c1";
@@ -2434,16 +2442,16 @@ inline constexpr std::string_view renew_script = REDLEASE_LUA_RENEW;
 inline constexpr std::string_view renew_sha = "52fd0d7399acdca71ced1c2913c32bb542f16858";
 
 inline constexpr std::string_view shares_acquire_script = REDLEASE_LUA_SHARES_ACQUIRE;
-inline constexpr std::string_view shares_acquire_sha = "eeb6a8b4a7037621d8a54a505ba9e55c63e4b2c6";
+inline constexpr std::string_view shares_acquire_sha = "52ddbb7456739e7e2030dcf3fc7c00f005a2ff2c";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = REDLEASE_LUA_SHARES_ACQUIRE_UNCONTENDED;
-inline constexpr std::string_view shares_acquire_uncontended_sha = "41d968de59e733b336647c61d3e2da292c501fb4";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "aaa50c62fb406fae994715c029dda36f57b47717";
 
 inline constexpr std::string_view shares_free_script = REDLEASE_LUA_SHARES_FREE;
 inline constexpr std::string_view shares_free_sha = "d6113885ac9c47bcef9de11d75eae427b5874305";
 
 inline constexpr std::string_view shares_release_script = REDLEASE_LUA_SHARES_RELEASE;
-inline constexpr std::string_view shares_release_sha = "5912926db419c15615ccad74383cdeee6950a229";
+inline constexpr std::string_view shares_release_sha = "0596ad0f6ec04c79b4584f2d8b5e1b0ccd61212f";
 
 inline constexpr std::string_view shares_release_uncontended_script = REDLEASE_LUA_SHARES_RELEASE_UNCONTENDED;
 inline constexpr std::string_view shares_release_uncontended_sha = "223770c4c4a739d31d41ca50296115db18b3dbd8";
